@@ -80,70 +80,40 @@ impl Tx {
     }
 }
 
-/// A write's result or error. Its type is erased, so that the writer is compiled once and not for each write.
-pub(crate) type Erased = Box<dyn Any + Send>;
+/// A queued write. The trait lets writes with different result types share a batch.
+trait Write: Send {
+    /// Executes the write. Returns false if it failed and must be rolled back.
+    fn run<'t>(&'t mut self, tx: &'t mut Tx) -> Job<'t, bool>;
 
-/// Why a write did not happen.
-pub(crate) enum Failure {
-    /// The write's own error.
-    Refused(Erased),
-    Store(Error),
+    /// Sends the write's result, or the failure of its transaction.
+    fn reply(self: Box<Self>, failure: Option<&Error>);
 }
 
-impl From<Error> for Failure {
-    fn from(error: Error) -> Self {
-        Self::Store(error)
-    }
+pub(crate) type Work<T, E> = Box<dyn for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send>;
+
+struct Request<T, E> {
+    work: Option<Work<T, E>>,
+    result: Option<Result<T, E>>,
+    reply: oneshot::Sender<Result<T, E>>,
 }
 
-pub(crate) type Outcome = Result<Erased, Failure>;
-pub(crate) type Work = Box<dyn for<'t> FnOnce(&'t mut Tx) -> Job<'t, Outcome> + Send>;
-
-pub(crate) fn erase<T: Send + 'static, E: Send + 'static>(job: Job<'_, Result<T, E>>) -> Job<'_, Outcome> {
-    Box::pin(async move {
-        match job.await {
-            Ok(done) => Ok(Box::new(done) as Erased),
-            Err(error) => Err(Failure::Refused(Box::new(error))),
-        }
-    })
-}
-
-/// The inverse of [`erase`].
-#[expect(clippy::expect_used, reason = "`Store::write` calls both with the same types")]
-pub(crate) async fn restore<T: 'static, E: From<Error> + 'static>(job: Job<'_, Outcome>) -> Result<T, E> {
-    match job.await {
-        Ok(done) => Ok(*done.downcast().expect("a write returns its own result type")),
-        Err(Failure::Refused(error)) => Err(*error.downcast().expect("a write returns its own error type")),
-        Err(Failure::Store(error)) => Err(error.into()),
-    }
-}
-
-struct Request {
-    work: Option<Work>,
-    result: Option<Outcome>,
-    reply: oneshot::Sender<Outcome>,
-}
-
-impl Request {
-    /// Returns false if the write was refused, and has to be undone.
-    async fn run(&mut self, tx: &mut Tx) -> bool {
-        let result = match self.work.take() {
-            Some(work) => work(tx).await,
-            None => Err(Error::Closed.into()),
-        };
-        self.result.insert(result).is_ok()
+impl<T: Send, E: From<Error> + Send> Write for Request<T, E> {
+    fn run<'t>(&'t mut self, tx: &'t mut Tx) -> Job<'t, bool> {
+        Box::pin(async move {
+            let Some(work) = self.work.take() else { return false };
+            self.result.insert(work(tx).await).is_ok()
+        })
     }
 
-    /// Reports the write's result, or the failure of its transaction.
-    fn answer(self, failure: Option<&Error>) {
+    fn reply(self: Box<Self>, failure: Option<&Error>) {
         let result = match (failure, self.result) {
-            // what was refused was refused, whatever became of the others
-            (_, Some(Err(refused))) => Err(refused),
+            // A write's own error takes precedence over the transaction's.
+            (_, Some(Err(error))) => Err(error),
             (Some(failure), _) => Err(failure.clone().into()),
             (None, Some(done)) => done,
             (None, None) => Err(Error::Closed.into()),
         };
-        // who asked may be gone; the write stands all the same
+        // The caller may have stopped waiting.
         let _ = self.reply.send(result);
     }
 }
@@ -151,7 +121,7 @@ impl Request {
 /// A handle to the writer task, which stops when the last clone is dropped.
 #[derive(Clone)]
 pub(crate) struct Writer {
-    queue: mpsc::Sender<Request>,
+    queue: mpsc::Sender<Box<dyn Write>>,
     close: Arc<watch::Sender<bool>>,
 }
 
@@ -177,11 +147,15 @@ impl Writer {
         Self { queue, close: Arc::new(close) }
     }
 
-    pub(crate) async fn write(&self, work: Work) -> Outcome {
-        let (reply, answer) = oneshot::channel();
+    pub(crate) async fn write<T, E>(&self, work: Work<T, E>) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<Error> + Send + 'static,
+    {
+        let (reply, response) = oneshot::channel();
         let request = Request { work: Some(work), result: None, reply };
-        self.queue.send(request).await.map_err(|_| Error::Closed)?;
-        answer.await.map_err(|_| Error::Closed)?
+        self.queue.send(Box::new(request)).await.map_err(|_| Error::Closed)?;
+        response.await.map_err(|_| Error::Closed)?
     }
 
     /// Waits for queued writes to finish and the database to close.
@@ -202,7 +176,7 @@ struct Shared {
     closing: watch::Receiver<bool>,
 }
 
-async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Request>, shared: &Arc<Shared>) {
+async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>, shared: &Arc<Shared>) {
     let mut closing = shared.closing.clone();
     let mut batch = Vec::with_capacity(BATCH);
     loop {
@@ -241,7 +215,7 @@ fn reason(panic: Box<dyn Any + Send>) -> String {
 }
 
 /// Executes a batch and sends its replies. Returns the connection if it is reusable.
-async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>) -> Option<Db> {
+async fn carry_out(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<Shared>) -> Option<Db> {
     let (db, failure) = match Box::pin(transact(db, &mut batch, &shared)).await {
         Ok((db, committed)) => {
             // Sending fails only if there are no subscribers.
@@ -253,7 +227,7 @@ async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>)
             (None, Some(error))
         }
     };
-    batch.into_iter().for_each(|write| write.answer(failure.as_ref()));
+    batch.into_iter().for_each(|write| write.reply(failure.as_ref()));
     db
 }
 
@@ -261,7 +235,7 @@ async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>)
 /// roll it back.
 async fn transact(
     db: Option<Db>,
-    batch: &mut [Request],
+    batch: &mut [Box<dyn Write>],
     shared: &Shared,
 ) -> Result<(Option<Db>, Vec<Change>), Error> {
     let mut tx =

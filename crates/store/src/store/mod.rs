@@ -40,7 +40,7 @@ use crate::db::{Db, Readers};
 use crate::disk_probe::DiskProbe;
 use crate::revision::{Extent, Revision, Revisions};
 use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage};
-use crate::writer::{self, Job, Outcome, Tx, Work, Writer};
+use crate::writer::{Job, Tx, Work, Writer};
 use crate::{Error, NotOwner};
 
 pub use config_file::SyncMode;
@@ -193,20 +193,25 @@ impl Store {
 
     /// Executes a write, together with the caller's pending audit event. Once queued, it completes even if the future
     /// is dropped, so a client cannot undo or hide a request by disconnecting.
-    fn write<T, E, F>(&self, work: F) -> impl Future<Output = Result<T, E>>
+    fn write<T, E, F>(&self, work: F) -> Job<'_, Result<T, E>>
     where
         T: Send + 'static,
         E: From<Error> + Send + 'static,
         F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
     {
-        writer::restore(Box::pin(self.write_erased(Box::new(|tx| writer::erase::<T, E>(work(tx))))))
+        // Boxing keeps the callers' futures small.
+        Box::pin(self.write_audited(Box::new(work)))
     }
 
-    async fn write_erased(&self, work: Work) -> Outcome {
+    async fn write_audited<T, E>(&self, work: Work<T, E>) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<Error> + Send + 'static,
+    {
         let started = std::time::Instant::now();
         let audit = Pending::current();
         let in_write = audit.clone();
-        let done = self.writer.write(Box::new(move |tx| {
+        let done = self.writer.write::<T, E>(Box::new(move |tx| {
             Box::pin(async move {
                 let event = match in_write {
                     Some(audit) => Some(audit.begin(tx).await?),
