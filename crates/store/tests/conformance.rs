@@ -1,8 +1,9 @@
-//! The conformance suite on SQLite with local files, and on PostgreSQL with a bucket.
+//! The store's integration tests. The suite runs on SQLite with local files, and on PostgreSQL with a bucket.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by it")]
+#![expect(clippy::unwrap_used, reason = "test helpers panic on failure")]
 
 mod backups;
+mod local;
 #[cfg(all(feature = "postgres", feature = "s3"))]
 mod servers;
 mod suite;

@@ -1,7 +1,5 @@
 //! Acknowledged writes survive a kill or a full disk, and unacknowledged writes are atomic.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by it")]
-
 use std::collections::HashMap;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
@@ -88,7 +86,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
 
 fn child(program: &mut Command, data: &Path) -> Child {
     program
-        .args(["--ignored", "--exact", "--nocapture", "child_writes_until_stopped"])
+        .args(["--ignored", "--exact", "--nocapture", "local::durability::child_writes_until_stopped"])
         .env(DATA, data)
         .stdout(Stdio::null())
         .stderr(Stdio::piped())

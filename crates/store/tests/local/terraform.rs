@@ -1,7 +1,5 @@
 //! State versions from real Terraform applies.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by it")]
-
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -1,7 +1,5 @@
 //! The data directory's lock, permissions, blobs and crash recovery.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by it")]
-
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
