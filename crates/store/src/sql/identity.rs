@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
-use lifecycle::State;
 use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::{Execution, State, Work};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, json, time};
 use super::{runs, workspaces};
 use crate::db::{Db, Statement, query};
-use crate::record::{Link, ObjectData as _, Run, RunTrigger, Variable};
+use crate::record::{Link, ObjectData as _, Run, RunTrigger, Settings, Variable};
 use crate::sync::Stored;
 use crate::{Digest, Error};
 
@@ -64,8 +64,11 @@ pub(crate) async fn any_stamp_is_outdated(db: &mut Db) -> Result<bool, Error> {
 /// The newest run that started an apply, or found nothing to change.
 pub(crate) async fn last_applied(db: &mut Db, id: WorkspaceId) -> Result<Option<Run>, Error> {
     let select = "SELECT * FROM runs WHERE workspace = $1 AND plan_only = 0 \
-        AND (state = $2 OR status_timestamps LIKE '%\"applying-at\"%') ORDER BY state_changed_at DESC, seq DESC LIMIT 1";
-    let row = query(select).bind(id.to_string()).bind(State::NoChanges.as_str()).fetch_optional(db).await?;
+        AND (state = $2 OR EXISTS (SELECT 1 FROM journal j WHERE j.run = runs.id AND j.to_state = $3)) \
+        ORDER BY state_changed_at DESC, seq DESC LIMIT 1";
+    let applying = State::Applying(Work::Executing(Execution::Running));
+    let select = query(select).bind(id.to_string()).bind(State::NoChanges.as_str()).bind(applying.as_str());
+    let row = select.fetch_optional(db).await?;
     row.as_ref().map(runs::read).transpose()
 }
 
@@ -116,7 +119,6 @@ pub(crate) async fn set_rename(
 
 /// Hands a workspace to the config file. Deletes what its block replaces, because the API could no longer change or revoke it.
 pub(crate) async fn adopt(db: &mut Db, id: WorkspaceId, now: Timestamp) -> Result<(), Error> {
-    let id = id.to_string();
     for statement in [
         query("UPDATE workspaces SET origin = 'config-file', settings = NULL, updated_at = $1 WHERE id = $2")
             .bind(time(now)),
@@ -126,9 +128,9 @@ pub(crate) async fn adopt(db: &mut Db, id: WorkspaceId, now: Timestamp) -> Resul
         query("DELETE FROM links WHERE kind = $1 AND owner = $2").bind(Link::StateConsumer.as_str()),
         query("DELETE FROM team_workspace_access WHERE parent = $1"),
     ] {
-        statement.bind(&id).execute(db).await?;
+        statement.bind(id.to_string()).execute(db).await?;
     }
-    blob_refs::refresh(db, Holder::Workspace, id).await
+    workspaces::index_settings(db, id, &Settings::default()).await
 }
 
 /// Prepares a workspace for deletion: no block can bring it back, and retention removes it.

@@ -178,7 +178,7 @@ pub(crate) async fn insert(
     .await
     .map_err(|error| exists(error, format_args!("workspace {name}")))?;
     if own {
-        blob_refs::refresh(db, Holder::Workspace, id.to_string()).await?;
+        index_settings(db, *id, settings).await?;
     }
     for (kind, tags) in [(TagKind::Binding, tags), (TagKind::Name, &super::tags::without_values(tag_names))] {
         super::tags::change(db, kind, &id.to_string(), tags, Relink::Add).await?;
@@ -202,7 +202,22 @@ pub(crate) async fn update(
         .execute(db)
         .await
         .map_err(|error| exists(error, format_args!("workspace {}", workspace.name)))?;
-    blob_refs::refresh(db, Holder::Workspace, workspace.id.to_string()).await
+    index_settings(db, workspace.id, settings).await
+}
+
+/// Updates the columns and blob references derived from the settings. Call it after each change to `settings`.
+pub(super) async fn index_settings(db: &mut Db, id: WorkspaceId, settings: &Settings) -> Result<(), Error> {
+    let update = "UPDATE workspaces SET global_remote_state = $2, project_remote_state = $3, automated = $4, \
+        ssh_key = $5 WHERE id = $1";
+    query(update)
+        .bind(id.to_string())
+        .bind(settings.global_remote_state)
+        .bind(settings.project_remote_state)
+        .bind(settings.vcs_repo.is_some() || settings.assessments_enabled)
+        .bind(settings.ssh_key.map(|key| key.to_string()))
+        .execute(db)
+        .await?;
+    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
 /// Moves workspaces to a project.
@@ -225,7 +240,7 @@ pub(crate) async fn settings(db: &mut Db, id: WorkspaceId) -> Result<Option<Sett
 
 /// Returns the workspaces that share their state with their project.
 pub(crate) async fn with_project_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
-    sharing(db, "%\"project-remote-state\":true%").await
+    with_flag(db, "project_remote_state").await
 }
 
 /// Returns the project of each live workspace.
@@ -237,25 +252,25 @@ pub(crate) async fn projects(db: &mut Db) -> Result<HashMap<WorkspaceId, Project
 
 /// Returns the workspaces that share their state with their organization.
 pub(crate) async fn with_global_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
-    sharing(db, "%\"global-remote-state\":true%").await
+    with_flag(db, "global_remote_state").await
 }
 
-async fn sharing(db: &mut Db, settings: &str) -> Result<HashSet<WorkspaceId>, Error> {
-    let select = "SELECT id FROM workspaces WHERE removed_at IS NULL AND settings LIKE $1";
-    let ids: Vec<String> = query(select).bind(settings).all(db).await?;
+async fn with_flag(db: &mut Db, column: &'static str) -> Result<HashSet<WorkspaceId>, Error> {
+    let select = format!("SELECT id FROM workspaces WHERE removed_at IS NULL AND {column} = 1");
+    let ids: Vec<String> = Statement::new(select).all(db).await?;
     Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
 /// The names of the workspaces whose runs use the key.
 pub(crate) async fn with_ssh_key(db: &mut Db, key: SshKeyId) -> Result<Vec<String>, Error> {
-    let select = "SELECT name FROM workspaces WHERE removed_at IS NULL AND settings LIKE $1 ORDER BY name";
-    query(select).bind(format!("%\"{key}\"%")).all(db).await
+    let select = "SELECT name FROM workspaces WHERE removed_at IS NULL AND ssh_key = $1 ORDER BY name";
+    query(select).bind(key.to_string()).all(db).await
 }
 
 /// The workspaces that are managed through the API, and have a repository or drift detection.
 pub(crate) async fn automated(db: &mut Db) -> Result<Vec<(Workspace, Settings)>, Error> {
-    let select = "SELECT id, settings FROM workspaces WHERE removed_at IS NULL \
-        AND (settings LIKE '%\"vcs-repo\":{%' OR settings LIKE '%\"assessments-enabled\":true%') ORDER BY seq";
+    let select =
+        "SELECT id, settings FROM workspaces WHERE removed_at IS NULL AND automated = 1 ORDER BY seq";
     let read = |row: &Row| {
         let record = Record::new(row)?;
         Ok((record.parse("id")?, record.json("settings")?))

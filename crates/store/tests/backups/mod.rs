@@ -3,6 +3,7 @@
 mod fixture;
 #[cfg(all(feature = "postgres", feature = "s3"))]
 mod remote;
+mod settings_columns;
 mod upgrade;
 
 use std::fs::{self, File};

@@ -37,6 +37,12 @@ pub(crate) async fn storage(keys: &Keyring) -> (Storage, TempDir) {
     )
 }
 
+/// Connects directly to a database from [`storage`], which is named like its bucket prefix.
+pub(crate) async fn connect(storage: &Storage) -> PgConnection {
+    let name = &storage.bucket.as_ref().unwrap().prefix;
+    PgConnection::connect(&format!("{}/{name}", variable("SIGNALBOX_TEST_POSTGRES"))).await.unwrap()
+}
+
 async fn open() -> (Store, TempDir) {
     let (storage, dir) = storage(&Keyring::default()).await;
     (Store::open_storage(&storage).await.unwrap(), dir)

@@ -9,6 +9,7 @@ pub(crate) mod objects;
 pub(crate) mod property;
 pub(crate) mod retention;
 pub(crate) mod runs;
+pub(crate) mod settings;
 pub(crate) mod states;
 pub(crate) mod workspaces;
 
@@ -58,6 +59,7 @@ macro_rules! conformance_of {
                 rejected_event_changes_nothing
                 journal_records_every_transition
                 run_updates_accumulate
+                last_applied_run_requires_launch_or_no_changes
                 only_manual_confirmation_records_user
                 runs_start_in_queue_order
                 lock_blocks_all_but_plan_only_runs
@@ -108,6 +110,8 @@ macro_rules! conformance_of {
                 change_lists_visible_current_runs
                 workspaces_sort_by_plan_counts
                 inventory_tracks_workspace_changes;
+            settings:
+                queries_track_workspace_lifecycle;
             deliveries:
                 first_delivery_attempts_are_ordered;
             property:

@@ -326,3 +326,17 @@ pub(crate) async fn lagging_subscriber_catches_up_from_journal(store: Store) {
     assert_eq!(store.journal_after(all[1].seq, 2).await.unwrap(), all[2..4]);
     assert!(all.iter().all(|entry| entry.at < at(1) + SignedDuration::from_mins(1)));
 }
+
+pub(crate) async fn last_applied_run_requires_launch_or_no_changes(store: Store) {
+    let network = workspace(&store, "network").await;
+    let last = async || store.last_applied_run(network.id).await.unwrap().map(|run| run.id);
+    assert_eq!(last().await, None);
+    let unchanged = finished(&store, &network).await;
+    let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
+    let mut run = record(&store, &run, Event::Confirm).await.unwrap();
+    assert_eq!(last().await, Some(unchanged.id));
+    for event in [Event::Launch, Event::Cancel, Event::ApplyEnded(lifecycle::ApplyOutcome::Failed)] {
+        run = record(&store, &run, event).await.unwrap();
+        assert_eq!(last().await, Some(run.id));
+    }
+}
