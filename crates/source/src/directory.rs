@@ -15,8 +15,8 @@ use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags};
 
 use crate::error::{Error, Kind};
 use crate::evidence::{Content, FoundState};
-use crate::ignore::{self, IgnoreRules};
-use crate::selection::{Selection, Verdict};
+use crate::ignore::{self, IgnoreRules, Verdict};
+use crate::selection::Selection;
 use crate::tree::Tree;
 
 const FOR_THE_SOURCE: &str = "set `source` to a directory that the daemon's user can read";

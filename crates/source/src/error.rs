@@ -5,7 +5,6 @@ use std::io;
 use std::path::PathBuf;
 
 use crate::estate::Advice;
-use crate::stand_ins::StandIn;
 use crate::words::{listed, shown};
 
 /// An error from fetching a configuration.
@@ -372,6 +371,28 @@ impl fmt::Display for Kind {
             Self::Socket => "a socket",
             Self::HardLink => "a hard link to a file outside the configuration",
             Self::Special => "a sparse file or another special entry",
+        })
+    }
+}
+
+/// A placeholder for a file's real content.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StandIn {
+    /// A Git LFS pointer.
+    LfsPointer,
+    /// A file encrypted by git-crypt.
+    Encrypted,
+}
+
+impl fmt::Display for StandIn {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::LfsPointer => {
+                "is stored in Git LFS, and only its pointer was checked out; run `git lfs pull` in the working copy"
+            }
+            Self::Encrypted => {
+                "is encrypted by git-crypt; run `git-crypt unlock` in a working copy, and use that directory as the source"
+            }
         })
     }
 }

@@ -7,8 +7,14 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::backend::Local;
 use crate::module_files::{Dialect, terraform_files};
+
+/// The local backend's arguments: the state path of the `default` workspace, and the directory for all others.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(crate) struct Local {
+    pub(crate) path: Option<String>,
+    pub(crate) workspace_dir: Option<String>,
+}
 
 /// A state file found in a source.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,13 +12,22 @@ use std::path::{Path, PathBuf};
 use globset::{GlobBuilder, GlobMatcher};
 
 use crate::error::Error;
-use crate::selection::Verdict;
 
 /// The file name, which is recognized only at the source root.
 pub(crate) const FILE_NAME: &str = ".terraformignore";
 
 /// The maximum file size, in bytes.
 const MAX_SIZE: u64 = 1024 * 1024;
+
+/// Whether to include a source entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Take,
+    /// Exclude the entry and its contents.
+    Leave,
+    /// Exclude the directory itself, but check its contents.
+    LeaveButDescend,
+}
 
 /// The parsed rules, in file order.
 #[derive(Debug, Default)]

@@ -19,6 +19,7 @@
 
 mod backend;
 mod directory;
+mod entry;
 mod error;
 mod estate;
 mod evidence;
@@ -39,6 +40,7 @@ mod request;
 mod root_module;
 mod selection;
 mod stand_ins;
+mod state_setup;
 mod submodules;
 mod take;
 mod tree;
@@ -51,7 +53,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
-pub use error::{Error, Kind};
+pub use error::{Error, Kind, StandIn};
 pub use estate::{Advice, Elsewhere};
 pub use evidence::terraform_workspace_of;
 pub use git::wrong_reference;
@@ -62,7 +64,6 @@ pub use remote::git_access;
 pub use report::{Commit, Digest, GitRef, StateKept, TakeReport, Unit};
 pub use request::{FORMAT, Invocation, Limits, Mirrored, Source, TakeRequest, TerraformWorkspace};
 pub use root_module::{Survey, kept_in, survey, uses_remote_workspace};
-pub use stand_ins::StandIn;
 pub use take::take;
 pub use unit::{inspect_unit, read_unit};
 pub use unpack::{examine, unpack};

@@ -6,7 +6,7 @@
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
-use crate::tree::{Entries, Entry};
+use crate::entry::{Entries, Entry};
 
 /// Exceeds the symlink limits of the kernel (40) and Terraform (255), so a longer chain never resolves.
 const MAX_FOLLOWED: u32 = 256;

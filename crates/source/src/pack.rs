@@ -10,9 +10,10 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use tar::{EntryType, Header};
 
+use crate::entry::Entry;
 use crate::error::Error;
 use crate::report::Digest;
-use crate::tree::{Entry, Taken};
+use crate::tree::Taken;
 
 /// Writes the archive.
 pub(crate) fn pack(taken: &Taken, omitted: &BTreeSet<PathBuf>, path: &Path) -> Result<Digest, Error> {

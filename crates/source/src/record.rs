@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 
 use ::ignore::gitignore::Gitignore;
 
+use crate::entry::Entry;
 use crate::module_files::is_terraform_file;
 use crate::request::{Source, TakeRequest};
-use crate::tree::{Entry, Taken};
+use crate::tree::Taken;
 use crate::unit;
 
 /// The files to omit. `root` is the working directory, relative to the configuration.

@@ -3,17 +3,7 @@
 use std::ffi::OsStr;
 use std::path::{Component, Path, PathBuf};
 
-use crate::ignore::IgnoreRules;
-
-/// Whether to include a source entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    Take,
-    /// Exclude the entry and its contents.
-    Leave,
-    /// Exclude the directory itself, but check its contents.
-    LeaveButDescend,
-}
+use crate::ignore::{IgnoreRules, Verdict};
 
 /// The filter for one source. It excludes:
 ///

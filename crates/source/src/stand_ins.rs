@@ -5,15 +5,15 @@
 
 use std::collections::HashSet;
 use std::ffi::OsStr;
-use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _, Write};
 use std::path::{Path, PathBuf};
 
-use crate::error::Error;
+use crate::entry::Entry;
+use crate::error::{Error, StandIn};
 use crate::lfs_pointer::{MAX_POINTER_BYTES, is_pointer};
 use crate::submodules::mappings_in;
-use crate::tree::{Entry, Taken};
+use crate::tree::Taken;
 use crate::words::shown;
 
 const DOCUMENTATION_DIRECTORIES: [&str; 9] =
@@ -23,38 +23,14 @@ const DOCUMENTATION_EXTENSIONS: [&str; 15] = [
     "webp",
 ];
 
-/// A placeholder for a file's real content.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StandIn {
-    /// A Git LFS pointer.
-    LfsPointer,
-    /// A file encrypted by git-crypt.
-    Encrypted,
-}
-
-impl fmt::Display for StandIn {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::LfsPointer => {
-                "is stored in Git LFS, and only its pointer was checked out; run `git lfs pull` in the working copy"
-            }
-            Self::Encrypted => {
-                "is encrypted by git-crypt; run `git-crypt unlock` in a working copy, and use that directory as the source"
-            }
-        })
-    }
-}
-
-impl StandIn {
-    fn read(file: &Path) -> io::Result<Option<Self>> {
-        let mut beginning = Vec::new();
-        File::open(file)?.take(MAX_POINTER_BYTES).read_to_end(&mut beginning)?;
-        Ok(match () {
-            () if is_pointer(&beginning) => Some(Self::LfsPointer),
-            () if beginning.starts_with(b"\0GITCRYPT\0") => Some(Self::Encrypted),
-            () => None,
-        })
-    }
+fn detect(file: &Path) -> io::Result<Option<StandIn>> {
+    let mut beginning = Vec::new();
+    File::open(file)?.take(MAX_POINTER_BYTES).read_to_end(&mut beginning)?;
+    Ok(match () {
+        () if is_pointer(&beginning) => Some(StandIn::LfsPointer),
+        () if beginning.starts_with(b"\0GITCRYPT\0") => Some(StandIn::Encrypted),
+        () => None,
+    })
 }
 
 /// Fails on the first placeholder. `fetched` means that Signalbox handled the submodules, so empty directories are
@@ -63,7 +39,7 @@ pub(crate) fn refuse(taken: &Taken, fetched: bool, log: &mut dyn Write) -> Resul
     let mut documentation = Vec::new();
     for (path, entry) in &taken.entries {
         if matches!(entry, Entry::File { .. }) {
-            let read = StandIn::read(&taken.work.join(path));
+            let read = detect(&taken.work.join(path));
             let found = read.map_err(|cause| Error::Copy { path: path.clone(), cause })?;
             if found == Some(StandIn::LfsPointer) && is_module_documentation(path) {
                 documentation.push(path.as_path());

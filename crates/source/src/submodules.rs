@@ -15,8 +15,8 @@ use text::escaped;
 
 use crate::error::Error;
 use crate::git::{Fetched, GitSource, Repository};
+use crate::ignore::Verdict;
 use crate::lfs;
-use crate::selection::Verdict;
 use crate::unpack::Taking;
 use crate::words::{shown, without_credentials};
 

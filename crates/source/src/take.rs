@@ -1,18 +1,18 @@
-//! The taking itself, from the request to the report.
+//! Fetches a source into the work directory, and writes the archive and the report.
 
 use files::Replacement;
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, OpenOptions, Permissions};
+use std::fs::{self, DirBuilder, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Component, Path, PathBuf};
 use text::escaped;
 
 use crate::backend::{self, Keeping};
 use crate::directory;
+use crate::entry::Entry;
 use crate::error::Error;
-use crate::estate::{self, Advice, Elsewhere};
-use crate::evidence::{self, FoundState};
+use crate::evidence::FoundState;
 use crate::git::GitSource;
 use crate::lfs;
 use crate::module_calls::may_download_modules;
@@ -20,19 +20,17 @@ use crate::module_files::{Dialect, terraform_files};
 use crate::pack::pack;
 use crate::record;
 use crate::report::{Commit, Digest, GitRef, StateKept, TakeReport};
-use crate::request::{FORMAT, Source, TakeRequest, TerraformWorkspace};
+use crate::request::{FORMAT, Source, TakeRequest};
 use crate::root_module;
 use crate::selection::Selection;
 use crate::stand_ins;
+use crate::state_setup;
 use crate::submodules::Submodules;
 use crate::tree::{Taken, Tree};
 use crate::unit;
 use crate::unpack::{self, Taking};
 use crate::variables;
-use crate::words::{shown, without_credentials};
-
-/// The local backend's default state file.
-const STATE_NAME: &str = "terraform.tfstate";
+use crate::words::{say, shown, without_credentials};
 
 /// Fetches a configuration, sets up its state and writes the report. Progress goes to `log`, but git writes to stdout
 /// and stderr.
@@ -47,17 +45,17 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     let Filled { taken, root, commit, git_ref, left } = fill(&request, log)?;
     let invocation = &request.invocation;
 
-    let place = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
+    let workdir = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
     if invocation.terragrunt {
-        if !unit::is_unit(&place) {
+        if !unit::is_unit(&workdir) {
             return Err(Error::NoUnit(named(&request.source, &root)));
         }
-        root_module::check_files(invocation, &taken.work, &place)?;
+        root_module::check_files(invocation, &taken.work, &workdir)?;
         let report = TakeReport {
             format: FORMAT,
             unit: Some(unit::set_up(&request, &taken, &root)?),
             digest: record(&request, &taken, &root, log)?,
-            root: place,
+            root: workdir,
             commit,
             git_ref,
             state: StateKept::ByBackend { kind: String::new() },
@@ -66,16 +64,16 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
         };
         return write(&report, &request).map(|()| report);
     }
-    let files = terraform_files(&place, invocation.dialect).map_err(|cause| Error::Unreadable {
-        path: place.clone(),
+    let files = terraform_files(&workdir, invocation.dialect).map_err(|cause| Error::Unreadable {
+        path: workdir.clone(),
         cause,
         advice: "name a directory",
     })?;
     if files.is_empty() {
-        if unit::is_unit(&place) {
+        if unit::is_unit(&workdir) {
             return Err(Error::NeedsTerragrunt(named(&request.source, &root)));
         }
-        if terraform_files(&place, Dialect::OpenTofu).is_ok_and(|files| !files.is_empty()) {
+        if terraform_files(&workdir, Dialect::OpenTofu).is_ok_and(|files| !files.is_empty()) {
             return Err(Error::NeedsOpenTofu(named(&request.source, &root)));
         }
         return Err(Error::NoFiles {
@@ -83,75 +81,22 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
             found: taken.directories_with_terraform_files(),
         });
     }
-    root_module::check_files(invocation, &taken.work, &place)?;
-    let keeping = root_module::with_backend_config(backend::keeping(&place, &files)?, invocation, &place)?;
-    ask_about_the_state(&request, &place, &root, &keeping, &left, log)?;
-    let name = root_module::terraform_workspace(&request, &keeping);
+    root_module::check_files(invocation, &taken.work, &workdir)?;
+    let keeping =
+        root_module::with_backend_config(backend::keeping(&workdir, &files)?, invocation, &workdir)?;
+    state_setup::check_existing(&request, &workdir, &root, &keeping, &left, log)?;
     mark(
         invocation.no_modules_marker.as_deref(),
-        !may_download_modules(&taken.work, &place, invocation.dialect),
+        !may_download_modules(&taken.work, &workdir, invocation.dialect),
     )?;
     mark(invocation.no_backend_marker.as_deref(), !matches!(keeping, Keeping::Backend(_)))?;
-    let has_backend = matches!(keeping, Keeping::DaemonInstead { .. });
     let digest = record(&request, &taken, &root, log)?;
-    let used = name.unwrap_or("default");
-    if keeping.is_for_a_server()
-        && let Some(named) = backend::remote_name(&place, &files).filter(|named| named != used)
-    {
-        let named = escaped(&named);
-        let warning = format!(
-            "Warning: the configuration names the workspace \"{named}\", but `terraform.workspace` is \"{used}\". To keep \
-             resources that depend on it, set `terraform_workspace = \"{named}\"`."
-        );
-        say(log, &warning);
-    }
-    let state = match keeping {
-        Keeping::Backend(kind) => {
-            say(log, &format!("State: stored in the backend \"{}\".", escaped(&kind)));
-            StateKept::ByBackend { kind }
-        }
-        Keeping::Daemon => {
-            say(log, "State: stored by signalbox.");
-            StateKept::ByDaemon
-        }
-        Keeping::DaemonInstead { of, file } => {
-            say(
-                log,
-                &format!(
-                    "State: stored by signalbox, in place of {} ({} is added).",
-                    of.words(),
-                    shown(Path::new(&file))
-                ),
-            );
-            create(&place.join(file), 0o644, &mut backend::OVERRIDE.as_bytes())?;
-            StateKept::ByDaemon
-        }
-    };
-    for FoundState { path, .. } in left {
-        let by = match &state {
-            StateKept::ByDaemon => "signalbox".to_owned(),
-            StateKept::ByBackend { kind } => format!("the backend \"{}\"", escaped(kind)),
-        };
-        say(log, &format!("Left out {}: the state of this workspace is stored by {by}.", shown(&path)));
-    }
-    let mut state_file = None;
-    if state == StateKept::ByDaemon {
-        let directory = match name {
-            Some(name) => select_workspace(&place, name, has_backend)?,
-            None => place.clone(),
-        };
-        let file = directory.join(STATE_NAME);
-        if let Some(current) = &request.state {
-            let mut current = directory::open_named(current, "the daemon stores it; see its log")?;
-            create(&file, 0o600, &mut current)?;
-        }
-        state_file = Some(file);
-    }
+    let (state, state_file) = state_setup::install(&request, &workdir, &files, keeping, &left, log)?;
 
-    let variables = variables::declared(&place, &files);
+    let variables = variables::declared(&workdir, &files);
     let report = TakeReport {
         format: FORMAT,
-        root: place,
+        root: workdir,
         commit,
         digest,
         state,
@@ -198,30 +143,6 @@ fn mark(marker: Option<&Path>, set: bool) -> Result<(), Error> {
     let Some(path) = marker else { return Ok(()) };
     let marked = if set { fs::write(path, "") } else { files::remove(path) };
     marked.map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
-}
-
-/// The record that `terraform init` writes for a declared local backend. Without it, Terraform prompts to migrate the
-/// workspace states. If no backend is declared, the record itself causes that prompt.
-const INITIALIZED: &[u8] = br#"{
-  "version": 3,
-  "terraform_version": "1.0.0",
-  "backend": { "type": "local", "config": { "path": null, "workspace_dir": null }, "hash": 0 }
-}
-"#;
-
-/// Selects a Terraform workspace like `terraform workspace select`, and returns its state directory. `has_backend` is
-/// whether a backend is declared, even by the generated override.
-fn select_workspace(place: &Path, name: &str, has_backend: bool) -> Result<PathBuf, Error> {
-    let make = |path: PathBuf| match DirBuilder::new().recursive(true).mode(0o755).create(&path) {
-        Ok(()) => Ok(path),
-        Err(cause) => Err(Error::Unwritable { path, cause }),
-    };
-    let own = make(place.join(".terraform"))?;
-    create(&own.join("environment"), 0o644, &mut name.as_bytes())?;
-    if has_backend {
-        create(&own.join("terraform.tfstate"), 0o644, &mut &*INITIALIZED)?;
-    }
-    make(place.join("terraform.tfstate.d").join(name))
 }
 
 fn write(report: &TakeReport, request: &TakeRequest) -> Result<(), Error> {
@@ -305,73 +226,6 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
     Ok(Filled { taken, root, commit, git_ref, left })
 }
 
-/// Fails if the run would ignore existing state, unless `allow_new_state` is set.
-fn ask_about_the_state(
-    request: &TakeRequest,
-    place: &Path,
-    root: &Path,
-    keeping: &Keeping,
-    left: &[FoundState],
-    log: &mut dyn Write,
-) -> Result<(), Error> {
-    let uploaded = matches!(request.source, Source::Archive { .. });
-    let (keeps, instead_of, local) = keeping.by();
-    // In an upload, the remote backend points to this daemon.
-    let instead_of = instead_of.filter(|_| !uploaded);
-    let mut evidence = match &request.source {
-        Source::Directory { path } => evidence::look_at(&path.join(root), &local),
-        // The state files that were not excluded are in the work directory.
-        Source::Git { .. } | Source::Archive { .. } => evidence::look_at(place, &local),
-    };
-    if !matches!(request.source, Source::Directory { .. }) {
-        let inside = |state: FoundState| FoundState { path: inside(place, state.path), ..state };
-        evidence.states = evidence.states.into_iter().map(inside).collect();
-        evidence.states.extend(left.iter().filter(|state| is_current(&state.path, left)).cloned());
-    }
-    if let TerraformWorkspace::Configured(name) = &request.invocation.terraform_workspace {
-        evidence.narrow_to(name);
-    }
-    let known = estate::Known {
-        has_state: request.state.is_some(),
-        kept: request.kept.as_ref(),
-        keeps: &keeps,
-        instead_of,
-        evidence: &evidence,
-    };
-    let is_unit = unit::is_unit(place);
-    let is_established = known.has_state || matches!(known.kept, Some(StateKept::ByBackend { .. }));
-    match (is_unit && !is_established).then_some(Elsewhere::Terragrunt).or_else(|| estate::elsewhere(known)) {
-        None if is_unit => {
-            say(log, "Warning: terragrunt.hcl is ignored without `terragrunt = true`.");
-            Ok(())
-        }
-        None => Ok(()),
-        Some(_) if request.allow_new_state => {
-            say(log, "State: a new one, although another was found (--allow-new-state).");
-            Ok(())
-        }
-        Some(elsewhere) => {
-            let workspace = request.workspace.clone();
-            Err(Error::StateElsewhere(Box::new(Advice { workspace, elsewhere })))
-        }
-    }
-}
-
-/// Makes `path` relative to the working directory.
-fn inside(place: &Path, path: PathBuf) -> PathBuf {
-    path.strip_prefix(place).map(Path::to_owned).unwrap_or(path)
-}
-
-/// Whether `path` is a state file, or a backup whose original is missing.
-fn is_current(path: &Path, left: &[FoundState]) -> bool {
-    let text = path.to_string_lossy();
-    if text.ends_with(".tfstate") {
-        return true;
-    }
-    let of = text.ends_with("terraform.tfstate.backup").then(|| text.trim_end_matches(".backup"));
-    of.is_some_and(|of| left.iter().all(|other| other.path != Path::new(of)))
-}
-
 /// Normalizes the working directory, and rejects absolute paths and `..`. The result is empty for the source root.
 fn cleaned(working_directory: &str) -> Result<PathBuf, Error> {
     let mut inside = PathBuf::new();
@@ -399,7 +253,6 @@ fn named(source: &Source, root: &Path) -> PathBuf {
 /// Checks that `root` is a directory with no symlink in its path, because Terraform would then resolve `..` differently
 /// from git.
 fn is_directory(taken: &Taken, root: &Path) -> Result<(), Error> {
-    use crate::tree::Entry;
     let mut upper: Vec<&Path> = root.ancestors().filter(|part| !part.as_os_str().is_empty()).collect();
     upper.reverse();
     for part in upper {
@@ -476,8 +329,8 @@ fn keep_apart(request: &TakeRequest) -> Result<(), Error> {
     ];
     for (what, path) in others {
         let Some(path) = path else { continue };
-        let place = path.parent().and_then(|parent| fs::canonicalize(parent).ok());
-        if place.is_some_and(|place| place.starts_with(&work)) || path.starts_with(&request.work) {
+        let parent = path.parent().and_then(|parent| fs::canonicalize(parent).ok());
+        if parent.is_some_and(|parent| parent.starts_with(&work)) || path.starts_with(&request.work) {
             return overlap(what, path, "move it out of the work directory");
         }
     }
@@ -499,20 +352,4 @@ fn emptied(work: &Path) -> Result<PathBuf, Error> {
     }
     DirBuilder::new().mode(0o700).create(work).map_err(unwritable)?;
     Ok(work.to_owned())
-}
-
-fn create(path: &Path, mode: u32, content: &mut dyn io::Read) -> Result<(), Error> {
-    OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(mode)
-        .open(path)
-        .and_then(|mut file| io::copy(content, &mut file))
-        .map(drop)
-        .map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
-}
-
-/// Writes a log line. Errors are ignored, because they must not fail the fetch.
-fn say(log: &mut dyn Write, line: &str) {
-    let _ = writeln!(log, "{}", line.trim_end()).and_then(|()| log.flush());
 }

@@ -1,28 +1,17 @@
 //! Writes a configuration into the work directory, and enforces its limits.
 
-use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use crate::entry::{Entries, Entry};
 use crate::error::{Error, Kind};
 use crate::link::stays_inside;
 use crate::request::Limits;
 
 /// How deep directories may be nested: each open level costs the copying process a file descriptor.
 pub(crate) const MAX_DEPTH: usize = 100;
-
-/// A configuration's entries by relative path. Parents sort before their children.
-pub(crate) type Entries = BTreeMap<PathBuf, Entry>;
-
-/// A directory, file or symlink in a configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Entry {
-    Directory,
-    File { mode: u32, size: u64 },
-    Link { target: PathBuf },
-}
 
 /// Builds a configuration's file tree.
 ///

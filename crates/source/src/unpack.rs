@@ -10,9 +10,10 @@ use tar::EntryType;
 use crate::error::{Error, Kind};
 use crate::evidence::{Content, FoundState};
 use crate::gzip::Gunzip;
+use crate::ignore::Verdict;
 use crate::long_names::LongNames;
 use crate::request::Limits;
-use crate::selection::{Selection, Verdict};
+use crate::selection::Selection;
 use crate::tree::Tree;
 
 /// The allowance per entry for headers, padding and a long name.

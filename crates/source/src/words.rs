@@ -1,5 +1,6 @@
 //! Formatting helpers for log and error messages.
 
+use std::io::Write;
 use std::path::Path;
 
 use text::escaped;
@@ -33,6 +34,11 @@ pub fn without_credentials(url: &str) -> String {
         Some(path) => format!("{scheme}://{host}/{path}"),
         None => format!("{scheme}://{host}"),
     }
+}
+
+/// Writes a log line. Errors are ignored, because they must not fail the fetch.
+pub(crate) fn say(log: &mut dyn Write, line: &str) {
+    let _ = writeln!(log, "{}", line.trim_end()).and_then(|()| log.flush());
 }
 
 #[cfg(test)]

@@ -11,9 +11,8 @@ use std::fs;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::Path;
 
-use serde::Deserialize;
-
 use crate::error::Error;
+use crate::evidence::Local;
 use crate::module_files::{is_override, stem};
 use crate::report::StateKept;
 
@@ -26,13 +25,6 @@ enum Named {
     LocalInside(Local),
     /// Any other `backend`, by its label.
     Backend(String),
-}
-
-/// The local backend's arguments: the state path of the `default` workspace, and the directory for all others.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(crate) struct Local {
-    pub(crate) path: Option<String>,
-    pub(crate) workspace_dir: Option<String>,
 }
 
 /// A parse error and its line.
