@@ -1,6 +1,5 @@
 //! Single sign-on with OpenID Connect, using the authorization code flow with PKCE.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::extract::{Query, State};
@@ -28,8 +27,6 @@ use crate::{Account, Provider, Site};
 const COOKIE: &str = "signalbox-account";
 /// How long a user has to authenticate with the provider.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// How long the provider's discovery document is cached.
-const FRESH: Duration = Duration::from_secs(60);
 /// The timeout for each request to the provider.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -60,23 +57,6 @@ fn cookie(site: &Site, value: &str, time: Duration) -> String {
     let only_encrypted = if site.is_encrypted() { "; Secure" } else { "" };
     let time = time.as_secs();
     format!("{COOKIE}={value}; Path=/app/account; HttpOnly; SameSite=Lax; Max-Age={time}{only_encrypted}")
-}
-
-/// Caches the provider's discovery document.
-#[derive(Default)]
-pub(crate) struct Described(Mutex<Option<(Timestamp, CoreProviderMetadata)>>);
-
-impl Described {
-    fn lately(&self, issuer: &IssuerUrl) -> Option<CoreProviderMetadata> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (at, metadata) = known.as_ref()?;
-        let is_fresh = Timestamp::now().duration_since(*at).unsigned_abs() < FRESH;
-        (is_fresh && metadata.issuer() == issuer).then(|| metadata.clone())
-    }
-
-    fn keep(&self, metadata: &CoreProviderMetadata) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some((Timestamp::now(), metadata.clone()));
-    }
 }
 
 type Oidc = CoreClient<

@@ -2,12 +2,9 @@
 
 use std::sync::LazyLock;
 
-use axum::extract::Path;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse as _, Response};
 use sha2::{Digest as _, Sha256};
-
-use crate::problem::Problem;
 
 const ASSETS: [(&str, &str, &str); 3] = [
     ("style.css", "text/css; charset=utf-8", include_str!("../assets/style.css")),
@@ -29,15 +26,14 @@ pub(crate) fn address(name: &str) -> String {
     format!("/app/assets/{}/{name}", *VERSION)
 }
 
-pub(crate) async fn show(Path((version, name)): Path<(String, String)>) -> Response {
-    let Some((_, media_type, content)) = ASSETS.iter().find(|(known, ..)| *known == name) else {
-        return Problem::new(StatusCode::NOT_FOUND, "Page not found.").into_response();
-    };
+/// Builds the response for an asset, or returns `None` for an unknown name.
+pub(crate) fn response(version: &str, name: &str) -> Option<Response> {
+    let (_, media_type, content) = ASSETS.iter().find(|(known, ..)| *known == name)?;
     // A stale page may request an old version: serve the current one uncached.
     let keep = if version == *VERSION { "public, max-age=31536000, immutable" } else { "no-cache" };
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static(media_type)),
         (header::CACHE_CONTROL, HeaderValue::from_static(keep)),
     ];
-    (headers, *content).into_response()
+    Some((headers, *content).into_response())
 }

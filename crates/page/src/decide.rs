@@ -2,76 +2,14 @@
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
-use client::{ClientError, Run, RunAction, RunEvent};
-use jiff::Timestamp;
-use review::Review;
+use client::{ClientError, RunAction, RunEvent};
 use serde::Deserialize;
 use wire::RunEventAttributes;
 
-use crate::plan::destroyed;
 use crate::problem::{Problem, Result};
-use crate::run::{self, Place};
+use crate::run;
+use crate::run_path::Place;
 use crate::session::Visitor;
-
-/// The maximum number of destroyed resources listed in the confirmation dialog.
-const NAMED: usize = 50;
-
-/// The run actions currently available to the user.
-pub(crate) struct Decision {
-    pub(crate) confirm: bool,
-    pub(crate) override_policies: bool,
-    pub(crate) release: bool,
-    pub(crate) discard: bool,
-    pub(crate) cancel: bool,
-    pub(crate) force_cancel: bool,
-    /// When force-cancel becomes available, if that is in the future.
-    pub(crate) force_cancel_from: Option<Timestamp>,
-    /// A one-line plan summary.
-    pub(crate) plan: String,
-    pub(crate) destroyed: Vec<String>,
-    pub(crate) more_destroyed: usize,
-    /// Describes who must act, if this user cannot.
-    pub(crate) others: Option<&'static str>,
-}
-
-impl Decision {
-    pub(crate) fn of(run: &Run, review: Option<&Review>, now: Timestamp) -> Self {
-        let (can, may) = (run.actions, run.permissions);
-        let (destroyed, more_destroyed) = review.map(|review| destroyed(review, NAMED)).unwrap_or_default();
-        let can_kill = run.is_canceling() && may.can_force_cancel;
-        let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
-        Self {
-            confirm: can.is_confirmable && may.can_apply,
-            override_policies: run.can_override(),
-            release: run.can_release(),
-            discard: can.is_discardable && may.can_discard,
-            cancel: can.is_cancelable && may.can_cancel,
-            force_cancel: can_kill && later.is_none(),
-            force_cancel_from: later,
-            plan: review.map(Review::in_one_line).unwrap_or_default(),
-            destroyed,
-            more_destroyed,
-            others: run.waits_for_others(),
-        }
-    }
-
-    /// Whether there is any action or notice to show.
-    pub(crate) fn is_any(&self) -> bool {
-        self.confirm
-            || self.override_policies
-            || self.release
-            || self.discard
-            || self.cancel
-            || self.force_cancel
-            || self.force_cancel_from.is_some()
-            || self.others.is_some()
-    }
-
-    /// The number of resources that the plan destroys.
-    pub(crate) fn destroys(&self) -> usize {
-        self.destroyed.len() + self.more_destroyed
-    }
-}
 
 #[derive(Deserialize)]
 pub(crate) struct Said {

@@ -1,12 +1,13 @@
 //! The layout shared by all pages.
 
 use askama::Template;
-use axum::response::Html;
+use axum::extract::Path;
+use axum::response::{Html, Response};
 
 use crate::assets;
 use crate::bidi::neutralized;
-use crate::problem::Result;
-use crate::session::{Visitor, frame_of};
+use crate::problem::{Problem, Result};
+use crate::session::Visitor;
 
 /// The data for the layout and its navigation bar.
 pub(crate) struct Frame {
@@ -35,4 +36,19 @@ impl Frame {
 /// Renders a template, and escapes bidirectional control characters.
 pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
     Ok(Html(neutralized(template.render()?)))
+}
+
+/// Builds the layout of a page outside any organization.
+pub(crate) fn frame_of(visitor: &Visitor, part: &'static str) -> Frame {
+    Frame {
+        user: visitor.name.clone(),
+        organization: None,
+        part,
+        rejected_reload: visitor.rejected_reload.clone(),
+    }
+}
+
+/// Serves one of the layout's static assets.
+pub(crate) async fn serve_asset(Path((version, name)): Path<(String, String)>) -> Result<Response> {
+    assets::response(&version, &name).ok_or_else(|| Problem::not_found("Page not found."))
 }

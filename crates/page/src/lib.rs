@@ -8,7 +8,8 @@
 //!
 //! ```text
 //! site        shared state         · guard   security headers and CSRF protection
-//! session     sign-in and sign-out · frame   the shared layout
+//! session     the session cookie   · frame   the shared layout
+//! sign_in     sign-in with a token or a link
 //! account     single sign-on with OpenID Connect
 //! login       `terraform login`
 //! workspaces, workspace, run, log, …   one module per page, with its template in templates/
@@ -35,6 +36,8 @@ mod changes;
 mod claims;
 mod codes;
 mod decide;
+#[cfg(feature = "oidc")]
+mod discovery_cache;
 mod form;
 mod frame;
 mod graph;
@@ -51,9 +54,12 @@ mod plan;
 mod problem;
 mod resource_change;
 mod run;
+mod run_actions;
 mod run_filter;
+mod run_path;
 mod search;
 mod session;
+mod sign_in;
 mod site;
 mod sorting;
 mod stages;
@@ -82,16 +88,16 @@ pub fn router(site: Site) -> Router {
     router
         .route("/", get(workspaces::home))
         .route("/app", get(workspaces::home))
-        .route("/app/sign-in", get(session::form).post(session::sign_in))
-        .route("/app/sign-in/{code}", get(session::invited))
-        .route("/app/sign-in-link", post(session::link))
+        .route("/app/sign-in", get(sign_in::form).post(sign_in::submit))
+        .route("/app/sign-in/{code}", get(sign_in::invited))
+        .route("/app/sign-in-link", post(sign_in::link))
         .route("/app/sign-out", post(session::sign_out))
         .route("/app/settings/tokens", get(tokens::show).post(tokens::create))
         .route("/app/settings/tokens/{id}/delete", post(tokens::delete))
         .route(wire::LOGIN.authz, get(login::ask).post(login::agree))
         .route(wire::LOGIN.token, post(login::exchange))
         .route("/app/events", get(live::changes))
-        .route("/app/assets/{version}/{name}", get(assets::show))
+        .route("/app/assets/{version}/{name}", get(frame::serve_asset))
         .route("/app/{organization}", get(workspaces::of_organization))
         .route("/app/{organization}/workspaces", get(workspaces::list))
         .route("/app/{organization}/changes", get(changes::list))

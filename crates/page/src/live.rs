@@ -12,7 +12,7 @@ use futures::stream::{self, StreamExt as _};
 use serde::Deserialize;
 
 use crate::log::{OfLog, stage_of};
-use crate::log_lines::{Line, Lines};
+use crate::log_lines::{Lines, markup};
 use crate::problem::Result;
 use crate::session::Visitor;
 
@@ -69,9 +69,4 @@ pub(crate) async fn log(
         }
     });
     Ok((UNBUFFERED, Sse::new(events.map(Ok::<_, Infallible>)).keep_alive(KeepAlive::default())))
-}
-
-/// Renders lines as consecutive HTML elements.
-pub(crate) fn markup(lines: &[Line]) -> String {
-    lines.iter().map(Line::element).collect()
 }

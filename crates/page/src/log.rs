@@ -10,10 +10,9 @@ use futures::stream;
 use serde::Deserialize;
 
 use crate::frame::{Frame, page};
-use crate::live::markup;
-use crate::log_lines::{Line, Lines};
+use crate::log_lines::{Line, Lines, markup};
 use crate::problem::{Problem, Result};
-use crate::run::Place;
+use crate::run_path::Place;
 use crate::session::Visitor;
 
 /// The number of bytes shown at once, which is the API's chunk size.

@@ -44,6 +44,11 @@ impl Line {
     }
 }
 
+/// Renders lines as consecutive HTML elements.
+pub(crate) fn markup(lines: &[Line]) -> String {
+    lines.iter().map(Line::element).collect()
+}
+
 /// The active SGR attributes, limited to those that Terraform and similar tools use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 struct Style {

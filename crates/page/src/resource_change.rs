@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::frame::{Frame, page};
 use crate::plan::Row;
 use crate::problem::{Problem, Result};
-use crate::run::Place;
+use crate::run_path::Place;
 use crate::session::Visitor;
 use crate::values::ValueRows;
 

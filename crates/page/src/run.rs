@@ -13,36 +13,17 @@ use serde_json::Value;
 use text::terminal;
 use wire::{ExecutedStep, PolicyResult, TaskResult};
 
-use crate::decide::Decision;
 use crate::frame::{Frame, page};
 use crate::log::Part;
 use crate::plan::{Changes, WITH_VALUES};
 use crate::problem::{Problem, Result};
+use crate::run_actions::Decision;
+use crate::run_path::Place;
 use crate::session::Visitor;
 use crate::stages::{Span, spans};
 
 /// The size of the log tail on the run page.
 const LOG: u64 = 64 * 1024;
-
-/// The path parameters of a run.
-#[derive(Debug, Clone, Deserialize)]
-pub(crate) struct Place {
-    pub(crate) organization: String,
-    pub(crate) workspace: String,
-    pub(crate) run: String,
-}
-
-impl Place {
-    /// The URL path of the run's workspace.
-    pub(crate) fn of_workspace(&self) -> String {
-        format!("/app/{}/workspaces/{}", self.organization, self.workspace)
-    }
-
-    /// The URL path of the run.
-    pub(crate) fn address(&self) -> String {
-        format!("{}/runs/{}", self.of_workspace(), self.run)
-    }
-}
 
 #[derive(Deserialize, Default)]
 pub(crate) struct Wanted {

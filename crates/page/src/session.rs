@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use askama::Template;
-use axum::extract::{Form, FromRequestParts, Path, Query, State};
+use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{Html, IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use client::{Client, ClientError};
 use jiff::Timestamp;
 use serde::Deserialize;
 use wire::{NewToken, RejectedReload};
 
-use crate::frame::{Frame, page};
+use crate::Site;
 use crate::problem::{Problem, Result};
-use crate::{Site, assets};
 
 const COOKIE: &str = "signalbox";
 /// The lifetime of a session.
@@ -84,22 +82,6 @@ impl FromRequestParts<Site> for Visitor {
     }
 }
 
-#[derive(Template)]
-#[template(path = "sign_in.html")]
-struct SignInPage {
-    next: String,
-    /// The error from the last attempt.
-    refused: Option<&'static str>,
-    /// Whether single sign-on is available.
-    has_accounts: bool,
-}
-
-impl SignInPage {
-    fn new(site: &Site, next: String, refused: Option<&'static str>) -> Self {
-        Self { next, refused, has_accounts: site.provider().is_some() }
-    }
-}
-
 #[derive(Deserialize)]
 pub(crate) struct Next {
     #[serde(default)]
@@ -111,50 +93,6 @@ pub(crate) fn own(next: &str) -> &str {
     let is_own =
         next.starts_with("/app") && !next.contains(['\\', '\n', '\r']) && !next.starts_with("/app/sign-");
     if is_own { next } else { "/app" }
-}
-
-pub(crate) async fn form(
-    State(site): State<Site>,
-    Query(Next { next }): Query<Next>,
-) -> Result<Html<String>> {
-    page(&SignInPage::new(&site, own(&next).to_owned(), None))
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Given {
-    #[serde(default)]
-    token: String,
-    #[serde(default)]
-    next: String,
-}
-
-pub(crate) async fn sign_in(State(site): State<Site>, Form(given): Form<Given>) -> Result<Response> {
-    let next = own(&given.next).to_owned();
-    match begin(&site, given.token.trim()).await? {
-        Ok(cookie) => Ok((cookie, Redirect::to(&next)).into_response()),
-        Err(refused) => {
-            let refused = SignInPage::new(&site, next, Some(refused));
-            Ok((StatusCode::UNPROCESSABLE_ENTITY, page(&refused)?).into_response())
-        }
-    }
-}
-
-/// Creates a single-use sign-in link for a bearer token, so that the user need not paste it into a browser.
-pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result<String> {
-    let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok());
-    let token = given.and_then(|given| given.strip_prefix("Bearer ")).unwrap_or_default();
-    site.client(token)?.account().await?;
-    Ok(site.invite(token.to_owned())?)
-}
-
-/// Redeems a sign-in link, and starts a session.
-pub(crate) async fn invited(State(site): State<Site>, Path(code): Path<String>) -> Result<Response> {
-    let used = "This link was already used, or is more than ten minutes old.";
-    let token = site.take_invited(&code).ok_or_else(|| Problem::not_found(used))?;
-    match begin(&site, &token).await? {
-        Ok(cookie) => Ok((cookie, Redirect::to("/app")).into_response()),
-        Err(refused) => Err(Problem::not_found(refused)),
-    }
 }
 
 pub(crate) async fn sign_out(visitor: Visitor) -> Result<Response> {
@@ -208,16 +146,6 @@ pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCooki
     })?;
     cookie.set_sensitive(true);
     Ok([(header::SET_COOKIE, cookie)])
-}
-
-/// Builds the layout of a page outside any organization.
-pub(crate) fn frame_of(visitor: &Visitor, part: &'static str) -> Frame {
-    Frame {
-        user: visitor.name.clone(),
-        organization: None,
-        part,
-        rejected_reload: visitor.rejected_reload.clone(),
-    }
 }
 
 #[cfg(test)]

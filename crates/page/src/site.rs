@@ -66,7 +66,7 @@ pub struct MadeToken {
 struct Inner {
     accounts: Arc<dyn Accounts>,
     #[cfg(feature = "oidc")]
-    described: crate::account::Described,
+    described: crate::discovery_cache::Described,
     /// The in-process API client, without a user's token.
     client: Client,
     /// The tokens behind outstanding sign-in links.
@@ -92,7 +92,7 @@ impl Site {
         Self(Arc::new(Inner {
             accounts,
             #[cfg(feature = "oidc")]
-            described: crate::account::Described::default(),
+            described: crate::discovery_cache::Described::default(),
             client,
             invited: Codes::new(),
             consents: Codes::new(),
@@ -110,7 +110,7 @@ impl Site {
     }
 
     #[cfg(feature = "oidc")]
-    pub(crate) fn described(&self) -> &crate::account::Described {
+    pub(crate) fn described(&self) -> &crate::discovery_cache::Described {
         &self.0.described
     }
 

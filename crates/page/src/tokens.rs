@@ -7,9 +7,9 @@ use client::{ClientError, Page};
 use serde::Deserialize;
 use wire::{NewToken, Token};
 
-use crate::frame::{Frame, page};
+use crate::frame::{Frame, frame_of, page};
 use crate::problem::Result;
-use crate::session::{Visitor, frame_of};
+use crate::session::Visitor;
 
 #[derive(Template)]
 #[template(path = "tokens.html")]

@@ -10,10 +10,10 @@ use lifecycle::{State, wire as status};
 use serde::Deserialize;
 use wire::{Project, WorkspaceCounts};
 
-use crate::frame::{Frame, page};
+use crate::frame::{Frame, frame_of, page};
 use crate::parts::Pages;
 use crate::problem::Result;
-use crate::session::{Visitor, frame_of};
+use crate::session::Visitor;
 use crate::sorting::Heading;
 use crate::workspace_head::can_create_in;
 

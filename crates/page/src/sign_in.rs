@@ -1,0 +1,72 @@
+//! Sign-in with a token or a single-use link.
+
+use askama::Template;
+use axum::extract::{Form, Path, Query, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use serde::Deserialize;
+
+use crate::frame::page;
+use crate::problem::{Problem, Result};
+use crate::session::{Next, begin, own};
+use crate::{Site, assets};
+
+#[derive(Template)]
+#[template(path = "sign_in.html")]
+struct SignInPage {
+    next: String,
+    /// The error from the last attempt.
+    refused: Option<&'static str>,
+    /// Whether single sign-on is available.
+    has_accounts: bool,
+}
+
+impl SignInPage {
+    fn new(site: &Site, next: String, refused: Option<&'static str>) -> Self {
+        Self { next, refused, has_accounts: site.provider().is_some() }
+    }
+}
+
+pub(crate) async fn form(
+    State(site): State<Site>,
+    Query(Next { next }): Query<Next>,
+) -> Result<Html<String>> {
+    page(&SignInPage::new(&site, own(&next).to_owned(), None))
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Given {
+    #[serde(default)]
+    token: String,
+    #[serde(default)]
+    next: String,
+}
+
+pub(crate) async fn submit(State(site): State<Site>, Form(given): Form<Given>) -> Result<Response> {
+    let next = own(&given.next).to_owned();
+    match begin(&site, given.token.trim()).await? {
+        Ok(cookie) => Ok((cookie, Redirect::to(&next)).into_response()),
+        Err(refused) => {
+            let refused = SignInPage::new(&site, next, Some(refused));
+            Ok((StatusCode::UNPROCESSABLE_ENTITY, page(&refused)?).into_response())
+        }
+    }
+}
+
+/// Creates a single-use sign-in link for a bearer token, so that the user need not paste it into a browser.
+pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result<String> {
+    let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok());
+    let token = given.and_then(|given| given.strip_prefix("Bearer ")).unwrap_or_default();
+    site.client(token)?.account().await?;
+    Ok(site.invite(token.to_owned())?)
+}
+
+/// Redeems a sign-in link, and starts a session.
+pub(crate) async fn invited(State(site): State<Site>, Path(code): Path<String>) -> Result<Response> {
+    let used = "This link was already used, or is more than ten minutes old.";
+    let token = site.take_invited(&code).ok_or_else(|| Problem::not_found(used))?;
+    match begin(&site, &token).await? {
+        Ok(cookie) => Ok((cookie, Redirect::to("/app")).into_response()),
+        Err(refused) => Err(Problem::not_found(refused)),
+    }
+}
