@@ -6,8 +6,7 @@ use std::time::Duration;
 use clap_complete::engine::CompletionCandidate;
 use client::{Client, RunFilter};
 
-use super::args::DEFAULT_ADDRESS;
-use super::credentials::Credentials;
+use super::credentials::{Credentials, DEFAULT_ADDRESS};
 
 /// How long a completion waits for the daemon.
 const PATIENCE: Duration = Duration::from_secs(2);

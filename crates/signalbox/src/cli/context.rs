@@ -3,8 +3,8 @@
 use client::Client;
 use futures::FutureExt as _;
 
-use super::args::{DEFAULT_ADDRESS, Global};
-use super::credentials::Credentials;
+use super::args::Global;
+use super::credentials::{Credentials, DEFAULT_ADDRESS};
 use super::failure::Failure;
 use super::output::Output;
 

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::failure::Failure;
 
+/// The daemon's default address.
+pub(crate) const DEFAULT_ADDRESS: &str = "http://127.0.0.1:8080";
+
 /// The contents of the credentials file.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Credentials {

@@ -8,10 +8,10 @@ use super::args::LogsArgs;
 use super::context::Context;
 use super::failure::{Exit, Failure};
 use super::follow::{self, Answer, Options};
-use super::terminal;
+use super::{names, terminal};
 
 pub(crate) async fn run(mut args: LogsArgs, context: &Context) -> Result<Exit, Failure> {
-    args.run.resolve(context).await?;
+    names::resolve_run(&mut args.run, context).await?;
     let id = &args.run.run;
     match (args.follow, args.stage) {
         (true, None) => {

@@ -76,10 +76,10 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, Parser as _};
 use tracing_subscriber::filter::LevelFilter;
 
-use self::sentinel::SentinelCommand;
-use args::{Cli, Command, DEFAULT_ADDRESS, Global, with_scheme};
+use args::sentinel::SentinelCommand;
+use args::{Cli, Command, Global, with_scheme};
 use context::{Context, run_async};
-use credentials::Credentials;
+use credentials::{Credentials, DEFAULT_ADDRESS};
 use failure::{Exit, Failure};
 use output::Output;
 use text::time;

@@ -2,6 +2,7 @@
 
 use client::{ClientError, Run, RunFilter, Workspace};
 
+use super::args::RunArg;
 use super::context::Context;
 use super::failure::Failure;
 use super::terminal;
@@ -14,17 +15,10 @@ const RUN_ID_LENGTH: usize = 20;
 const SEARCHED: usize = 1000;
 const PAGE_SIZE: u32 = 100;
 
-/// Checks that `text` has the syntax of a run ID, an ID prefix or a workspace name.
-pub(crate) fn means_run(text: &str) -> Result<String, String> {
-    let is_name = !text.is_empty()
-        && !text.starts_with('-')
-        && text.chars().all(|char| char.is_ascii_alphanumeric() || char == '-' || char == '_');
-    if is_name && text != "run-" {
-        Ok(text.to_owned())
-    } else {
-        Err("expected the id of a run (run-CZcmD7eagjhyX1vN) or the start of it, a workspace, or `latest`"
-            .to_owned())
-    }
+/// Replaces a run argument with the full run ID.
+pub(crate) async fn resolve_run(argument: &mut RunArg, context: &Context) -> Result<(), Failure> {
+    argument.run = run_id(&argument.run, context).await?;
+    Ok(())
 }
 
 /// Resolves a run selector to an ID. A workspace name selects its current run, or else its newest.
@@ -122,19 +116,4 @@ pub(crate) fn one_of<T>(
         };
         Failure::refused(format!("there is no {what} named {name}"), help)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn run_selector_syntax_is_validated() {
-        for text in ["run-CZcmD7eagjhyX1vN", "run-CZ", "latest", "network-prod", "a_b"] {
-            assert_eq!(means_run(text).as_deref(), Ok(text));
-        }
-        for text in ["", "run-", "run-../../x", "a b", "-x", "a/b", "ä"] {
-            assert!(means_run(text).is_err(), "{text}");
-        }
-    }
 }

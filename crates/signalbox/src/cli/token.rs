@@ -28,16 +28,6 @@ pub(crate) fn generate() -> Result<String, Failure> {
     engine::new_token().map_err(Failure::Local)
 }
 
-/// Validates a user name for the config file.
-pub(crate) fn user_name(text: &str) -> Result<String, String> {
-    let fits = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    if !text.is_empty() && !text.starts_with('-') && text.bytes().all(fits) {
-        Ok(text.to_owned())
-    } else {
-        Err("a name has letters, digits, `-` and `_`, and does not begin with `-`".to_owned())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -123,7 +123,7 @@ fn code_of(status: ExitStatus) -> u8 {
 
 /// Whether to restart the daemon: not after a stop signal, a clean exit or a startup error.
 fn may_start_again(status: u8, is_stopping: bool) -> bool {
-    !is_stopping && status != 0 && status != super::serve::CAN_NOT_START
+    !is_stopping && status != 0 && status != super::CAN_NOT_START
 }
 
 #[cfg(test)]

@@ -32,6 +32,9 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use url::Url;
 
+/// Exit status of a daemon that could not start: bad configuration, a port or a data directory in use.
+const CAN_NOT_START: u8 = 2;
+
 /// A daemon that runs in this process.
 pub(crate) struct Daemon {
     engine: Engine,

@@ -11,11 +11,8 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use super::config_files::ConfigFiles;
 use super::environment::warn_about_surroundings;
 use super::follower::Follower;
-use super::{Daemon, Role, container_init, metrics, notify_systemd, reload};
+use super::{CAN_NOT_START, Daemon, Role, container_init, metrics, notify_systemd, reload};
 use crate::cli::credentials;
-
-/// Exit status of a daemon that could not start: bad configuration, a port or a data directory in use.
-pub(super) const CAN_NOT_START: u8 = 2;
 
 /// Runs the daemon until SIGINT or SIGTERM. `colour` applies to config diagnostics.
 ///

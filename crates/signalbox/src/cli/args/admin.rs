@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 
 use super::CONFIG_FILE;
+use super::terraform::TerraformCommand;
 use crate::cli::failure::Failure;
-use crate::cli::terraform::TerraformCommand;
-use crate::cli::token;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdminCommand {
@@ -172,7 +171,7 @@ pub(crate) struct InitArgs {
     #[arg(long)]
     pub(crate) ignore_atlantis: bool,
     /// Your user name in Signalbox. Default: your account name
-    #[arg(long, value_name = "NAME", value_parser = token::user_name)]
+    #[arg(long, value_name = "NAME", value_parser = user_name)]
     pub(crate) user: Option<String>,
     /// The file to write. Default: signalbox.hcl in the directory
     #[arg(long, short, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -223,7 +222,7 @@ pub(crate) enum TokenCommand {
     /// The token is shown once and is not stored; the config file contains only its digest.
     New {
         /// Name of the user, or of the agent pool
-        #[arg(value_parser = token::user_name)]
+        #[arg(value_parser = user_name)]
         user: String,
         /// Create the token for an agent pool
         #[arg(long)]
@@ -266,4 +265,14 @@ pub(crate) enum EncryptionCommand {
         #[command(flatten)]
         config: ConfigFile,
     },
+}
+
+/// Validates a user name for the config file.
+fn user_name(text: &str) -> Result<String, String> {
+    let fits = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+    if !text.is_empty() && !text.starts_with('-') && text.bytes().all(fits) {
+        Ok(text.to_owned())
+    } else {
+        Err("a name has letters, digits, `-` and `_`, and does not begin with `-`".to_owned())
+    }
 }

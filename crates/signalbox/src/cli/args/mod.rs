@@ -5,12 +5,17 @@ pub(crate) mod admin;
 pub(crate) mod api;
 pub(crate) mod audit;
 pub(crate) mod change;
+mod duration;
 pub(crate) mod import;
 pub(crate) mod manage;
 pub(crate) mod module;
 #[cfg(all(test, daemon))]
 mod reference;
 mod run;
+pub(crate) mod sentinel;
+pub(crate) mod state_filter;
+#[cfg(daemon)]
+pub(crate) mod terraform;
 pub(crate) mod vcs;
 pub(crate) mod workspace;
 
@@ -19,10 +24,10 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
 
-pub(crate) use run::{ActionArgs, ListArgs, LogsArgs, RetryArgs, RunCommand, StartArgs};
+pub(crate) use run::{ActionArgs, ListArgs, LogsArgs, RetryArgs, RunArg, RunCommand, StartArgs};
 
 use super::complete;
-use super::sentinel::SentinelCommand;
+use sentinel::SentinelCommand;
 
 const GETTING_STARTED: &str = if cfg!(daemon) {
     "\
@@ -113,9 +118,6 @@ pub(crate) fn with_scheme(address: &str) -> String {
         _ => format!("https://{address}"),
     }
 }
-
-/// The daemon's default address.
-pub(crate) const DEFAULT_ADDRESS: &str = "http://127.0.0.1:8080";
 
 /// Returns the argument, or else the environment variable. An empty value counts as unset.
 pub(crate) fn given(argument: Option<&str>, variable: &str) -> Option<String> {

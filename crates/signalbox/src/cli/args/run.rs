@@ -7,11 +7,9 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
 use client::{NewRun, PlanOptions, RunSearch};
 
-use super::super::context::Context;
-use super::super::failure::Failure;
-use super::super::run::StateFilter;
 use super::super::sort::Sort;
-use super::super::{complete, names, variable};
+use super::super::{complete, variable};
+use super::state_filter::StateFilter;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunCommand {
@@ -243,16 +241,8 @@ impl ListArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RunArg {
     /// A run ID or ID prefix, a workspace name (for its current run), or `latest`
-    #[arg(value_name = "RUN", value_parser = names::means_run, add = ArgValueCompleter::new(complete::runs))]
+    #[arg(value_name = "RUN", value_parser = means_run, add = ArgValueCompleter::new(complete::runs))]
     pub(crate) run: String,
-}
-
-impl RunArg {
-    /// Replaces the argument with the full run ID.
-    pub(crate) async fn resolve(&mut self, context: &Context) -> Result<(), Failure> {
-        self.run = names::run_id(&self.run, context).await?;
-        Ok(())
-    }
 }
 
 #[derive(Debug, Clone, Args)]
@@ -304,4 +294,32 @@ fn not_blank(text: &str) -> Result<String, &'static str> {
         .filter(|key| !key.trim().is_empty())
         .map(|_| text.to_owned())
         .ok_or("the tag is empty")
+}
+
+/// Checks that `text` has the syntax of a run ID, an ID prefix or a workspace name.
+pub(super) fn means_run(text: &str) -> Result<String, String> {
+    let is_name = !text.is_empty()
+        && !text.starts_with('-')
+        && text.chars().all(|char| char.is_ascii_alphanumeric() || char == '-' || char == '_');
+    if is_name && text != "run-" {
+        Ok(text.to_owned())
+    } else {
+        Err("expected the id of a run (run-CZcmD7eagjhyX1vN) or the start of it, a workspace, or `latest`"
+            .to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn run_selector_syntax_is_validated() {
+        for text in ["run-CZcmD7eagjhyX1vN", "run-CZ", "latest", "network-prod", "a_b"] {
+            assert_eq!(means_run(text).as_deref(), Ok(text));
+        }
+        for text in ["", "run-", "run-../../x", "a b", "-x", "a/b", "ä"] {
+            assert!(means_run(text).is_err(), "{text}");
+        }
+    }
 }

@@ -8,8 +8,7 @@ mod start;
 use super::args::RunCommand;
 use super::context::Context;
 use super::failure::{Exit, Failure};
-
-pub(crate) use list::StateFilter;
+use super::names;
 
 pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, Failure> {
     match command {
@@ -17,12 +16,12 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
         RunCommand::List(args) => list::run(&args, context).await,
         RunCommand::Show { mut run } => {
-            run.resolve(context).await?;
+            names::resolve_run(&mut run, context).await?;
             show::run(&run.run, context).await
         }
         RunCommand::Confirm { mut action, yes, follow } => {
             let meant = action.run.run.clone();
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             // The name may resolve to a different run than the one that the user reviewed.
             if !context.output.can_ask && !yes && !meant.starts_with("run-") {
                 return Err(Failure::refused(
@@ -37,11 +36,11 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             Box::pin(act::confirm(&action, yes, follow, context)).await
         }
         RunCommand::Discard { mut action } => {
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             act::discard(&action, context).await
         }
         RunCommand::Cancel { mut action, force } => {
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             if force {
                 act::force_cancel(&action, context).await
             } else {
@@ -49,15 +48,15 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             }
         }
         RunCommand::ForceExecute { mut action } => {
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             act::force_execute(&action, context).await
         }
         RunCommand::Release { mut action } => {
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             act::release(&action, context).await
         }
         RunCommand::Override { mut action, follow } => {
-            action.run.resolve(context).await?;
+            names::resolve_run(&mut action.run, context).await?;
             act::override_policies(&action, follow, context).await
         }
     }

@@ -52,7 +52,7 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
 
 pub(super) async fn retry(mut args: RetryArgs, context: &Context) -> Result<Exit, Failure> {
     let variables = variable::together(&args.var_file, &args.var)?;
-    args.run.resolve(context).await?;
+    names::resolve_run(&mut args.run, context).await?;
     let earlier = context.client.run(&args.run.run).await?;
     let workspace = names::workspace(earlier.workspace_name.as_deref().unwrap_or_default(), context).await?;
     let run = context.client.retry_run(&earlier, &variables.values, variables.command_line).await?;

@@ -11,8 +11,8 @@ use sentinel::set::{
 use sentinel::{Data, Error, ErrorKind, Evaluation, Evaluator, Outcome, Policy};
 use serde_json::{Value as Json, json};
 
-use super::args::ApplyArgs;
 use super::local::{self, BesideOrHere, DeskFiles, DeskHost};
+use crate::cli::args::sentinel::ApplyArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
 use crate::cli::paint;

@@ -8,7 +8,7 @@ use std::path::Path;
 use sentinel::format;
 use serde_json::{Map, json};
 
-use super::args::FmtArgs;
+use crate::cli::args::sentinel::FmtArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
 use crate::cli::terminal;

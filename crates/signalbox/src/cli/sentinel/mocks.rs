@@ -10,7 +10,7 @@ use sentinel::set::require_plan;
 use sentinel::terraform::{DocumentError, Documents, Mocks, mocks, read_document, run_of_plan};
 use serde_json::json;
 
-use super::args::MocksArgs;
+use crate::cli::args::sentinel::MocksArgs;
 use crate::cli::context::Context;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;

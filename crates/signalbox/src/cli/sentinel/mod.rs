@@ -4,18 +4,15 @@
 //! sources and the hosts allowed by `--http-host`.
 
 mod apply;
-mod args;
-mod duration;
 mod fmt;
 mod git;
 mod local;
 pub(super) mod mocks;
 mod test;
 
+use super::args::sentinel::SentinelCommand;
 use super::failure::{Exit, Failure};
 use super::output::Output;
-
-pub(crate) use args::SentinelCommand;
 
 pub(crate) fn run(command: &SentinelCommand, output: Output) -> Result<Exit, Failure> {
     match command {

@@ -5,8 +5,8 @@ use std::num::NonZeroUsize;
 use sentinel::set::Files as _;
 use sentinel::testing::{Status, TestOptions, TestReport, run_tests};
 
-use super::args::TestArgs;
 use super::local::{self, DeskFiles, DeskHost};
+use crate::cli::args::sentinel::TestArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
 use crate::cli::paint::{self, Paint};
