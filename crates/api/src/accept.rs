@@ -29,7 +29,7 @@ where
         let slot = slot(&slots, most).await;
         let (stream, _) = accept(listener).await;
         let handled = handle(stream);
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let _held = slot;
             handled.await;
         });

@@ -86,7 +86,7 @@ pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<
         return log.read(offset, limit).map(Bytes::from);
     }
     let log = Arc::clone(log);
-    let read = tasks::spawn_blocking(move || log.read(offset, limit).map(Bytes::from));
+    let read = tokio::task::spawn_blocking(move || log.read(offset, limit).map(Bytes::from));
     read.await.map_err(io::Error::other)?
 }
 

@@ -187,7 +187,7 @@ async fn serve_within(
             let Some(counted) = addresses.count(address.ip(), most.of_one) else {
                 tracing::debug!(%address, "an address has reached its connection limit");
                 if let Ok(place) = told.clone().try_acquire_owned() {
-                    tasks::spawn(async move {
+                    tokio::spawn(async move {
                         let _held = (slot, place);
                         answer_in_clear(stream, "503 Service Unavailable", TOO_MANY, BREATH).await;
                     });
@@ -196,7 +196,7 @@ async fn serve_within(
             };
             let (service, http, watcher) = (service.clone(), http.clone(), graceful.watcher());
             let (shutdown, tls) = (shutdown.clone(), tls.clone());
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 let _held: (Option<OwnedSemaphorePermit>, Counted) = (slot, counted);
                 let first = tokio::time::timeout(silence.before_first, first_byte(&stream));
                 // Clients open connections in advance. Unused ones must not delay shutdown.

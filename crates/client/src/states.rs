@@ -90,7 +90,7 @@ impl Client {
     ) -> Result<StateVersion, ClientError> {
         let unreadable = |why: io::Error| ClientError::File { path: file.to_owned(), why: why.to_string() };
         let path = file.to_owned();
-        let summed = tasks::spawn_blocking(move || {
+        let summed = tokio::task::spawn_blocking(move || {
             let mut file = std::fs::File::open(path)?;
             let mut sum = Summed(Md5::new());
             let length = io::copy(&mut file, &mut sum)?;

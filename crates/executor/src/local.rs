@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use tasks::spawn_blocking;
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Interest};
 use tokio::net::UnixStream;
 use tokio::process::Command;
+use tokio::task::spawn_blocking;
 
 use crate::control::{self, Reply, Request};
 use crate::directory::{Directory, read_versioned, replace};
@@ -67,7 +67,7 @@ impl LocalExecutor {
     /// Spawns a standby executor to hide process startup time from the next launch. Requires a Tokio runtime.
     pub fn stand_by(&self) {
         let (standby, command) = (self.standby.clone(), self.command());
-        tasks::spawn(async move { standby.refill(command) });
+        tokio::spawn(async move { standby.refill(command) });
     }
 
     fn command(&self) -> Command {

@@ -37,7 +37,9 @@ impl Mirror {
 
     async fn remove(&self) -> Result<(), Error> {
         let path = self.path().to_owned();
-        tasks::spawn_blocking(move || files::remove_tree(&path)).await.map_err(std::io::Error::from)??;
+        tokio::task::spawn_blocking(move || files::remove_tree(&path))
+            .await
+            .map_err(std::io::Error::from)??;
         Ok(())
     }
 

@@ -22,7 +22,7 @@ impl Places {
     /// Cleanup retries after a failure.
     pub(crate) async fn leave(&self, run_dir: RunDir) {
         let _taking = self.taking.lock().await;
-        let left = tasks::spawn_blocking(move || run_dir.leave_place()).await;
+        let left = tokio::task::spawn_blocking(move || run_dir.leave_place()).await;
         if let Ok(Err(error)) = left {
             tracing::debug!(%error, "can't release the working directory of a finished run yet");
         }

@@ -373,7 +373,7 @@ impl RunDir {
     /// [`clean_up`](Self::clean_up) on a thread that may block: a working directory can hold hundreds of megabytes of
     /// providers.
     pub async fn clean_up_in_background(self, logs: BTreeSet<Stage>) -> io::Result<()> {
-        tasks::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
+        tokio::task::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
     }
 
     /// Like [`clean_up`](Self::clean_up), but also removes claims, results and logs unless a state is retained.
@@ -441,7 +441,7 @@ fn remove(path: &Path) -> io::Result<()> {
 /// Opens a run's file on the blocking pool. The run's code may have replaced it with any file type.
 pub async fn open_file(path: &Path) -> io::Result<files::Found> {
     let path = path.to_owned();
-    tasks::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
+    tokio::task::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
 }
 
 #[cfg(test)]

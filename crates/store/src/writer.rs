@@ -137,7 +137,7 @@ impl Writer {
         let (queue, requests) = mpsc::channel(QUEUE);
         let (close, closing) = watch::channel(false);
         let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             tokio::select! {
                 () = serve(db, requests, &shared) => {}
                 never = shared.primary.watch() => match never {},

@@ -140,7 +140,7 @@ async fn download(on: OnAgent, ask: Ask) -> Result<Raw<Binary>> {
                 (&file).take(256 << 10).read_to_end(&mut piece)?;
                 Ok::<_, io::Error>((!piece.is_empty()).then_some((piece, file)))
             };
-            tasks::spawn_blocking(read).await.map_err(io::Error::other)?
+            tokio::task::spawn_blocking(read).await.map_err(io::Error::other)?
         })),
     };
     Ok(Raw::with(body, []))

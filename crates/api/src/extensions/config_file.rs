@@ -33,7 +33,8 @@ pub(super) async fn status(on: OnDaemon, _: Ask) -> Result<Plain<ConfigStatus>> 
 pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Plain<ConfigPreview>> {
     let engine = on.reader.api.engine();
     let (running, candidate) = (engine.config(), ask.body.candidate.map(Snapshot));
-    let loading = tasks::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
+    let loading =
+        tokio::task::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
     let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
     let new = match loaded {
         Ok(new) => Arc::new(new),
@@ -46,7 +47,7 @@ pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Pl
     };
     let mut preview = ConfigPreview::default();
     preview.workspaces = effects(&synced);
-    let changes = tasks::spawn_blocking(move || match candidate {
+    let changes = tokio::task::spawn_blocking(move || match candidate {
         None if synced.renamed.is_empty() => running.changes(&new),
         _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
     });
@@ -137,7 +138,7 @@ impl Body for ConfigDiffRequest {
         let (head, body) = request.into_parts();
         let bytes = spool::receive(&head.headers, body, CANDIDATE, Vec::new()).await?;
         let _share = api.budget().take(3 * bytes.len() as u64).await?;
-        let parsed = tasks::spawn_blocking(move || serde_json::from_slice(&bytes));
+        let parsed = tokio::task::spawn_blocking(move || serde_json::from_slice(&bytes));
         parsed
             .await
             .map_err(io::Error::other)?

@@ -78,7 +78,7 @@ where
     let (sender, receiver) = mpsc::channel(WAITING);
     let shutdown = api.shutdown().clone();
     let work = work(Outlet(sender.clone()));
-    tasks::spawn(async move {
+    tokio::spawn(async move {
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = sender.closed() => {}

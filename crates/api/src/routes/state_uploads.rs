@@ -49,7 +49,7 @@ async fn create(on: OnWorkspace, ask: Ask<StateBody>) -> Result<Created<One<Stat
         let decoded = io::copy(&mut DecoderReader::new(state.as_bytes(), &BASE64_STANDARD), &mut scratch);
         (decoded, scratch.into.finish(), text::hex(&scratch.sum.finalize()))
     };
-    let (decoded, state, sum) = tasks::spawn_blocking(decode).await.map_err(io::Error::other)?;
+    let (decoded, state, sum) = tokio::task::spawn_blocking(decode).await.map_err(io::Error::other)?;
     budget::give_back();
     decoded.map_err(|error| match error.kind() {
         io::ErrorKind::InvalidData => {
@@ -93,7 +93,7 @@ async fn received(api: &ApiState, ask: Ask<Upload>) -> Result<(Blob, String)> {
     let received = spool::receive(&ask.headers, ask.body.0, limits, into).await;
     let Summed { into, sum } =
         received.map_err(|error| error.limited_by("max_state_size").in_status_line())?;
-    let state = tasks::spawn_blocking(|| into.finish()).await.map_err(io::Error::other)??;
+    let state = tokio::task::spawn_blocking(|| into.finish()).await.map_err(io::Error::other)??;
     Ok((state, text::hex(&sum.finalize())))
 }
 

@@ -38,7 +38,7 @@ impl Actor for Run {
         let wake = Arc::new(Notify::new());
         let driving = tokio::spawn(Driver::new(context, run, mode, wake.clone()).drive());
         let driver = driving.abort_handle();
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let ended = driving.await;
             // The actor may have stopped already.
             let _ = myself.send_message(RunMessage::Ended(ended));

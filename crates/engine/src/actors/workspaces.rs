@@ -83,8 +83,8 @@ impl Actor for Workspaces {
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
         let listeners = [
-            tasks::spawn(listen(changes, myself.clone())).abort_handle(),
-            tasks::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
+            tokio::spawn(listen(changes, myself.clone())).abort_handle(),
+            tokio::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
         ];
         let of_workspaces = context.clone();
         let children = Children::new("workspace actor", POLICY, move |workspace: &WorkspaceId, _| {
@@ -110,7 +110,7 @@ impl Actor for Workspaces {
         state: &mut WorkspacesState,
     ) -> Result<(), ActorProcessingErr> {
         state.reconcile(&myself).await?;
-        tasks::spawn(clean_up_after_final_runs(state.context.clone()));
+        tokio::spawn(clean_up_after_final_runs(state.context.clone()));
         Ok(())
     }
 
@@ -150,7 +150,7 @@ impl Actor for Workspaces {
             }
             WorkspacesMessage::Restart(restart) => {
                 // The workspace's run actors died with it, possibly before cleaning up.
-                tasks::spawn(clean_up_after_final_runs(state.context.clone()));
+                tokio::spawn(clean_up_after_final_runs(state.context.clone()));
                 state.children.restart(&myself, restart).await
             }
         }
@@ -203,10 +203,10 @@ impl WorkspacesState {
             self.cleaned_up_at = Instant::now();
             if self.context.sweeps {
                 let context = self.context.clone();
-                tasks::spawn(async move { search_index::update(&context).await });
+                tokio::spawn(async move { search_index::update(&context).await });
             }
             if !self.context.unclean.is_empty() {
-                tasks::spawn(clean_up_again(self.context.clone()));
+                tokio::spawn(clean_up_again(self.context.clone()));
             }
         }
         if self.context.sweeps
@@ -215,7 +215,7 @@ impl WorkspacesState {
         {
             self.swept_at = Some(Instant::now());
             let context = self.context.clone();
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 if let Err(error) = sweep(context).await {
                     tracing::error!(%error, "can't remove expired data; trying again in an hour");
                 }

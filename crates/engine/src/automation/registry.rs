@@ -281,7 +281,7 @@ impl Sweeper {
         self.unused = unused;
         for (_, key) in mirrors {
             let path = mirror_path(&context.data_dir, &key);
-            if let Ok(Err(error)) = tasks::spawn_blocking(move || files::remove_tree(&path)).await {
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || files::remove_tree(&path)).await {
                 tracing::warn!(%error, key, "cannot remove an unused mirror");
             }
         }

@@ -73,7 +73,7 @@ impl Actor for FollowUp {
         myself: ActorRef<Self::Msg>,
         context: Self::Arguments,
     ) -> Result<FollowUpState, ActorProcessingErr> {
-        let listener = tasks::spawn(listen(context.store.changes(), myself.clone())).abort_handle();
+        let listener = tokio::spawn(listen(context.store.changes(), myself.clone())).abort_handle();
         myself.send_message(FollowUpMessage::Look)?;
         myself.send_interval(LOOK_EVERY, || FollowUpMessage::Look);
         Ok(FollowUpState { context, sending: HashSet::new(), listener })
@@ -176,7 +176,7 @@ impl FollowUpState {
         for delivery in due {
             self.sending.insert(delivery.id.clone());
             let (context, myself) = (self.context.clone(), myself.clone());
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 let id = delivery.id.clone();
                 if let Err(error) = deliver(&context, delivery).await {
                     tracing::error!(%error, "can't record a notification's delivery; it will be sent again");

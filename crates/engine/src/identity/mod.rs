@@ -120,7 +120,7 @@ async fn read_or_make(context: &Context) -> Result<Signer, Refusal> {
     let kept = match known {
         Some(kept) => kept,
         None => {
-            let made = tasks::spawn_blocking(Signer::generate).await;
+            let made = tokio::task::spawn_blocking(Signer::generate).await;
             let text = made.map_err(|error| error.to_string()).flatten();
             let key = context.hide(&text.map_err(Refusal::Conflict)?).await?;
             let organization = OrganizationId::OF_FILE;

@@ -72,7 +72,7 @@ pub(crate) async fn keep(
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
-                let masked = tasks::spawn_blocking(masked).await.map_err(io::Error::other);
+                let masked = tokio::task::spawn_blocking(masked).await.map_err(io::Error::other);
                 masked.flatten().map_err(|error| StageError::file("write", &path, &error))?;
             }
             let kept = context.store.blobs().adopt_file(path).await?;

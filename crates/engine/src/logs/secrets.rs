@@ -81,7 +81,7 @@ pub(crate) async fn remember(
         return Ok(());
     }
     let json = context.store.blobs().read(json).await?;
-    let filtered = tasks::spawn_blocking(move || {
+    let filtered = tokio::task::spawn_blocking(move || {
         texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&json)));
         texts
     });

@@ -90,7 +90,7 @@ impl Engine {
         let by = &version.data.announced_by;
         self.authorize_in_organization(by, version.organization, OrganizationRights::MANAGE_POLICIES)?;
         let limits = self.context.configuration_limits();
-        let examined = tasks::spawn_blocking(move || {
+        let examined = tokio::task::spawn_blocking(move || {
             let found = source::examine(archive.reader(), limits).map_err(|error| error.to_string());
             (archive, found)
         });

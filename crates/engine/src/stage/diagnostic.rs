@@ -51,7 +51,7 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
         let length = log.len(true)?;
         log.read(length.saturating_sub(TAIL), TAIL)
     };
-    let tail = tasks::spawn_blocking(read).await.ok()?.ok()?;
+    let tail = tokio::task::spawn_blocking(read).await.ok()?.ok()?;
     first(&String::from_utf8_lossy(&tail))
 }
 

@@ -62,7 +62,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     open_needed(&run_dir.plan())?;
     let mut file = open_needed(&path)?;
     // A large plan has tens of megabytes.
-    let read = tasks::spawn_blocking(move || {
+    let read = tokio::task::spawn_blocking(move || {
         let mut json = Vec::new();
         file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
         let plan = Summary::of(&json).map_err(|error| StageError::Impossible(error.to_string()))?;
@@ -120,5 +120,5 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
         }
         executor::sync_together(&files).map_err(cannot)
     };
-    tasks::spawn_blocking(flush).await.map_err(|error| StageError::broken_off(&error))?
+    tokio::task::spawn_blocking(flush).await.map_err(|error| StageError::broken_off(&error))?
 }

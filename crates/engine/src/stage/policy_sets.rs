@@ -101,7 +101,7 @@ async fn unpack_into(
             false => StageError::Impossible(error.to_string()),
         })
     };
-    tasks::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }
 
 /// Writes the set's policies and their manifest. Returns whether there were any.

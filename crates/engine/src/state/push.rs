@@ -67,7 +67,7 @@ impl Engine {
         let directory = path.join(working_directory);
         let dialect =
             self.context.runner.programs().expected(&engine, self.context.runner.host()).await.dialect();
-        let kept = tasks::spawn_blocking(move || source::kept_in(&directory, dialect)).await;
+        let kept = tokio::task::spawn_blocking(move || source::kept_in(&directory, dialect)).await;
         Ok(match kept {
             Ok(Some(StateKept::ByBackend { kind })) => Some(StateKeeper::Backend(kind)),
             // An unreadable configuration is reported by the next run.
@@ -151,7 +151,7 @@ impl Engine {
     /// # Errors
     /// [`Refusal::Invalid`] if the content is not JSON.
     pub async fn keep_state_json(&self, id: StateVersionId, json: Blob) -> Result<(), Refusal> {
-        let parsed = tasks::spawn_blocking(move || {
+        let parsed = tokio::task::spawn_blocking(move || {
             let reader = BufReader::with_capacity(64 * 1024, json.reader());
             let parsed = serde_json::from_reader::<_, serde::de::IgnoredAny>(reader);
             parsed.map(|_| json)
@@ -209,7 +209,7 @@ impl Engine {
         at: At,
     ) -> Result<(StateMeta, PutBlob), Refusal> {
         let invalid = |pointer, detail: String| Refusal::Invalid { pointer, detail };
-        let read = tasks::spawn_blocking(move || {
+        let read = tokio::task::spawn_blocking(move || {
             let meta = check_state(&state, Path::new("the uploaded state"));
             (meta, state)
         });
@@ -240,7 +240,7 @@ impl Engine {
     /// Copies the state with a different serial.
     async fn with_serial(&self, state: Blob, serial: u64) -> Result<Blob, Refusal> {
         let mut copy = self.context.store.blobs().scratch();
-        let copied = tasks::spawn_blocking(move || {
+        let copied = tokio::task::spawn_blocking(move || {
             copy_with_serial(state.reader(), serial, &mut copy)?;
             copy.finish().map_err(std::io::Error::other)
         });

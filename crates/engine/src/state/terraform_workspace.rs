@@ -44,7 +44,7 @@ pub(crate) async fn choose(
         (None, _) => return Ok(named),
     };
     let root = source.join(&settings.working_directory);
-    let read = tasks::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
+    let read = tokio::task::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
     Ok(match read.await.map_err(|error| StageError::broken_off(&error))? {
         Some(true) => named,
         Some(false) | None => TerraformWorkspace::Established("default".to_owned()),
@@ -69,7 +69,7 @@ async fn unpack(store: &Store, run: &Run, into: &Path) -> Result<(), StageError>
     let digest = store.configuration_version(run.id.sibling()).await?.digest();
     let archive = store.blobs().open(digest.ok_or_else(|| unknown("its configuration was deleted"))?).await?;
     let into = into.to_owned();
-    let unpacked = tasks::spawn_blocking(move || {
+    let unpacked = tokio::task::spawn_blocking(move || {
         let emptied = files::remove_tree(&into).and_then(|()| std::fs::create_dir_all(&into));
         emptied.map_err(|error| StageError::file("create", &into, &error))?;
         source::unpack(archive.reader(), &into, Limits::default())

@@ -89,7 +89,8 @@ pub(super) fn of_terraform(
 /// Whether a directory can be shown to terraform at another path.
 pub(super) async fn can_relocate(runner: &Runner) -> bool {
     let program = runner.program().to_owned();
-    let probe = async || tasks::spawn_blocking(move || executor::can_mount(&program)).await.unwrap_or(false);
+    let probe =
+        async || tokio::task::spawn_blocking(move || executor::can_mount(&program)).await.unwrap_or(false);
     runner.settings().isolation && *runner.can_mount.get_or_init(probe).await
 }
 

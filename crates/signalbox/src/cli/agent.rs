@@ -67,7 +67,7 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
             let mut signals =
                 signal(kind).map_err(|error| Failure::Local(format!("cannot receive signals: {error}")))?;
             let stop = stop.clone();
-            tasks::spawn(
+            tokio::spawn(
                 async move { while signals.recv().await.is_some() && stop.send(()).await.is_ok() {} },
             );
         }

@@ -46,7 +46,7 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
             )));
         }
     }
-    let rotation = tasks::spawn_blocking(move || {
+    let rotation = tokio::task::spawn_blocking(move || {
         let done = store::reseal(&storage, &beside, |done| bar.set_message(words(done)));
         bar.finish_and_clear();
         done

@@ -172,7 +172,7 @@ impl Daemon {
         let router = api::router(state.clone());
         let site = Site::new(client.within(router.clone()), Arc::new(OfConfigFile(engine.clone())));
         let router = page::router(site.clone()).fallback_service(router);
-        let server = tasks::spawn(api::serve(listener, tls, state.clone(), router));
+        let server = tokio::spawn(api::serve(listener, tls, state.clone(), router));
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));
         Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })
     }

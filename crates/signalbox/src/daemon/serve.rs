@@ -139,10 +139,10 @@ impl Process<'_> {
         );
         let reloader =
             reload::Reloader { file: self.file.to_owned(), engine: engine.clone(), api: daemon.api.clone() };
-        let reloading = tasks::spawn(reloader.follow(self.hangup, read));
+        let reloading = tokio::spawn(reloader.follow(self.hangup, read));
         send_traces(&engine);
         notify_systemd::ready();
-        let watched = tasks::spawn(notify_systemd::watchdog(engine));
+        let watched = tokio::spawn(notify_systemd::watchdog(engine));
         warn_about_surroundings().await;
         let failure = tokio::select! {
             _ = self.interrupt.recv() => None,
@@ -175,7 +175,7 @@ fn send_traces(engine: &Engine) {
         return;
     }
     #[cfg(feature = "otlp")]
-    tasks::spawn(super::traces::send(engine.store().clone()));
+    tokio::spawn(super::traces::send(engine.store().clone()));
     #[cfg(not(feature = "otlp"))]
     {
         let _ = engine;

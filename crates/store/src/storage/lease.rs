@@ -50,7 +50,7 @@ impl Lease {
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
             outage: watch::Sender::new(None),
         }));
-        tasks::spawn(lease.clone().keep());
+        tokio::spawn(lease.clone().keep());
         Ok(Some(lease))
     }
 

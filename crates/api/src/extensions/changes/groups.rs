@@ -65,7 +65,7 @@ async fn steps(api: &ApiState, run: &Run) -> Result<PlanSteps, Ungrouped> {
     let share = api.budget().take(plan.size()).await.map_err(|_| Ungrouped::Unreadable)?;
     let is_masked = run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some());
     let (api, id) = (api.clone(), run.id);
-    let read = tasks::spawn_blocking(move || {
+    let read = tokio::task::spawn_blocking(move || {
         let (_share, mut json) =
             (share, Vec::with_capacity(usize::try_from(plan.size()).unwrap_or_default()));
         plan.reader().read_to_end(&mut json).map_err(|_| Ungrouped::Unreadable)?;
