@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
 use super::settings::{self, DIGEST_PREFIX};
@@ -17,21 +18,15 @@ impl Checksums {
     /// could be guessed from its checksum. Token digests are the exception: they are as safe to store as those of API
     /// tokens.
     pub fn of(config: &Config) -> Self {
-        let mut json = String::from("{");
+        let mut blocks = Map::new();
         settings::each_block(config, &mut |address, settings| {
-            push_key(&mut json, &address);
-            json.push('{');
-            for (name, value) in settings {
-                push_key(&mut json, &name);
-                json.push('"');
-                if !value.starts_with(DIGEST_PREFIX) || name == "token_sha256" {
-                    json += &text::hex(&Sha256::digest(value)[..8]);
-                }
-                json.push('"');
-            }
-            json.push('}');
+            let checksums = settings.into_iter().map(|(name, value)| {
+                let is_safe = !value.starts_with(DIGEST_PREFIX) || name == "token_sha256";
+                (name, if is_safe { text::hex(&Sha256::digest(value)[..8]) } else { String::new() })
+            });
+            blocks.insert(address, checksums.collect());
         });
-        Self(json + "}")
+        Self(Value::Object(blocks).to_string())
     }
 
     /// Returns the changes from `self` to `new`, sorted by address.
@@ -46,15 +41,6 @@ impl Checksums {
             (serde_json::from_str(&self.0)?, serde_json::from_str(&new.0)?);
         Ok(unpack_differing(&old, &new)?.changes(&unpack_differing(&new, &old)?))
     }
-}
-
-/// Begins the next member of an open JSON object.
-fn push_key(json: &mut String, key: &str) {
-    if !json.ends_with('{') {
-        json.push(',');
-    }
-    *json += &serde_json::Value::from(key).to_string();
-    json.push(':');
 }
 
 type Blocks<'a> = BTreeMap<String, &'a RawValue>;
