@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use config::Config;
 use executor::Executor;
 use futures::future::BoxFuture;
-use hooks::Reach;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
@@ -19,6 +18,7 @@ use runner::{HostEnvironment, RunDir, Runner};
 use store::{Run, Store, Workspace};
 use tokio::sync::watch;
 use url::{Host, Url};
+use webhooks::Reach;
 
 use crate::agents::board::Board;
 use crate::automation::ports::Connector;
@@ -86,7 +86,7 @@ pub(crate) struct Context {
     /// The token signer, initialized on first use.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
     /// Sends outgoing webhooks.
-    pub(crate) hooks: hooks::Sender,
+    pub(crate) webhooks: webhooks::Sender,
     /// The addresses that users of the API can make the daemon contact.
     pub(crate) reach: Reach,
     pub(crate) watched: Watched,
@@ -168,7 +168,7 @@ impl Context {
             clock,
             run_tokens: RunTokens::default(),
             signer: tokio::sync::OnceCell::new(),
-            hooks: hooks::Sender::new(reach),
+            webhooks: webhooks::Sender::new(reach),
             reach,
             watched: Watched::default(),
             hears_since,

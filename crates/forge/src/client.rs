@@ -3,11 +3,11 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hooks::Reach;
 use reqwest::header::HeaderValue;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use vcs::{Connection, Credentials, ForgeKind, Secret};
+use webhooks::Reach;
 
 use crate::documents::PullRequest;
 use crate::error::Error;

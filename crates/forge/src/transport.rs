@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hooks::Reach;
 use jiff::Timestamp;
 use reqwest::header::{ACCEPT, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH, LINK, LOCATION};
 use reqwest::{Method, StatusCode, redirect};
@@ -11,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use url::Url;
 use vcs::Secret;
+use webhooks::Reach;
 
 use crate::error::Error;
 use crate::quota::{Limit, Quota};

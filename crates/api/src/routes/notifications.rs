@@ -43,7 +43,7 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 fn response(url: &str, delivery: &Delivery) -> Option<DeliveryResponse> {
-    let answer: hooks::Answer = serde_json::from_value(delivery.answer.clone()?).ok()?;
+    let answer: webhooks::Answer = serde_json::from_value(delivery.answer.clone()?).ok()?;
     Some(DeliveryResponse {
         url: url.to_owned(),
         body: answer.body,

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use forge::{Forge, PullRequest, Status};
-use hooks::Reach;
 use mirror::{Access, Mirror};
 use vcs::{Connection, Pipeline, Refs, Secret, Tree};
+use webhooks::Reach;
 
 /// Creates the clients of a watched repository.
 pub trait Connector: Send + Sync {

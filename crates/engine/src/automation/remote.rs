@@ -9,12 +9,12 @@ use std::time::Duration;
 use config::{Config, GitSource, PolicySource, WorkspaceConfig};
 use forge::{Forge, Permissions};
 use futures::StreamExt as _;
-use hooks::Reach;
 use mirror::{Access, Mirror};
 use runner::HostEnvironment;
 use store::{Digest, ForgeLinks};
 use url::Url;
 use vcs::Connection;
+use webhooks::Reach;
 
 use super::error::Error;
 use super::ports::ForgeApi;

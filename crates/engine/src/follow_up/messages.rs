@@ -1,10 +1,10 @@
 //! Run notifications: triggers, subscribers and payloads.
 
-use hooks::{Answer, NOTIFICATION_SIGNATURE};
 use lifecycle::wire::run_status;
 use lifecycle::{Facts, Rule, State};
 use serde_json::{Value, json};
 use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFilter, Run, Workspace};
+use webhooks::{Answer, NOTIFICATION_SIGNATURE};
 
 use crate::context::Context;
 
@@ -207,7 +207,7 @@ pub(crate) async fn send(
     let signed = (notification.destination == Destination::Generic)
         .then_some((NOTIFICATION_SIGNATURE, token.as_str()));
     Ok(match url.parse() {
-        Ok(url) => context.hooks.post(&url, body.to_owned(), signed, context.now()).await,
+        Ok(url) => context.webhooks.post(&url, body.to_owned(), signed, context.now()).await,
         // The URL was validated when it was stored.
         Err(error) => Answer {
             body: format!("this is not a URL: {error}"),

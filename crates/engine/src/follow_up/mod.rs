@@ -17,13 +17,13 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hooks::Answer;
 use jiff::SignedDuration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use store::{Change, Delivery, JournalEntry};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::AbortHandle;
+use webhooks::Answer;
 
 use crate::automation::drift;
 use crate::context::Context;

@@ -1,9 +1,9 @@
 //! Run task requests, in version 1 of Terraform Enterprise's payload format.
 
-use hooks::Answer;
 use serde_json::{Value, json};
 use store::{Object, Run, TaskResult, Workspace};
 use url::Url;
+use webhooks::Answer;
 
 use crate::context::Context;
 
@@ -77,7 +77,7 @@ pub(super) fn question(
 pub(crate) async fn send(context: &Context, url: &str, key: &str, question: &Value) -> Answer {
     let now = context.now();
     match url.parse::<Url>() {
-        Ok(url) => context.hooks.post(&url, question.to_string(), Some((SIGNATURE, key)), now).await,
+        Ok(url) => context.webhooks.post(&url, question.to_string(), Some((SIGNATURE, key)), now).await,
         // The URL was validated when it was stored.
         Err(error) => Answer {
             body: format!("this is not a URL: {error}"),
