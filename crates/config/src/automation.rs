@@ -1,9 +1,9 @@
 //! The settings that start runs without a user: pushes, pull requests, schedules and drift detection.
 
 use indexmap::IndexMap;
-use schedule::Schedule;
 use vcs::{PathPatterns, TagFilter};
 
+use crate::schedule::Schedule;
 use crate::sensitive::Sensitive;
 
 /// A workspace's `vcs` block.

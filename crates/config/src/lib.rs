@@ -79,6 +79,7 @@ mod parse;
 #[cfg(test)]
 mod reference;
 mod render;
+pub mod schedule;
 mod schema;
 mod sections;
 mod sensitive;

@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
-use schedule::Schedule;
-
 use super::labels::{register, single_block};
 use super::vcs::texts;
 use crate::automation::{DriftConfig, ScheduleConfig, ScheduledRun};
 use crate::context::{Context, Issue, Names};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
+use crate::schedule::{self, Schedule};
 use crate::schema::{DRIFT_DETECTION, SCHEDULE};
 use crate::text::{Fault, FromText};
 

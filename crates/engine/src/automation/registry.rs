@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use automation::Dependencies;
+use config::schedule::Schedule;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::{OAuthClientId, WorkspaceId};
-use schedule::Schedule;
 use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, Workspace};
 use vcs::{Connection, Credentials, Root, Secret, Site};
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::ScheduledRun;
+use config::schedule::{Due, Schedule};
 use futures::StreamExt as _;
 use jiff::Timestamp;
 use lifecycle::PlanOptions;
 use lifecycle::id::{RunId, WorkspaceId};
-use schedule::{Due, Schedule};
 use store::{Digest, RunOptions, Tracked as _};
 
 use super::drift;

@@ -59,7 +59,7 @@ const FIELDS: [Field; 5] = [
 ];
 
 /// The expression's crontab, in UTC.
-pub(crate) fn parse(cron: &str) -> Result<Crontab, SyntaxError> {
+pub(super) fn parse(cron: &str) -> Result<Crontab, SyntaxError> {
     if cron.len() > MAX_BYTES {
         return Err(SyntaxError::TooLong);
     }
