@@ -211,7 +211,7 @@ impl Reader {
         let resource_count = self.resource_count(workspace).await.unwrap_or(None);
         document.attributes.measures = measures::of(&runs, resource_count);
         if self.user.access(workspace).allows(Action::ReadVariables) {
-            let variables = self.api.engine().variables_of(workspace).await?;
+            let variables = self.api.admin().variables_of(workspace).await?;
             let variables = variables.iter().map(|one| variable::of_workspace(workspace, one).id);
             let variables: Vec<_> = variables.map(Identifier::of::<VariableAttributes>).collect();
             if !variables.is_empty() {
@@ -449,7 +449,7 @@ impl Reader {
             organization: self.user.directory.organization_name(workspace.organization),
             access: self.user.access(workspace),
             as_written: !self.user.is_terraform,
-            may_force_delete: self.user.directory.may_force_delete(&self.user.name, workspace),
+            may_force_delete: self.user.directory.may_force_delete(self.user.principal(), workspace),
             tags: beside.tags.get(&workspace.id.to_string()),
             settings: beside.settings.get(&workspace.id),
             current_run: beside.current.get(&workspace.id),

@@ -21,7 +21,7 @@ pub(crate) async fn effective(
     owners: &[String],
 ) -> Result<Vec<EffectiveTagBinding>> {
     let mut of = reader.api.store().tags_of_kind(TagKind::Binding, owners).await?;
-    let fixed = reader.api.engine().fixed_tag_keys(organization).await?;
+    let fixed = reader.api.admin().fixed_tag_keys(organization).await?;
     let mut all = BTreeMap::new();
     for owner in owners {
         for (key, value) in of.remove(owner).unwrap_or_default() {

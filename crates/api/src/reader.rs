@@ -30,7 +30,7 @@ pub(crate) struct Reader {
 impl Reader {
     /// Where the config file defines this object, if it does.
     pub(crate) fn definition(&self, id: impl ToString) -> Option<wire::FileDefinition> {
-        self.api.engine().defined_at(id).map(|defined_at| wire::FileDefinition { defined_at })
+        self.api.admin().defined_at(id).map(|defined_at| wire::FileDefinition { defined_at })
     }
 
     /// Loads a run and its workspace. Plan, apply and policy check IDs also resolve to their run.
@@ -42,7 +42,7 @@ impl Reader {
     pub(crate) async fn run_for<K: Kind>(&self, id: Id<K>, action: Action) -> Result<(Run, Workspace)> {
         let found = match action {
             Action::Read => self.watched_run(id.sibling()).await,
-            _ => self.api.engine().run_for(&self.user.name, id.sibling(), action).await,
+            _ => self.api.engine().run_for(self.user.principal(), id.sibling(), action).await,
         };
         found.map_err(|refusal| match refusal {
             Refusal::NotFound { .. } => ApiError::not_found(id.described()),
@@ -58,7 +58,7 @@ impl Reader {
             let is_small = || serde_json::to_writer(&mut [0; SMALL][..], &run.options).is_ok();
             (!run.state.is_final() && is_small()).then_some(Extent::Workspace(run.workspace))
         };
-        let (engine, user) = (self.api.engine(), &self.user.name);
+        let (engine, user) = (self.api.engine(), self.user.principal());
         let found =
             self.api.runs().get(self.api.store(), id, engine.run_for(user, id, Action::Read), from).await?;
         // The cached entry may have been loaded for another user.
@@ -68,7 +68,7 @@ impl Reader {
 
     /// Loads a workspace by ID, requiring permission for `action`.
     pub(crate) async fn workspace_for(&self, id: WorkspaceId, action: Action) -> Result<Workspace> {
-        Ok(self.api.engine().workspace_for(&self.user.name, id, action).await?)
+        Ok(self.api.engine().workspace_for(self.user.principal(), id, action).await?)
     }
 
     /// Loads a workspace by name, requiring permission for `action`.

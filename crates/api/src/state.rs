@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use admin::Admin;
 use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::Stage;
@@ -28,6 +29,7 @@ pub struct ApiState(Arc<Inner>);
 
 struct Inner {
     engine: Engine,
+    admin: Admin,
     address_key: AddressKey,
     shutdown: CancellationToken,
     budget: Budget,
@@ -53,6 +55,7 @@ impl ApiState {
             None => AddressKey::load_or_create(&engine.config().server.data_dir)?,
         };
         Ok(Self(Arc::new(Inner {
+            admin: Admin::new(engine.clone()),
             engine,
             address_key,
             shutdown,
@@ -80,6 +83,10 @@ impl ApiState {
 
     pub(crate) fn engine(&self) -> &Engine {
         &self.0.engine
+    }
+
+    pub(crate) fn admin(&self) -> &Admin {
+        &self.0.admin
     }
 
     pub(crate) fn store(&self) -> &Records {

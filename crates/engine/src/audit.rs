@@ -10,15 +10,7 @@ use crate::Engine;
 const PER_DAEMON: [&str; 4] = ["listen", "metrics_listen", "data_dir", "cluster.address"];
 
 impl Engine {
-    /// Records an event that accompanies no write. See [`store::audited`] for those that do.
-    ///
-    /// # Errors
-    /// If the store fails, the request must fail too.
-    pub async fn record_audit(&self, event: AuditEvent) -> Result<(), store::Error> {
-        self.context.store.record_audit(event).await
-    }
-
-    /// Records how `new` differs from the running configuration. Call this before [`Engine::reconfigure`].
+    /// Records how `new` differs from the running configuration. Call it before [`Engine::reconfigure`].
     ///
     /// # Errors
     /// If the store fails, the new configuration must not be applied.

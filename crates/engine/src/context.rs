@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use authz::{AuthorizerCache, Directory, Principal};
 use config::Config;
 use executor::Executor;
-use futures::future::BoxFuture;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
@@ -23,7 +22,6 @@ use webhooks::Reach;
 use crate::agents::board::Board;
 use crate::automation::ports::Connector;
 use crate::automation::watched::Watched;
-use crate::directory::{Directory, Granted};
 use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
@@ -62,12 +60,8 @@ pub(crate) struct Context {
     pub(crate) store: Store,
     pub(crate) executor: Arc<dyn Executor>,
     pub(crate) connector: Arc<dyn Connector>,
-    /// The current authorizer, which also holds the matching configuration.
-    pub(crate) directory: watch::Sender<Arc<Directory>>,
-    /// Held while the authorizer is reloaded from the store.
-    pub(crate) reading_directory: tokio::sync::Mutex<()>,
-    /// Whether the authorizer's last reload failed.
-    pub(crate) is_directory_stale: AtomicBool,
+    /// Permissions, and the configuration that they were derived from.
+    pub(crate) authz: AuthorizerCache,
     /// The configuration last synced to the store. Locked during a sync.
     pub(crate) synced: tokio::sync::Mutex<Weak<Config>>,
     /// The objects that the synced configuration manages.
@@ -130,7 +124,7 @@ fn is_on_loopback(address: &Url) -> bool {
 }
 
 impl Context {
-    pub(crate) fn new(parts: Parts, granted: Granted) -> Self {
+    pub(crate) fn new(parts: Parts, authz: AuthorizerCache) -> Self {
         let Parts {
             store,
             executor,
@@ -155,9 +149,7 @@ impl Context {
             executor,
             connector,
             data_dir: config.server.data_dir.clone(),
-            directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
-            reading_directory: tokio::sync::Mutex::default(),
-            is_directory_stale: AtomicBool::new(false),
+            authz,
             synced: tokio::sync::Mutex::default(),
             file_managed: watch::Sender::default(),
             runner,
@@ -231,29 +223,12 @@ impl Context {
     }
 
     pub(crate) fn config(&self) -> Arc<Config> {
-        self.directory.borrow().config.clone()
+        self.authz.current().config.clone()
     }
 
     /// Returns the current snapshot of tokens and permissions.
     pub(crate) fn directory(&self) -> Arc<Directory> {
-        self.directory.borrow().clone()
-    }
-
-    /// Reloads the authorizer from the store. Call this before responding to a request that changed grants.
-    pub(crate) fn read_directory(&self) -> BoxFuture<'_, Result<(), store::Error>> {
-        Box::pin(async move {
-            let _alone = self.reading_directory.lock().await;
-            let granted = Granted::read(&self.store).await;
-            let granted =
-                Arc::new(granted.inspect_err(|_| self.is_directory_stale.store(true, Ordering::Release))?);
-            self.directory.send_modify(|now| *now = Arc::new(Directory::new(now.config.clone(), granted)));
-            self.is_directory_stale.store(false, Ordering::Release);
-            Ok(())
-        })
-    }
-
-    pub(crate) async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
-        if self.is_directory_stale.load(Ordering::Acquire) { self.read_directory().await } else { Ok(()) }
+        self.authz.current()
     }
 
     /// How large a configuration may be.
@@ -263,8 +238,8 @@ impl Context {
     }
 
     /// Returns the user's current permissions in the workspace.
-    pub(crate) fn access(&self, user: &str, workspace: &Workspace) -> WorkspaceRights {
-        self.directory.borrow().workspace_rights(user, workspace)
+    pub(crate) fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspaceRights {
+        self.authz.current().workspace_rights(caller, workspace)
     }
 
     /// The states in the run's apply log.

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use authz::Directory;
 use config::{Config, TokenDigest};
 use executor::ExecutionResult;
 use lifecycle::Stage;
@@ -15,7 +16,6 @@ use store::{Records, Run, Workspace};
 
 use crate::LogTail;
 use crate::context::Context;
-use crate::directory::Directory;
 use crate::local::machine_settings;
 use crate::logs::log;
 use crate::logs::secrets;
@@ -47,7 +47,7 @@ impl Engine {
     /// # Errors
     /// If the store fails, a revoked token may still look valid, so reject the request.
     pub async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
-        self.context.refresh_stale_directory().await
+        self.context.authz.reload_if_stale().await
     }
 
     /// Waits for pending writes, and releases the data directory.
@@ -63,6 +63,11 @@ impl Engine {
     /// Returns the daemon's base URL, without a trailing slash.
     pub fn address(&self) -> &str {
         self.context.address()
+    }
+
+    /// The current time, as used for record timestamps.
+    pub fn now(&self) -> jiff::Timestamp {
+        self.context.now()
     }
 
     /// Returns the current configuration.
@@ -149,7 +154,7 @@ impl Engine {
     /// sets and the cancel grace period always follow the current configuration.
     pub fn reconfigure(&self, config: Arc<Config>) {
         self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
-        self.context.directory.send_modify(|now| *now = Arc::new(Directory::new(config, now.granted())));
+        self.context.authz.set_config(config);
         ask_for_versions(&self.context);
     }
 

@@ -25,22 +25,19 @@
 //! their supervisor keeps failing, the daemon exits.
 
 mod actors;
+mod admin_port;
 mod agents;
 mod audit;
 mod automation;
 mod context;
-mod directory;
 mod drive;
 mod engine;
 mod fault;
 mod follow_up;
-mod hidden;
 mod identity;
 mod local;
 mod logs;
-mod manage;
 mod measure;
-mod new_token;
 mod refusal;
 mod run_tasks;
 mod runs;
@@ -55,21 +52,16 @@ pub use crate::automation::{
     PullRequestOverride, PullRequestStatus, RegistryModule, Synced, check_repositories,
     check_trigger_settings,
 };
+pub use admin_port::AdminPort;
 pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;
-pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, team_of_file};
 pub use engine::Engine;
 pub use logs::watch::LogTail;
-pub use manage::{
-    MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification, ShownRunTask,
-    ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name, enforcement_level,
-    membership_id,
-};
-pub use new_token::new_token;
 pub use refusal::Refusal;
 pub use runner::{HostEnvironment, Log, Mask, RunDir};
 pub use runs::act::RunAction;
 pub use runs::request::RunRequest;
+pub use runs::request::check_text;
 pub use runs::selection::{Selected, Standing};
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
@@ -77,6 +69,7 @@ pub use state::push::{StateAnnouncement, StatePush};
 pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, end_what_was_under_way};
 pub use upkeep::retention::Removed;
+pub use workspaces::declare::{FileManaged, variable_text};
 pub use workspaces::layers::{Layers, layers};
 pub use workspaces::settings::PublicSettings;
 pub use workspaces::sync::SyncError;

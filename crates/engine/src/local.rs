@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use authz::Directory;
 use config::{Config, IsolationMode, TokenDigest};
 use jiff::Timestamp;
 use lifecycle::StageError;
@@ -11,8 +12,6 @@ use lifecycle::id::RunId;
 use runner::run_files::Cipher;
 use runner::{MachineSettings, Owner};
 use store::{Blobs, Store};
-
-use crate::directory::Directory;
 
 /// The runner's settings in the config file. `hidden`: further files that runs must not read.
 pub(crate) fn machine_settings(config: &Config, hidden: &[PathBuf]) -> MachineSettings {

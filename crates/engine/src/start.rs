@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use authz::AuthorizerCache;
 use futures::future::BoxFuture;
 use ractor::Actor as _;
 use runner::reserve;
@@ -9,7 +10,6 @@ use tokio::task::JoinHandle;
 
 use crate::actors::Root;
 use crate::context::{Context, Parts};
-use crate::directory::Granted;
 use crate::engine::{Engine, ask_for_versions};
 use crate::runs::{run_variables, shared_files};
 use crate::stage;
@@ -45,8 +45,8 @@ impl Engine {
 
     async fn start_actors(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
         crate::audit::record_start(&parts.store, &parts.config).await?;
-        let granted = Granted::read(&parts.store).await?;
-        let context = Arc::new(Context::new(parts, granted));
+        let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
+        let context = Arc::new(Context::new(parts, authz));
         // The workspaces must exist before the daemon reports that it is ready.
         sync(&context).await?;
         context.store.finish_recovery().await?;

@@ -50,6 +50,7 @@ mod outage;
 mod record;
 mod restore;
 mod revision;
+mod secret_blobs;
 mod sql;
 mod state_check;
 mod state_file;

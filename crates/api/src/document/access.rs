@@ -90,7 +90,7 @@ fn refused(place: &str, why: impl Into<String>) -> ApiError {
 
 /// Expands a team's workspace access into individual permissions.
 pub(crate) fn attributes(access: Access) -> TeamAccessAttributes {
-    let rights = engine::rights_of(access);
+    let rights = authz::rights_of(access);
     TeamAccessAttributes {
         access: match access {
             Access::Level(level) => level.as_str().into(),
@@ -189,7 +189,7 @@ const PROJECT_LEVELS: [(&str, P, AccessLevel); 4] = [
 
 /// Expands a team's project access into individual permissions.
 pub(crate) fn project_attributes(access: &TeamProjectAccess) -> TeamProjectAccessAttributes {
-    let (project, workspaces) = (P::from_bits_truncate(access.project), engine::rights_of(access.workspaces));
+    let (project, workspaces) = (P::from_bits_truncate(access.project), authz::rights_of(access.workspaces));
     TeamProjectAccessAttributes {
         access: access.level.clone().into(),
         project_access: ProjectAccess {
@@ -239,7 +239,7 @@ pub(crate) fn project_changed(
     }
     let known = before.filter(|before| before.level == CUSTOM);
     let mut project = known.map_or(P::READ, |known| P::from_bits_truncate(known.project));
-    let mut workspaces = known.map_or(W::READ_RUNS, |known| engine::rights_of(known.workspaces));
+    let mut workspaces = known.map_or(W::READ_RUNS, |known| authz::rights_of(known.workspaces));
     if let Some(ProjectAccess { settings, teams, variable_sets }) = &settings.project_access {
         set(&mut project, SETTINGS, settings.as_deref(), "project-access/settings")?;
         set(&mut project, TEAMS, teams.as_deref(), "project-access/teams")?;

@@ -1,6 +1,4 @@
-//! Organization, entitlement set and capacity resources.
-
-use engine::Directory;
+use authz::{Directory, Principal};
 use lifecycle::OrganizationRights as Rights;
 use lifecycle::id::OrganizationId;
 use wire::{
@@ -81,7 +79,7 @@ const LIMITS: [&str; 8] = [
 ];
 
 /// Builds the organization resource for `reader`. Its ID is its name.
-pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) -> Organization {
+pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, id: OrganizationId) -> Organization {
     let (name, rights) = (directory.organization_name(id), directory.organization_rights(reader, id));
     let kept = directory.organization(id);
     // The config file's organization cannot be changed through the API.

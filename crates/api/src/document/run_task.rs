@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::ShownRunTask;
+use admin::ShownRunTask;
 use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspaceRights};
 use lifecycle::id::TaskStageId;

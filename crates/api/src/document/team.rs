@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use engine::{Directory, KnownTeam, Who, membership_id};
+use admin::membership_id;
+use authz::{Directory, KnownTeam, Principal};
 use lifecycle::OrganizationRights as Rights;
 use lifecycle::access::ORGANIZATION_ACCESS;
 use lifecycle::id::OrganizationId;
@@ -15,7 +16,7 @@ use wire::{
 use super::user;
 
 /// Builds the team resource for `reader`.
-pub(crate) fn resource(directory: &Directory, reader: &str, team: &KnownTeam) -> Team {
+pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, team: &KnownTeam) -> Team {
     let members = directory.members_of(team);
     let own = directory.organization_rights(reader, team.organization);
     // Managing a team requires every permission that the team has.
@@ -24,7 +25,7 @@ pub(crate) fn resource(directory: &Directory, reader: &str, team: &KnownTeam) ->
         ("can-update-membership", manages),
         ("can-destroy", manages && team.name != config::OWNERS),
         ("can-update-organization-access", manages && own.contains(Rights::MANAGE_ORGANIZATION_ACCESS)),
-        ("can-update-api-token", directory.may_manage_tokens_of(reader, Who::Team(team.id))),
+        ("can-update-api-token", directory.may_manage_tokens_of(reader, Principal::Team(team.id))),
         ("can-update-visibility", manages),
     ];
     let access = ORGANIZATION_ACCESS.iter().map(|(key, right)| ((*key).into(), team.rights.contains(*right)));
@@ -54,7 +55,7 @@ pub(crate) fn resource(directory: &Directory, reader: &str, team: &KnownTeam) ->
 /// Builds a membership resource. `member` is a user name or an invited email address.
 pub(crate) fn membership(
     directory: &Directory,
-    reader: &str,
+    reader: Principal<'_>,
     organization: OrganizationId,
     member: &str,
 ) -> Membership {
@@ -90,11 +91,13 @@ pub(crate) fn token(token: &Object<Token>, secret: Option<String>) -> wire::Toke
         token: secret,
         expired_at: token.data.expires_at,
     };
-    let team = match Who::of(&token.data.who) {
-        Who::Team(team) => Relationship::one::<TeamAttributes>(team),
-        Who::User(_) | Who::Organization(_) | Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => {
-            Relationship::default()
-        }
+    let team = match Principal::parse(&token.data.who) {
+        Principal::Team(team) => Relationship::one::<TeamAttributes>(team),
+        Principal::User(_)
+        | Principal::Organization(_)
+        | Principal::AgentPool(_)
+        | Principal::Run(_)
+        | Principal::Task(..) => Relationship::default(),
     };
     let created_by = Relationship::optional(Some(user::identifier(&token.data.created_by)));
     wire::Token::new(token.id, attributes)

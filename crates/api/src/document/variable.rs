@@ -1,6 +1,6 @@
 //! Variables and variable sets.
 
-use engine::ShownVariable;
+use admin::ShownVariable;
 use lifecycle::id::{PolicySetId, ProjectId, VariableId, VariableSetId, WorkspaceId};
 use store::{Object, Workspace};
 use wire::{

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io;
 use std::str::FromStr;
 
-use engine::Directory;
+use authz::Directory;
 use store::{AuditEntry, AuditEvent, AuditResource};
 
 use crate::jsonapi::{ApiError, Parameter, Query, Result};

@@ -11,7 +11,7 @@ use crate::jsonapi::Result;
 use crate::operation::{Ask, Created, InOrganization, OnWorkspace, Plain};
 
 pub(super) async fn sync(on: InOrganization, _: Ask) -> Result<Plain<Vec<SyncedRepository>>> {
-    let synced = on.reader.api.engine().sync(&on.reader.user.name, on.id).await?;
+    let synced = on.reader.api.engine().sync(on.reader.user.principal(), on.id).await?;
     Ok(Plain(
         synced
             .into_iter()
@@ -58,7 +58,7 @@ pub(super) async fn plan<const APPROVES: bool>(
 ) -> Result<Created<One<RunAttributes>>> {
     let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), ask.body);
     let run = engine
-        .plan_pull_request(&on.reader.user.name, on.workspace.id, number, commit.as_deref(), APPROVES)
+        .plan_pull_request(on.reader.user.principal(), on.workspace.id, number, commit.as_deref(), APPROVES)
         .await?;
     Ok(Created(on.reader.run_document(&engine.store().run(run).await?, &on.workspace, &ask.include).await?))
 }

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use authz::{Directory, Principal};
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use config::TokenDigest;
-use engine::{Directory, Engine};
+use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::id::OrganizationId;
 use lifecycle::{OrganizationRights, WorkspaceRights};
@@ -45,6 +46,11 @@ impl User {
         Self::of(self.token, self.is_terraform, engine)
     }
 
+    /// The principal that the token authenticates.
+    pub(crate) fn principal(&self) -> Principal<'_> {
+        Principal::parse(&self.name)
+    }
+
     /// Returns the token's ID for the audit log.
     pub(crate) fn token_id(&self) -> Option<String> {
         self.directory.token_id(&self.token)
@@ -64,17 +70,17 @@ impl User {
 
     /// Returns the user's permissions in the organization.
     pub(crate) fn rights(&self, organization: OrganizationId) -> OrganizationRights {
-        self.directory.organization_rights(&self.name, organization)
+        self.directory.organization_rights(self.principal(), organization)
     }
 
     /// Returns a filter for the workspaces that the user may read.
     pub(crate) fn visible(&self, organization: OrganizationId) -> Visibility {
-        self.directory.visible(&self.name, organization)
+        self.directory.visible(self.principal(), organization)
     }
 
     /// Returns the user's permissions in the workspace.
     pub(crate) fn access(&self, workspace: &Workspace) -> WorkspaceRights {
-        self.directory.workspace_rights(&self.name, workspace)
+        self.directory.workspace_rights(self.principal(), workspace)
     }
 }
 

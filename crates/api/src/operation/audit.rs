@@ -92,7 +92,7 @@ impl Auditor {
         let (response, unrecorded) = store::audited(event, handler).await;
         let is_not_ready = self.method == Method::GET && response.status() == StatusCode::NO_CONTENT;
         if let Some(event) = unrecorded.filter(|_| response.status().is_success() && !is_not_ready)
-            && let Err(error) = api.engine().record_audit(event).await
+            && let Err(error) = api.admin().record_audit(event).await
         {
             return ApiError::from(error).into_response();
         }

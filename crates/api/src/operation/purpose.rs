@@ -1,7 +1,7 @@
 //! Restricts run and run task tokens to their purpose, even where a user with the same permissions could see more.
 //! Unrelated operations are denied by default.
 
-use engine::Who;
+use authz::Principal;
 use lifecycle::id::RunId;
 
 use super::audit::Actor;
@@ -84,10 +84,13 @@ impl Bearer for Reader {
     }
 
     fn purpose(&self) -> Purpose {
-        match Who::of(&self.user.name) {
-            Who::Run(_) => Purpose::States,
-            Who::Task(_, acting) => Purpose::Review(acting.run),
-            Who::User(_) | Who::Team(_) | Who::Organization(_) | Who::AgentPool(_) => Purpose::Any,
+        match self.user.principal() {
+            Principal::Run(_) => Purpose::States,
+            Principal::Task(_, acting) => Purpose::Review(acting.run),
+            Principal::User(_)
+            | Principal::Team(_)
+            | Principal::Organization(_)
+            | Principal::AgentPool(_) => Purpose::Any,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Agent pools, their tokens and their agents.
 
-use engine::Who;
+use authz::Principal;
 use lifecycle::OrganizationRights;
 use lifecycle::access::Action;
 use lifecycle::id::AgentPoolId;
@@ -67,7 +67,7 @@ impl Reader {
             Relationship::many(ids.into_iter().map(Identifier::of::<WorkspaceAttributes>).collect())
         };
         let projects = linked(Link::AgentPoolProject).await?;
-        let tokens = self.api.engine().directory().tokens_of(&Who::AgentPool(pool.id).name());
+        let tokens = self.api.engine().directory().tokens_of(Principal::AgentPool(pool.id));
         let relationships = AgentPoolRelationships {
             organization: Relationship::one::<OrganizationAttributes>(
                 self.user.directory.organization_name(pool.organization),
@@ -113,7 +113,7 @@ impl Reader {
     async fn link_agent_pool(&self, pool: &Object<AgentPool>, related: &Related) -> Result<()> {
         for (name, link) in LINKS {
             if let Some(to) = related.get(name) {
-                self.api.engine().link_agent_pool(pool, link, to.ids()).await?;
+                self.api.admin().link_agent_pool(pool, link, to.ids()).await?;
             }
         }
         Ok(())
@@ -186,7 +186,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<AgentPoolAttributes>>
 /// Validates `settings` and applies them to a pool.
 fn apply(settings: AgentPoolSettings, pool: &mut Object<AgentPool>) -> Result<()> {
     let name = settings.name.apply(pool.name.take()).unwrap_or_default();
-    engine::check_name(&name, 90)?;
+    admin::check_name(&name, 90)?;
     pool.name = Some(name);
     let scoped = settings.organization_scoped.apply(Some(pool.data.organization_scoped));
     pool.data.organization_scoped = scoped.unwrap_or(true);
@@ -200,10 +200,10 @@ async fn create(
     let (data, engine) = (ask.body.data, on.reader.api.engine());
     let mut new = Object::new(on.id, on.id, None, AgentPool { organization_scoped: true }, engine.now());
     apply(data.attributes, &mut new)?;
-    let made = engine.keep(new).await?;
+    let made = on.reader.api.admin().keep(new).await?;
     if let Err(refused) = on.reader.link_agent_pool(&made, &data.relationships).await {
         // Roll back the creation.
-        engine.discard::<AgentPool>(made.id).await?;
+        on.reader.api.admin().discard::<AgentPool>(made.id).await?;
         return Err(refused);
     }
     Ok(Created(on.reader.agent_pool(&made).await?.into()))
@@ -221,13 +221,13 @@ async fn change(on: OnAgentPool, ask: Ask<Body<AgentPoolSettings>>) -> Result<On
         (pool.name, pool.data) = (wanted.name, wanted.data);
         Ok(())
     };
-    let changed = on.reader.api.engine().alter(on.pool.id, change).await?;
+    let changed = on.reader.api.admin().alter(on.pool.id, change).await?;
     on.reader.link_agent_pool(&changed, &data.relationships).await?;
     Ok(on.reader.agent_pool(&changed).await?.into())
 }
 
 async fn remove(on: OnAgentPool, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_agent_pool(&on.pool).await?;
+    on.reader.api.admin().delete_agent_pool(&on.pool).await?;
     Ok(NoContent)
 }
 
@@ -237,7 +237,7 @@ async fn list_agents(on: OnAgentPool, ask: Ask) -> Result<Page<AgentAttributes>>
 }
 
 async fn list_tokens(on: OnAgentPool, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, tokens::all(&on.reader, Who::AgentPool(on.pool.id)));
+    let cut = cut(ask.page, tokens::all(&on.reader, Principal::AgentPool(on.pool.id)));
     Ok(ask.paged(cut.total, cut.items))
 }
 
@@ -245,5 +245,5 @@ async fn create_token(
     on: OnAgentPool,
     ask: Ask<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    tokens::make(&on.reader, Who::AgentPool(on.pool.id), ask.body, false).await
+    tokens::make(&on.reader, Principal::AgentPool(on.pool.id), ask.body, false).await
 }

@@ -38,6 +38,6 @@ async fn current(on: OnWorkspace, _: Ask) -> Result<One<AssessmentAttributes>> {
 }
 
 async fn assess(on: OnWorkspace, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().request_drift_check(&on.reader.user.name, on.workspace.id).await?;
+    on.reader.api.engine().request_drift_check(on.reader.user.principal(), on.workspace.id).await?;
     Ok(NoContent)
 }

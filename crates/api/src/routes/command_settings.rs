@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use admin::Admin;
 use axum::http::HeaderMap;
 use axum::http::header::USER_AGENT;
-use engine::{Engine, Refusal};
+use engine::Refusal;
 use lifecycle::command_options::{
     MAX_ENTRIES, check_backend_key, check_file, check_terraform_workspace, lock_timeout, parallelism,
 };
@@ -22,7 +23,7 @@ pub(super) struct CommandPatch {
 
 impl CommandPatch {
     pub(super) async fn new(
-        engine: &Engine,
+        admin: &Admin,
         body: &WorkspaceSettings,
         headers: &HeaderMap,
     ) -> Result<Self, Refusal> {
@@ -36,7 +37,7 @@ impl CommandPatch {
         if let Patch::Set(secrets) = &body.sensitive_backend_config {
             check_all(SECRETS, secrets.keys(), check_backend_key)?;
             for (name, value) in secrets.iter().filter(|(_, value)| !value.is_null()) {
-                new_secrets.insert(name.clone(), engine.store_backend_secret(value).await?);
+                new_secrets.insert(name.clone(), admin.store_backend_secret(value).await?);
             }
         }
         Ok(Self { body, new_secrets })

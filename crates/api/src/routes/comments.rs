@@ -59,8 +59,8 @@ async fn list(on: OnRun, _: Ask) -> Result<Many<CommentAttributes>> {
 }
 
 async fn create(on: OnRun, ask: Ask<Body<CommentAttributes>>) -> Result<Created<One<CommentAttributes>>> {
-    let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
-    let made = engine.comment(user, &on.run, &on.workspace, ask.body.data.attributes.body).await?;
+    let (admin, user) = (on.reader.api.admin(), on.reader.user.principal());
+    let made = admin.comment(user, &on.run, &on.workspace, ask.body.data.attributes.body).await?;
     let comment = run_event::said(&made, on.run.id).comment;
     let comment = comment.ok_or_else(|| ApiError::not_found(made.id.described()))?;
     Ok(Created(comment.into()))

@@ -97,7 +97,8 @@ async fn announce(
     };
     let Reader { api, user } = &on.reader;
     let source = source(&ask.headers);
-    let version = api.engine().announce_configuration(&user.name, on.workspace.id, purpose, source).await?;
+    let version =
+        api.engine().announce_configuration(user.principal(), on.workspace.id, purpose, source).await?;
     let address = api.configuration_upload_url(version.id);
     Ok(Created(configuration_version::announced(&version, address).into()))
 }
@@ -162,7 +163,7 @@ async fn content(api: &ApiState, ask: &Ask, version: &ConfigurationVersion) -> R
 
 async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Result<Accepted> {
     let Reader { api, user } = &on.reader;
-    api.engine().change_configuration_backing(&user.name, &on.version, change).await?;
+    api.admin().change_configuration_backing(user.principal(), &on.version, change).await?;
     Ok(Accepted)
 }
 

@@ -1,6 +1,6 @@
 //! Notification configurations for workspaces and projects.
 
-use engine::{NotificationChange, ShownNotification};
+use admin::{NotificationChange, ShownNotification};
 use lifecycle::access::{Action, ProjectRights};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
 use store::{Delivery, Notification, Object, ObjectFilter};
@@ -90,7 +90,7 @@ fn document(
 impl Reader {
     async fn notification(&self, one: Object<Notification>) -> Result<wire::Notification> {
         let deliveries = self.api.store().deliveries_of(one.id).await?;
-        let shown = self.api.engine().shown_notification(one).await?;
+        let shown = self.api.admin().shown_notification(one).await?;
         Ok(document(&shown, &deliveries, self.definition(shown.notification.id)))
     }
 
@@ -113,7 +113,7 @@ impl Reader {
         parent: impl ToString + Send,
         settings: NotificationSettings,
     ) -> Result<Created<One<NotificationAttributes>>> {
-        let made = self.api.engine().create_notification(organization, parent, change_of(settings)?).await?;
+        let made = self.api.admin().create_notification(organization, parent, change_of(settings)?).await?;
         Ok(Created(self.notification(made).await?.into()))
     }
 }
@@ -178,23 +178,23 @@ async fn change(
     ask: Ask<Body<NotificationSettings>>,
 ) -> Result<One<NotificationAttributes>> {
     let change = change_of(ask.body.data.attributes)?;
-    let changed = on.reader.api.engine().change_notification(&on.notification, change).await?;
+    let changed = on.reader.api.admin().change_notification(&on.notification, change).await?;
     Ok(on.reader.notification(changed).await?.into())
 }
 
 async fn enable(on: OnNotification, _: Ask) -> Result<One<NotificationAttributes>> {
     let change = NotificationChange { enabled: Some(true), ..NotificationChange::default() };
-    let changed = on.reader.api.engine().change_notification(&on.notification, change).await?;
+    let changed = on.reader.api.admin().change_notification(&on.notification, change).await?;
     Ok(on.reader.notification(changed).await?.into())
 }
 
 async fn remove(on: OnNotification, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<Notification>(on.notification.id).await?;
+    on.reader.api.admin().discard::<Notification>(on.notification.id).await?;
     Ok(NoContent)
 }
 
 async fn verify(on: OnNotification, _: Ask) -> Result<One<NotificationAttributes>> {
-    let engine = on.reader.api.engine();
-    engine.try_address(on.notification.id, &on.notification.data).await.map_err(ApiError::from)?;
+    let admin = on.reader.api.admin();
+    admin.try_address(on.notification.id, &on.notification.data).await.map_err(ApiError::from)?;
     Ok(on.reader.notification(on.notification).await?.into())
 }

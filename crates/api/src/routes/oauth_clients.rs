@@ -1,6 +1,6 @@
 //! VCS connections. Each has one token, whose ID has the same suffix.
 
-use engine::OAuthClientChange;
+use admin::OAuthClientChange;
 use lifecycle::OrganizationRights;
 use lifecycle::id::{self, Kind, OAuthTokenId};
 use store::{OAuthClient, Object, ObjectFilter};
@@ -136,7 +136,7 @@ async fn create(
     let created = on
         .reader
         .api
-        .engine()
+        .admin()
         .create_oauth_client(on.id, provider, [http_url, api_url], &requested(&settings)?)
         .await?;
     Ok(Created(document(&on.reader, &created).into()))
@@ -157,12 +157,12 @@ async fn change(
             return Err(refused(name, "this cannot be changed; create another connection"));
         }
     }
-    let changed = on.reader.api.engine().change_oauth_client(&on.client, &requested(&settings)?).await?;
+    let changed = on.reader.api.admin().change_oauth_client(&on.client, &requested(&settings)?).await?;
     Ok(document(&on.reader, &changed).into())
 }
 
 async fn remove<K: Kind + 'static>(on: OnOAuthClient<K>, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_oauth_client(&on.client).await?;
+    on.reader.api.admin().delete_oauth_client(&on.client).await?;
     Ok(NoContent)
 }
 

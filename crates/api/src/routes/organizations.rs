@@ -72,7 +72,7 @@ impl Reader {
     /// An organization, as the user sees it.
     pub(crate) fn organization_resource(&self, id: OrganizationId) -> wire::Organization {
         // Use a fresh snapshot, because this request may have changed the organization.
-        organization::resource(&self.api.engine().directory(), &self.user.name, id)
+        organization::resource(&self.api.engine().directory(), self.user.principal(), id)
     }
 }
 
@@ -89,7 +89,7 @@ async fn list(on: OnAccount, ask: Ask) -> Result<Page<OrganizationAttributes>> {
             && anywhere.is_none_or(|text| is_in(&name, text) || is_in(&address, text))
             && email.is_none_or(|text| address.contains(&text.to_lowercase()))
     };
-    let found = directory.organizations(&on.reader.user.name).into_iter().filter(is_found).collect();
+    let found = directory.organizations(on.reader.user.principal()).into_iter().filter(is_found).collect();
     let cut = cut(ask.page, found);
     Ok(ask.paged(cut.total, cut.items.into_iter().map(|id| on.reader.organization_resource(id)).collect()))
 }
@@ -216,7 +216,7 @@ async fn create(
     let name = settings.name.clone().apply(None).unwrap_or_default();
     let mut data = store::Organization::default();
     apply(settings, &mut data)?;
-    let id = on.reader.api.engine().create_organization(&on.reader.user.name, &name, data).await?;
+    let id = on.reader.api.admin().create_organization(on.reader.user.principal(), &name, data).await?;
     Ok(Created(on.reader.organization_resource(id).into()))
 }
 
@@ -248,12 +248,12 @@ async fn change(
         organization.data = data;
         Ok(())
     };
-    engine.change_organization(&on.reader.user.name, on.id, change).await?;
+    on.reader.api.admin().change_organization(on.reader.user.principal(), on.id, change).await?;
     Ok(on.reader.organization_resource(on.id).into())
 }
 
 async fn remove(on: OnOrganization, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_organization(&on.reader.user.name, on.id).await?;
+    on.reader.api.admin().delete_organization(on.reader.user.principal(), on.id).await?;
     Ok(NoContent)
 }
 

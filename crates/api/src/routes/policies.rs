@@ -1,6 +1,6 @@
 //! API-managed policies.
 
-use engine::{MAX_POLICY, enforcement_level};
+use admin::{MAX_POLICY, enforcement_level};
 use lifecycle::OrganizationRights;
 use store::{Link, Object, ObjectFilter, Policy, PolicyKind};
 use wire::{Body, One, Patch, PolicyAttributes, PolicySettings};
@@ -63,7 +63,7 @@ pub(super) fn kind(word: Patch<String>, known: Option<PolicyKind>) -> Result<Pol
 
 /// Validates a name, which is also used as a file name.
 pub(super) fn checked_name(name: &str) -> Result<()> {
-    Ok(engine::check_name(name, 90)?)
+    Ok(admin::check_name(name, 90)?)
 }
 
 fn apply(settings: PolicySettings, is_new: bool, name: &mut Option<String>, data: &mut Policy) -> Result<()> {
@@ -114,7 +114,7 @@ async fn create(
     let (mut name, mut data) = (None, Policy::default());
     apply(ask.body.data.attributes, true, &mut name, &mut data)?;
     let engine = on.reader.api.engine();
-    let made = engine.keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
+    let made = on.reader.api.admin().keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
     Ok(Created(on.reader.policy(&made).await?.into()))
 }
 
@@ -129,12 +129,12 @@ async fn change(on: OnPolicy, ask: Ask<Body<PolicySettings>>) -> Result<One<Poli
         (object.name, object.data) = (name, Policy { code: object.data.code, ..data });
         Ok(())
     };
-    let changed = on.reader.api.engine().alter(on.policy.id, change).await?;
+    let changed = on.reader.api.admin().alter(on.policy.id, change).await?;
     Ok(on.reader.policy(&changed).await?.into())
 }
 
 async fn remove(on: OnPolicy, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<Policy>(on.policy.id).await?;
+    on.reader.api.admin().discard::<Policy>(on.policy.id).await?;
     Ok(NoContent)
 }
 
@@ -142,7 +142,7 @@ async fn upload(on: OnPolicy, ask: Ask<Upload>) -> Result<One<PolicyAttributes>>
     let engine = on.reader.api.engine();
     let limits = Limits { size: MAX_POLICY, time: engine.config().server.upload_time_limit };
     let code = spool::receive(&ask.headers, ask.body.0, limits, Vec::new()).await?;
-    engine.set_policy_code(&on.policy, code).await?;
+    on.reader.api.admin().set_policy_code(&on.policy, code).await?;
     Ok(on.reader.policy(&on.policy).await?.into())
 }
 

@@ -133,7 +133,7 @@ async fn output(on: OnPolicyCheck, _: Ask) -> Result<Raw<PlainText>> {
 
 async fn override_(on: OnPolicyCheck, ask: Ask<Comment>) -> Result<One<PolicyCheckAttributes>> {
     found(&on, &on.run).await?;
-    let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
+    let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     let run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment).await?;
     Ok(found(&on, &run).await?.into())
 }

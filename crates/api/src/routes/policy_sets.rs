@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use engine::ShownVariable;
+use admin::ShownVariable;
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
 use lifecycle::id::{Id, Kind, OrganizationId};
@@ -143,7 +143,7 @@ impl Reader {
         projects.retain(|id| {
             self.user
                 .directory
-                .project_rights(&self.user.name, organization, *id)
+                .project_rights(self.user.principal(), organization, *id)
                 .contains(ProjectRights::READ)
         });
         self.project_resources(projects).await?.values().for_each(|project| included.add(project));
@@ -155,10 +155,10 @@ impl Reader {
 
     /// Replaces the set's relationships with those in the body.
     async fn relate_policy_set(&self, set: &Object<PolicySet>, related: &Related) -> Result<()> {
-        let engine = self.api.engine();
+        let admin = self.api.admin();
         let ids = |name: &str| related.get(name).map(RelatedTo::ids);
         if let Some(policies) = ids("policies") {
-            engine.link_policies(set, policies, Relink::Replace).await?;
+            admin.link_policies(set, policies, Relink::Replace).await?;
         }
         for (link, names) in [
             (Link::PolicySet, [("workspaces", "ws-"), ("projects", "prj-")]),
@@ -174,7 +174,7 @@ impl Reader {
             let is_named = |id: &String| given.iter().any(|(kind, _)| id.starts_with(kind));
             let stays = known.unwrap_or_default().into_iter().filter(|id| !is_named(id));
             let now: Vec<String> = stays.chain(given.iter().flat_map(|(_, ids)| ids.clone())).collect();
-            engine.apply_policy_set(set, link, now, Relink::Replace).await?;
+            admin.apply_policy_set(set, link, now, Relink::Replace).await?;
         }
         Ok(())
     }
@@ -207,10 +207,10 @@ async fn create(
     let (mut name, mut set) = (None, PolicySet::default());
     apply(data.attributes, true, &mut name, &mut set)?;
     let engine = on.reader.api.engine();
-    let made = engine.keep(Object::new(on.id, on.id, name, set, engine.now())).await?;
+    let made = on.reader.api.admin().keep(Object::new(on.id, on.id, name, set, engine.now())).await?;
     if let Err(refused) = on.reader.relate_policy_set(&made, &data.relationships).await {
         // Roll back the creation.
-        engine.discard::<PolicySet>(made.id).await?;
+        on.reader.api.admin().discard::<PolicySet>(made.id).await?;
         return Err(refused);
     }
     Ok(Created(on.reader.policy_set(&made).await?.into()))
@@ -231,28 +231,28 @@ async fn change(on: OnPolicySet, ask: Ask<Body<PolicySetSettings>>) -> Result<On
         (object.name, object.data) = (name, PolicySet { version: object.data.version, ..set });
         Ok(())
     };
-    let changed = on.reader.api.engine().alter(on.set.id, change).await?;
+    let changed = on.reader.api.admin().alter(on.set.id, change).await?;
     on.reader.relate_policy_set(&changed, &data.relationships).await?;
     Ok(on.reader.policy_set(&changed).await?.into())
 }
 
 async fn remove(on: OnPolicySet, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<PolicySet>(on.set.id).await?;
+    on.reader.api.admin().discard::<PolicySet>(on.set.id).await?;
     Ok(NoContent)
 }
 
 async fn add_policies(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.engine().link_policies(&on.set, ask.body.ids(), Relink::Add).await?;
+    on.reader.api.admin().link_policies(&on.set, ask.body.ids(), Relink::Add).await?;
     Ok(NoContent)
 }
 
 async fn remove_policies(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.engine().link_policies(&on.set, ask.body.ids(), Relink::Remove).await?;
+    on.reader.api.admin().link_policies(&on.set, ask.body.ids(), Relink::Remove).await?;
     Ok(NoContent)
 }
 
 async fn relink(on: &OnPolicySet, link: Link, to: &RelatedTo, how: Relink) -> Result<NoContent> {
-    on.reader.api.engine().apply_policy_set(&on.set, link, to.ids(), how).await?;
+    on.reader.api.admin().apply_policy_set(&on.set, link, to.ids(), how).await?;
     Ok(NoContent)
 }
 
@@ -280,7 +280,7 @@ async fn list_parameters(on: OnPolicySet, ask: Ask) -> Result<Page<VariableAttri
 }
 
 /// Converts parameter attributes, ignoring the `policy-set` category that clients send.
-fn parameter_of(mut settings: VariableSettings) -> Result<engine::VariableChange> {
+fn parameter_of(mut settings: VariableSettings) -> Result<admin::VariableChange> {
     if settings.category == Patch::Set("policy-set".to_owned()) {
         settings.category = Patch::Keep;
     }
@@ -292,7 +292,7 @@ async fn create_parameter(
     ask: Ask<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
     let change = parameter_of(ask.body.data.attributes)?;
-    let made = on.reader.api.engine().create_variable(on.set.organization, on.set.id, change).await?;
+    let made = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
     Ok(Created(variable::of_policy_set(on.set.id, &ShownVariable::from(&made)).into()))
 }
 
@@ -305,12 +305,12 @@ async fn change_parameter(
     ask: Ask<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
     let change = parameter_of(ask.body.data.attributes)?;
-    let changed = on.reader.api.engine().change_variable(&on.parameter, change).await?;
+    let changed = on.reader.api.admin().change_variable(&on.parameter, change).await?;
     Ok(variable::of_policy_set(on.set.id, &ShownVariable::from(&changed)).into())
 }
 
 async fn remove_parameter(on: OnParameter, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<Variable>(on.parameter.id).await?;
+    on.reader.api.admin().discard::<Variable>(on.parameter.id).await?;
     Ok(NoContent)
 }
 
@@ -326,7 +326,7 @@ async fn announce(on: OnPolicySet, _: Ask) -> Result<Created<One<PolicySetVersio
     let engine = on.reader.api.engine();
     let version = PolicySetVersion { content: None, announced_by: on.reader.user.name.clone() };
     let new = Object::new(on.set.organization, on.set.id, None, version, engine.now());
-    let made = engine.keep(new).await?;
+    let made = on.reader.api.admin().keep(new).await?;
     let address = on.reader.api.policy_set_upload_url(made.id);
     Ok(Created(policy::version(&made).link("upload", address).into()))
 }
@@ -335,7 +335,7 @@ async fn read_version(on: OnPolicySetVersion, _: Ask) -> Result<One<PolicySetVer
     let document = policy::version(&on.version);
     // The upload URL alone allows replacing the policies, so only policy managers get it.
     let Reader { api, user } = &on.reader;
-    let rights = user.directory.organization_rights(&user.name, on.version.organization);
+    let rights = user.directory.organization_rights(user.principal(), on.version.organization);
     let is_open = on.version.data.content.is_none() && rights.contains(OrganizationRights::MANAGE_POLICIES);
     let address = api.policy_set_upload_url(on.version.id);
     Ok(if is_open { document.link("upload", address) } else { document }.into())
@@ -353,6 +353,6 @@ async fn take(on: &OnPolicySetUpload, ask: Ask<Upload>) -> Result<Nothing> {
         return Ok(Nothing);
     }
     let archive = spool::archive(engine, &ask.headers, ask.body.0).await?;
-    engine.finish_policy_set_version(&on.version, archive).await?;
+    on.api.admin().finish_policy_set_version(&on.version, archive).await?;
     Ok(Nothing)
 }

@@ -75,7 +75,7 @@ impl Reader {
             let teams = store.objects::<TeamProjectAccess>(&ObjectFilter::within(one.id), first).await?.total;
             let view = project::View {
                 organization: directory.organization_name(one.organization),
-                rights: directory.project_rights(&self.user.name, one.organization, one.id),
+                rights: directory.project_rights(self.user.principal(), one.organization, one.id),
                 default_mode: directory.organization_execution_mode(one.organization),
                 workspaces,
                 teams,
@@ -162,9 +162,9 @@ async fn create(
     let inherited = on.reader.user.directory.organization_execution_mode(on.id);
     apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
     let engine = on.reader.api.engine();
-    let project = engine.keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
+    let project = on.reader.api.admin().keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
     if let Some(tags) = tags {
-        engine.change_tags(project.id, tags, Relink::Replace).await?;
+        on.reader.api.admin().change_tags(project.id, tags, Relink::Replace).await?;
     }
     Ok(Created(on.reader.project_document(&project).await?))
 }
@@ -186,26 +186,26 @@ async fn change(on: OnProject, ask: Ask<Body<ProjectSettings>>) -> Result<One<Pr
     let tags = ask.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
     let inherited = on.reader.user.directory.organization_execution_mode(on.project.organization);
     apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
-    let engine = on.reader.api.engine();
+    let admin = on.reader.api.admin();
     let change = move |project: &mut Object<Project>| {
         (project.name, project.data) = (name, data);
         Ok(())
     };
-    let changed = engine.alter(on.project.id, change).await?;
+    let changed = admin.alter(on.project.id, change).await?;
     if let Some(tags) = tags {
-        engine.change_tags(on.project.id, tags, Relink::Replace).await?;
+        admin.change_tags(on.project.id, tags, Relink::Replace).await?;
     }
     on.reader.project_document(&changed).await
 }
 
 async fn remove(on: OnProject, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_project(&on.reader.user.name, on.project.id).await?;
+    on.reader.api.admin().delete_project(on.reader.user.principal(), on.project.id).await?;
     Ok(NoContent)
 }
 
 async fn take_workspaces(on: OnProject, ask: Ask<RelatedTo>) -> Result<NoContent> {
     let ids = ask.body.ids().iter().map(|id| crate::jsonapi::identity(id)).collect::<Result<Vec<_>>>()?;
-    on.reader.api.engine().move_workspaces(&on.reader.user.name, ids, on.project.id).await?;
+    on.reader.api.admin().move_workspaces(on.reader.user.principal(), ids, on.project.id).await?;
     Ok(NoContent)
 }
 
@@ -214,12 +214,12 @@ async fn list_tags(on: OnProject, _: Ask) -> Result<Many<TagBindingAttributes>> 
 }
 
 async fn add_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.engine().change_tags(on.project.id, bindings(&ask.body)?, Relink::Add).await?;
+    on.reader.api.admin().change_tags(on.project.id, bindings(&ask.body)?, Relink::Add).await?;
     bindings_of(&on.reader, on.project.id).await
 }
 
 async fn replace_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.engine().change_tags(on.project.id, bindings(&ask.body)?, Relink::Replace).await?;
+    on.reader.api.admin().change_tags(on.project.id, bindings(&ask.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.project.id).await
 }
 

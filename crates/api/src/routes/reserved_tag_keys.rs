@@ -42,7 +42,7 @@ async fn create(
 ) -> Result<Created<One<ReservedTagKeyAttributes>>> {
     let ReservedTagKeySettings { key, disable_overrides } = ask.body.data.attributes;
     let (key, fixed) = (key.apply(None).unwrap_or_default(), disable_overrides.apply(None).unwrap_or(false));
-    let made = on.reader.api.engine().reserve_tag_key(on.id, &key, fixed).await?;
+    let made = on.reader.api.admin().reserve_tag_key(on.id, &key, fixed).await?;
     Ok(Created(document(&made).into()))
 }
 
@@ -53,11 +53,11 @@ async fn change(
     let ReservedTagKeySettings { key, disable_overrides } = ask.body.data.attributes;
     let key = key.apply(on.key.name.clone()).unwrap_or_default();
     let fixed = disable_overrides.apply(Some(on.key.data.disable_overrides)).unwrap_or(false);
-    let changed = on.reader.api.engine().change_reserved_tag_key(on.key.id, &key, fixed).await?;
+    let changed = on.reader.api.admin().change_reserved_tag_key(on.key.id, &key, fixed).await?;
     Ok(document(&changed).into())
 }
 
 async fn remove(on: OnReservedTagKey, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<ReservedTagKey>(on.key.id).await?;
+    on.reader.api.admin().discard::<ReservedTagKey>(on.key.id).await?;
     Ok(NoContent)
 }

@@ -1,6 +1,6 @@
 //! Run tasks and their attachments to workspaces.
 
-use engine::RunTaskChange;
+use admin::RunTaskChange;
 use lifecycle::access::Action;
 use lifecycle::id::RunTaskId;
 use lifecycle::{OrganizationRights, TaskStage, integration};
@@ -62,7 +62,7 @@ pub(super) fn operations() -> Vec<Operation> {
 impl Reader {
     async fn run_task(&self, task: Object<RunTask>) -> Result<wire::RunTask> {
         let organization = self.user.directory.organization_name(task.organization).to_owned();
-        let shown = self.api.engine().shown_run_task(task).await?;
+        let shown = self.api.admin().shown_run_task(task).await?;
         Ok(run_task::task(&shown, &organization, self.definition(shown.task.id)))
     }
 
@@ -182,7 +182,7 @@ async fn create(
     ask: Ask<Body<RunTaskSettings>>,
 ) -> Result<Created<One<RunTaskAttributes>>> {
     let change = change_of(ask.body.data.attributes)?;
-    let made = on.reader.api.engine().create_run_task(on.id, change).await?;
+    let made = on.reader.api.admin().create_run_task(on.id, change).await?;
     Ok(Created(on.reader.run_task(made).await?.into()))
 }
 
@@ -196,12 +196,12 @@ async fn read(on: OnRunTask, ask: Ask) -> Result<One<RunTaskAttributes>> {
 
 async fn change(on: OnRunTask, ask: Ask<Body<RunTaskSettings>>) -> Result<One<RunTaskAttributes>> {
     let change = change_of(ask.body.data.attributes)?;
-    let changed = on.reader.api.engine().change_run_task(&on.task, change).await?;
+    let changed = on.reader.api.admin().change_run_task(&on.task, change).await?;
     Ok(on.reader.run_task(changed).await?.into())
 }
 
 async fn remove(on: OnRunTask, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_run_task(on.task.id).await?;
+    on.reader.api.admin().delete_run_task(on.task.id).await?;
     Ok(NoContent)
 }
 
@@ -225,7 +225,7 @@ async fn attach(
         || ApiError::invalid(vec![Fault::at("/data/relationships/task", "the run task is required")]);
     let task = identity(ask.body.data.relationships.id("task").ok_or_else(missing)?)?;
     let terms = terms(ask.body.data.attributes, None)?;
-    let made = on.reader.api.engine().attach_run_task(&on.workspace, task, terms).await?;
+    let made = on.reader.api.admin().attach_run_task(&on.workspace, task, terms).await?;
     Ok(Created(on.reader.workspace_task(&made).into()))
 }
 
@@ -242,12 +242,12 @@ async fn change_in_workspace(
         object.data.terms = terms;
         Ok(())
     };
-    let changed = on.reader.api.engine().alter(on.task.id, change).await?;
+    let changed = on.reader.api.admin().alter(on.task.id, change).await?;
     Ok(on.reader.workspace_task(&changed).into())
 }
 
 async fn detach(on: OnWorkspaceTask, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<WorkspaceTask>(on.task.id).await?;
+    on.reader.api.admin().discard::<WorkspaceTask>(on.task.id).await?;
     tracing::info!(workspace = %on.workspace.name, by = %on.reader.user.name, "a run task was detached");
     Ok(NoContent)
 }

@@ -145,14 +145,14 @@ async fn create(
     on: OnWorkspace,
     ask: Ask<Body<std::collections::BTreeMap<String, serde_json::Value>>>,
 ) -> Result<Created<One<RunTriggerAttributes>>> {
-    let engine = on.reader.api.engine();
-    engine.not_in_file(&on.workspace)?;
+    let admin = on.reader.api.admin();
+    admin.not_in_file(&on.workspace)?;
     let missing = || {
         let why = "the source workspace is required";
         ApiError::invalid(vec![Fault::at("/data/relationships/sourceable", why)])
     };
     let source = identity(ask.body.data.relationships.id("sourceable").ok_or_else(missing)?)?;
-    let made = engine.create_run_trigger(&on.reader.user.name, &on.workspace, source).await?;
+    let made = admin.create_run_trigger(on.reader.user.principal(), &on.workspace, source).await?;
     let known = on.reader.trigger(&made).await?.ok_or_else(|| ApiError::not_found(made.id.described()))?;
     Ok(Created(known.document().into()))
 }
@@ -165,8 +165,8 @@ async fn read(on: OnRunTrigger, ask: Ask) -> Result<One<RunTriggerAttributes>> {
 }
 
 async fn remove(on: OnRunTrigger, _: Ask) -> Result<NoContent> {
-    let engine = on.reader.api.engine();
-    engine.discard::<RunTrigger>(on.trigger.id).await?;
+    let admin = on.reader.api.admin();
+    admin.discard::<RunTrigger>(on.trigger.id).await?;
     tracing::info!(workspace = %on.workspace.name, by = %on.reader.user.name, "a run trigger was removed");
     Ok(NoContent)
 }

@@ -70,7 +70,7 @@ async fn create(on: OnNamedWorkspace, ask: Ask<CreateRun>) -> Result<Created<One
     let change = wanted.change(&reader.user.name);
     let mut request = wanted.request(version.as_ref(), source(&ask.headers))?;
     request.options.change = change;
-    let run = reader.api.engine().queue_run(&reader.user.name, workspace.id, &request).await?;
+    let run = reader.api.engine().queue_run(reader.user.principal(), workspace.id, &request).await?;
     Ok(Created(reader.run_document(&run, &workspace, &ask.include).await?))
 }
 
@@ -84,18 +84,18 @@ async fn read(on: OnRun, ask: Ask) -> Result<One<RunAttributes>> {
 
 /// Performs a run action. The engine rechecks the permission in the same call.
 async fn act(on: OnRun, ask: Ask<Comment>, action: RunAction) -> Result<Accepted> {
-    let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
+    let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     engine.act(user, on.run.id, action, ask.body.comment).await?;
     Ok(Accepted)
 }
 
 async fn force_execute(on: OnRun, ask: Ask<Comment>) -> Result<Accepted> {
-    on.reader.api.engine().make_way(&on.reader.user.name, on.run.id, ask.body.comment).await?;
+    on.reader.api.engine().make_way(on.reader.user.principal(), on.run.id, ask.body.comment).await?;
     Ok(Accepted)
 }
 
 async fn release(on: OnRun, ask: Ask<Comment>) -> Result<Accepted> {
-    on.reader.api.engine().release_run(&on.reader.user.name, on.run.id, ask.body.comment).await?;
+    on.reader.api.engine().release_run(on.reader.user.principal(), on.run.id, ask.body.comment).await?;
     Ok(Accepted)
 }
 

@@ -45,7 +45,7 @@ async fn create(
 ) -> Result<Created<One<SshKeyAttributes>>> {
     let SshKeySettings { name, value } = ask.body.data.attributes;
     let (name, value) = (name.apply(None).unwrap_or_default(), value.apply(None).unwrap_or_default());
-    let made = on.reader.api.engine().create_ssh_key(on.id, &name, &value).await?;
+    let made = on.reader.api.admin().create_ssh_key(on.id, &name, &value).await?;
     Ok(Created(document(&made).into()))
 }
 
@@ -62,12 +62,12 @@ async fn change(on: OnSshKey, ask: Ask<Body<SshKeySettings>>) -> Result<One<SshK
         ));
     }
     let name = name.apply(on.key.name.clone()).unwrap_or_default();
-    let changed = on.reader.api.engine().rename_ssh_key(&on.key, &name).await?;
+    let changed = on.reader.api.admin().rename_ssh_key(&on.key, &name).await?;
     Ok(document(&changed).into())
 }
 
 async fn remove(on: OnSshKey, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_ssh_key(&on.key).await?;
+    on.reader.api.admin().delete_ssh_key(&on.key).await?;
     Ok(NoContent)
 }
 
@@ -85,6 +85,11 @@ async fn choose(on: OnWorkspace, ask: Ask<Body<SshKeyChoice>>) -> Result<One<Wor
         settings.ssh_key = chosen;
         Ok(())
     };
-    let changed = engine.change_workspace(&on.reader.user.name, on.workspace.id, None, None, change).await?;
+    let changed = on
+        .reader
+        .api
+        .admin()
+        .change_workspace(on.reader.user.principal(), on.workspace.id, None, None, change)
+        .await?;
     on.reader.workspace_document(&changed, &ask.include).await
 }

@@ -37,8 +37,8 @@ async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<WorkspaceAttributes>> {
 }
 
 async fn relink(on: &OnWorkspace, named: &RelatedTo, how: Relink) -> Result<NoContent> {
-    let engine = on.reader.api.engine();
-    engine.not_in_file(&on.workspace)?;
+    let admin = on.reader.api.admin();
+    admin.not_in_file(&on.workspace)?;
     let mut ids = Vec::new();
     for id in named.ids() {
         let consumer: WorkspaceId = identity(&id)?;
@@ -48,7 +48,7 @@ async fn relink(on: &OnWorkspace, named: &RelatedTo, how: Relink) -> Result<NoCo
         }
         ids.push(id);
     }
-    engine.relink(Link::StateConsumer, on.workspace.id, ids, how).await?;
+    admin.relink(Link::StateConsumer, on.workspace.id, ids, how).await?;
     Ok(NoContent)
 }
 

@@ -41,7 +41,7 @@ async fn create(on: OnWorkspace, ask: Ask<StateBody>) -> Result<Created<One<Stat
     let Reader { api, user } = &on.reader;
     let Some(state) = state.filter(|state| !state.is_empty()) else {
         let announcement = StateAnnouncement { serial, lineage, md5, force };
-        let upload = api.engine().announce_state(&user.name, on.workspace.id, announcement).await?;
+        let upload = api.engine().announce_state(user.principal(), on.workspace.id, announcement).await?;
         return Ok(Created(on.reader.state_upload_resource(&upload).into()));
     };
     let mut scratch = Summed { into: api.store().blobs().scratch(), sum: Md5::new() };
@@ -62,7 +62,7 @@ async fn create(on: OnWorkspace, ask: Ask<StateBody>) -> Result<Created<One<Stat
         return Err(ApiError::invalid(vec![Fault::at("/data/attributes/md5", detail)]));
     }
     let push = StatePush { state: state?, serial, lineage, force };
-    let version = api.engine().push_state(&user.name, on.workspace.id, push).await?;
+    let version = api.engine().push_state(user.principal(), on.workspace.id, push).await?;
     let outputs = on.reader.output_names(&version).await?;
     Ok(Created(on.reader.state_version_resource(&version, Some(&outputs)).into()))
 }

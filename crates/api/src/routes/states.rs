@@ -218,7 +218,7 @@ async fn roll_back(on: OnWorkspace, ask: Ask<RollBack>) -> Result<One<StateVersi
     };
     let to = identity(to.ok_or_else(missing)?)?;
     let Reader { api, user } = &on.reader;
-    let version = api.engine().roll_back_state(&user.name, on.workspace.id, to).await?;
+    let version = api.engine().roll_back_state(user.principal(), on.workspace.id, to).await?;
     document(&on.reader, &version, &on.workspace, &ask.include).await
 }
 
@@ -284,7 +284,7 @@ async fn output(on: OnOutput, _: Ask) -> Result<One<StateOutputAttributes>> {
 
 async fn change_backing(on: OnStateVersion, change: BackingChange) -> Result<Accepted> {
     let Reader { api, user } = &on.reader;
-    api.engine().change_state_backing(&user.name, &on.version, change).await?;
+    api.admin().change_state_backing(user.principal(), &on.version, change).await?;
     Ok(Accepted)
 }
 

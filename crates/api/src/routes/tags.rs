@@ -125,12 +125,12 @@ async fn remove_everywhere(on: OnOrganization, ask: Ask<RelatedTo>) -> Result<No
     let tags = on.reader.api.store().tags_of_organization(on.id).await?;
     let keys = tags.into_iter().map(|(key, _)| key);
     let keys = keys.filter(|key| ids.contains(&project::tag_id(on.id, key).to_string())).collect();
-    on.reader.api.engine().remove_tags(on.id, keys).await?;
+    on.reader.api.admin().remove_tags(on.id, keys).await?;
     Ok(NoContent)
 }
 
 async fn spread(on: OnTag, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    let engine = on.reader.api.engine();
+    let admin = on.reader.api.admin();
     let mut workspaces = Vec::new();
     for id in ask.body.ids() {
         let workspace = on.workspace(identity(&id)?).await?;
@@ -139,7 +139,7 @@ async fn spread(on: OnTag, ask: Ask<RelatedTo>) -> Result<NoContent> {
     for workspace in workspaces {
         let tags = on.reader.api.store().tags_of_organization(workspace.organization).await?;
         let key = key_of(&tags, workspace.organization, on.id)?;
-        engine.change_tag_names(&workspace, &[key].into(), Relink::Add).await?;
+        admin.change_tag_names(&workspace, &[key].into(), Relink::Add).await?;
     }
     Ok(NoContent)
 }
@@ -156,13 +156,13 @@ async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<TagAttributes>> 
 
 async fn add(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
     let named = named(&on, &ask.body).await?;
-    on.reader.api.engine().change_tag_names(&on.workspace, &named, Relink::Add).await?;
+    on.reader.api.admin().change_tag_names(&on.workspace, &named, Relink::Add).await?;
     Ok(NoContent)
 }
 
 async fn remove(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
     let named = named(&on, &ask.body).await?;
-    on.reader.api.engine().change_tag_names(&on.workspace, &named, Relink::Remove).await?;
+    on.reader.api.admin().change_tag_names(&on.workspace, &named, Relink::Remove).await?;
     Ok(NoContent)
 }
 
@@ -197,16 +197,16 @@ async fn list_bindings(on: OnWorkspace, _: Ask) -> Result<Many<TagBindingAttribu
 }
 
 async fn add_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    let (engine, mut tags) = (on.reader.api.engine(), bindings(&ask.body)?);
+    let (admin, mut tags) = (on.reader.api.admin(), bindings(&ask.body)?);
     if on.reader.user.is_terraform {
-        engine.change_tag_names(&on.workspace, &take_names(&mut tags), Relink::Add).await?;
+        admin.change_tag_names(&on.workspace, &take_names(&mut tags), Relink::Add).await?;
     }
-    engine.change_tags(on.workspace.id, tags, Relink::Add).await?;
+    admin.change_tags(on.workspace.id, tags, Relink::Add).await?;
     bindings_of(&on.reader, on.workspace.id).await
 }
 
 async fn replace_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.engine().change_tags(on.workspace.id, bindings(&ask.body)?, Relink::Replace).await?;
+    on.reader.api.admin().change_tags(on.workspace.id, bindings(&ask.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.workspace.id).await
 }
 

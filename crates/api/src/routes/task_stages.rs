@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use engine::{RunAction, TaskAnswer};
+use admin::TaskAnswer;
+use engine::RunAction;
 use lifecycle::access::Action;
 use lifecycle::id::{self, TaskStageId};
 use lifecycle::{State, TaskStage};
@@ -113,7 +114,7 @@ impl Reader {
     async fn task_result(&self, run: &Run, result: &Object<TaskResult>) -> Result<wire::TaskResult> {
         let stage = self.recorded_stages(run).await?.remove(&result.data.stage);
         let stage = stage.ok_or_else(|| ApiError::not_found(result.id.described()))?;
-        let url = self.api.engine().url_of_task(result).await?;
+        let url = self.api.admin().url_of_task(result).await?;
         Ok(run_task::result(run, stage, result, url))
     }
 
@@ -172,7 +173,7 @@ async fn override_(mut on: OnTaskStage, mut ask: Ask<Comment>) -> Result<One<Tas
         found(&on, &ask.include).await?;
         return Err(ApiError::conflict("this stage has no policies, and run tasks cannot be overridden"));
     }
-    let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
+    let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     on.run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment.take()).await?;
     read(on, ask).await
 }
@@ -202,6 +203,6 @@ async fn answer(on: OnOwnAnswer, ask: Ask<Body<TaskCallback>>) -> Result<One<Tas
         return Err(refused("status", &format!("{status:.40?} is not one of running, passed, failed")));
     };
     let answer = TaskAnswer { status, message, details: url };
-    let result = on.reader.api.engine().answer_task(&on.result, answer).await?;
+    let result = on.reader.api.admin().answer_task(&on.result, answer).await?;
     Ok(on.reader.task_result(&on.run, &result).await?.into())
 }

@@ -1,6 +1,6 @@
 //! Team access to workspaces and projects.
 
-use engine::rights_of;
+use authz::rights_of;
 use lifecycle::OrganizationRights;
 use lifecycle::access::{Action, ProjectRights};
 use lifecycle::id::{OrganizationId, ProjectId, TeamId, WorkspaceId};
@@ -62,7 +62,7 @@ fn named<T: crate::jsonapi::Identity>(related: &Related, name: &str) -> Result<T
 /// Resolves the `team` relationship, which must be in the same organization.
 fn team(reader: &Reader, related: &Related, organization: OrganizationId) -> Result<TeamId> {
     let id: TeamId = named(related, "team")?;
-    let team = reader.api.engine().team_for(&reader.user.name, id, OrganizationRights::SEE)?;
+    let team = reader.api.admin().team_for(reader.user.principal(), id, OrganizationRights::SEE)?;
     if team.organization == organization { Ok(id) } else { Err(ApiError::not_found(id.described())) }
 }
 
@@ -91,11 +91,11 @@ async fn create(
     let data = ask.body.data;
     let workspace = on.workspace(named(&data.relationships, "workspace")?).await?;
     let engine = on.reader.api.engine();
-    engine.not_in_file(&workspace)?;
+    on.reader.api.admin().not_in_file(&workspace)?;
     let team = team(&on.reader, &data.relationships, workspace.organization)?;
     let access = access::changed(None, &data.attributes)?;
     let own = on.reader.user.access(&workspace);
-    engine.may_give(own, rights_of(access), &format!("workspace {}", workspace.name))?;
+    on.reader.api.admin().may_give(own, rights_of(access), &format!("workspace {}", workspace.name))?;
     let filter = ObjectFilter::within(workspace.id);
     let known: Vec<Object<TeamAccess>> = on.reader.api.store().all_matching(&filter).await?;
     if known.iter().any(|one| one.data.team == team) {
@@ -103,8 +103,12 @@ async fn create(
         return Err(ApiError::invalid(vec![Fault::at("/data/relationships/team", why)]));
     }
     let new = TeamAccess { team, access };
-    let made =
-        engine.keep(Object::new(workspace.organization, workspace.id, None, new, engine.now())).await?;
+    let made = on
+        .reader
+        .api
+        .admin()
+        .keep(Object::new(workspace.organization, workspace.id, None, new, engine.now()))
+        .await?;
     Ok(Created(document(&made).into()))
 }
 
@@ -113,22 +117,22 @@ async fn read(on: OnTeamAccess, _: Ask) -> Result<One<TeamAccessAttributes>> {
 }
 
 async fn change(on: OnTeamAccess, ask: Ask<Body<TeamAccessSettings>>) -> Result<One<TeamAccessAttributes>> {
-    let engine = on.reader.api.engine();
-    engine.not_in_file(&on.workspace)?;
+    let admin = on.reader.api.admin();
+    admin.not_in_file(&on.workspace)?;
     let access = access::changed(Some(on.access.data.access), &ask.body.data.attributes)?;
     let own = on.reader.user.access(&on.workspace);
-    engine.may_give(own, rights_of(access), &format!("workspace {}", on.workspace.name))?;
+    admin.may_give(own, rights_of(access), &format!("workspace {}", on.workspace.name))?;
     let change = move |one: &mut Object<TeamAccess>| {
         one.data.access = access;
         Ok(())
     };
-    Ok(document(&engine.alter(on.access.id, change).await?).into())
+    Ok(document(&admin.alter(on.access.id, change).await?).into())
 }
 
 async fn remove(on: OnTeamAccess, _: Ask) -> Result<NoContent> {
-    let engine = on.reader.api.engine();
-    engine.not_in_file(&on.workspace)?;
-    engine.discard::<TeamAccess>(on.access.id).await?;
+    let admin = on.reader.api.admin();
+    admin.not_in_file(&on.workspace)?;
+    admin.discard::<TeamAccess>(on.access.id).await?;
     Ok(NoContent)
 }
 
@@ -152,14 +156,14 @@ async fn list_of_project(on: OnProjectAsked, ask: Ask) -> Result<Page<TeamProjec
 
 /// Checks that the caller holds every permission being granted.
 fn may_give(reader: &Reader, project: &Object<store::Project>, given: &TeamProjectAccess) -> Result<()> {
-    let (directory, name) = (reader.api.engine().directory(), &reader.user.name);
+    let (directory, name) = (reader.api.engine().directory(), reader.user.principal());
     let own = directory.project_rights(name, project.organization, project.id);
     let in_workspaces = directory.rights_in_workspaces_of(name, project.organization, project.id);
     let place = format!("project {}", project.name());
     let in_project = ProjectRights::from_bits_truncate(given.project);
     // A caller who lacks the project permissions cannot grant workspace permissions either.
     let in_workspaces = if own.contains(in_project) { in_workspaces } else { Default::default() };
-    Ok(reader.api.engine().may_give(in_workspaces, rights_of(given.workspaces), &place)?)
+    Ok(reader.api.admin().may_give(in_workspaces, rights_of(given.workspaces), &place)?)
 }
 
 async fn create_in_project(
@@ -178,7 +182,12 @@ async fn create_in_project(
         return Err(ApiError::invalid(vec![Fault::at("/data/relationships/team", why)]));
     }
     let engine = on.reader.api.engine();
-    let made = engine.keep(Object::new(project.organization, project.id, None, access, engine.now())).await?;
+    let made = on
+        .reader
+        .api
+        .admin()
+        .keep(Object::new(project.organization, project.id, None, access, engine.now()))
+        .await?;
     Ok(Created(document_of_project(&made).into()))
 }
 
@@ -197,10 +206,10 @@ async fn change_of_project(
         one.data = access;
         Ok(())
     };
-    Ok(document_of_project(&on.reader.api.engine().alter(on.access.id, change).await?).into())
+    Ok(document_of_project(&on.reader.api.admin().alter(on.access.id, change).await?).into())
 }
 
 async fn remove_of_project(on: OnTeamProjectAccess, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<TeamProjectAccess>(on.access.id).await?;
+    on.reader.api.admin().discard::<TeamProjectAccess>(on.access.id).await?;
     Ok(NoContent)
 }

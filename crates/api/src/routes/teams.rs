@@ -1,6 +1,6 @@
 //! Teams, team members and organization memberships.
 
-use engine::membership_id;
+use admin::membership_id;
 use lifecycle::OrganizationRights;
 use lifecycle::id::{OrganizationId, TeamId, UserId};
 use store::{Object, Relink, Team};
@@ -81,13 +81,18 @@ impl Reader {
         let directory = self.api.engine().directory();
         let (mut documents, mut included) = (Vec::new(), Included::default());
         for known in ids.iter().filter_map(|id| directory.team(*id)) {
-            documents.push(team::resource(&directory, &self.user.name, &known));
+            documents.push(team::resource(&directory, self.user.principal(), &known));
             for member in directory.members_of(&known) {
                 if include.has("users") && directory.config.users.contains_key(&member) {
                     included.add(&user::resource(&member));
                 }
                 if include.has("organization_memberships") {
-                    included.add(&team::membership(&directory, &self.user.name, known.organization, &member));
+                    included.add(&team::membership(
+                        &directory,
+                        self.user.principal(),
+                        known.organization,
+                        &member,
+                    ));
                 }
             }
         }
@@ -108,7 +113,7 @@ impl Reader {
         let directory = self.api.engine().directory();
         let (mut documents, mut included) = (Vec::new(), Included::default());
         for (organization, member) in of {
-            documents.push(team::membership(&directory, &self.user.name, *organization, member));
+            documents.push(team::membership(&directory, self.user.principal(), *organization, member));
             if include.has("user") {
                 let is_known = directory.config.users.contains_key(member);
                 let user = if is_known { user::resource(member) } else { user::invited(member) };
@@ -117,7 +122,8 @@ impl Reader {
             if include.has("teams") {
                 let teams = directory.teams_in(*organization).into_iter();
                 let theirs = teams.filter(|team| {
-                    directory.sees_team(&self.user.name, team) && directory.members_of(team).contains(member)
+                    directory.sees_team(self.user.principal(), team)
+                        && directory.members_of(team).contains(member)
                 });
                 let ids: Vec<TeamId> = theirs.map(|team| team.id).collect();
                 self.teams(&ids, &Include::default()).0.iter().for_each(|team| included.add(team));
@@ -142,8 +148,8 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TeamAttributes>> {
     let directory = on.reader.api.engine().directory();
     let text = ask.query.get("q").map(str::to_lowercase);
     let names = ask.query.list("filter[names]");
-    let is_found = |team: &engine::KnownTeam| {
-        directory.sees_team(&on.reader.user.name, team)
+    let is_found = |team: &authz::KnownTeam| {
+        directory.sees_team(on.reader.user.principal(), team)
             && text.as_ref().is_none_or(|text| team.name.to_lowercase().contains(text))
             && names.as_ref().is_none_or(|names| names.contains(&team.name.as_str()))
     };
@@ -194,7 +200,7 @@ fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<b
 fn may_give_access(on: &Reader, organization: OrganizationId, gives: bool) -> Result<()> {
     if gives {
         let needs = OrganizationRights::MANAGE_ORGANIZATION_ACCESS;
-        on.api.engine().authorize_in_organization(&on.user.name, organization, needs)?;
+        on.api.admin().authorize_in_organization(on.user.principal(), organization, needs)?;
     }
     Ok(())
 }
@@ -205,7 +211,7 @@ async fn create(on: OnOrganization, ask: Ask<Body<TeamSettings>>) -> Result<Crea
     let (mut name, mut data) = (String::new(), data);
     let gives = apply(ask.body.data.attributes, &mut name, &mut data)?;
     may_give_access(&on.reader, on.id, gives)?;
-    let made = on.reader.api.engine().create_team(&on.reader.user.name, on.id, name, data).await?;
+    let made = on.reader.api.admin().create_team(on.reader.user.principal(), on.id, name, data).await?;
     Ok(Created(on.reader.team(made.id, &ask.include)?))
 }
 
@@ -225,17 +231,17 @@ async fn change(on: OnTeam, ask: Ask<Body<TeamSettings>>) -> Result<One<TeamAttr
     let mut name = on.team.name.clone();
     let gives = apply(ask.body.data.attributes, &mut name, &mut data)?;
     may_give_access(&on.reader, on.team.organization, gives)?;
-    engine.change_team(&on.reader.user.name, &on.team, name, data).await?;
+    on.reader.api.admin().change_team(on.reader.user.principal(), &on.team, name, data).await?;
     on.reader.team(on.team.id, &ask.include)
 }
 
 async fn remove(on: OnTeam, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_team(&on.reader.user.name, &on.team).await?;
+    on.reader.api.admin().delete_team(on.reader.user.principal(), &on.team).await?;
     Ok(NoContent)
 }
 
 async fn change_members(on: &OnTeam, handles: Vec<String>, how: Relink) -> Result<NoContent> {
-    on.reader.api.engine().change_members(&on.reader.user.name, &on.team, handles, how).await?;
+    on.reader.api.admin().change_members(on.reader.user.principal(), &on.team, handles, how).await?;
     Ok(NoContent)
 }
 
@@ -314,16 +320,21 @@ async fn invite(
     let teams = data.relationships.get("teams").map(RelatedTo::ids).unwrap_or_default();
     let engine = on.reader.api.engine();
     let needs = OrganizationRights::MANAGE_TEAMS;
-    let team = |id: &String| Ok(engine.team_for(&on.reader.user.name, identity(id)?, needs)?);
+    let team =
+        |id: &String| Ok(on.reader.api.admin().team_for(on.reader.user.principal(), identity(id)?, needs)?);
     let teams = teams.iter().map(team).collect::<Result<Vec<_>>>()?;
-    engine.invite(on.id, &data.attributes.email).await?;
+    on.reader.api.admin().invite(on.id, &data.attributes.email).await?;
     let handle = data.attributes.email.trim().to_lowercase();
     for team in teams {
-        let added =
-            engine.change_members(&on.reader.user.name, &team, vec![handle.clone()], Relink::Add).await;
+        let added = on
+            .reader
+            .api
+            .admin()
+            .change_members(on.reader.user.principal(), &team, vec![handle.clone()], Relink::Add)
+            .await;
         if let Err(refused) = added {
             // Roll back the invitation.
-            engine.remove_member(&on.reader.user.name, on.id, &handle).await?;
+            on.reader.api.admin().remove_member(on.reader.user.principal(), on.id, &handle).await?;
             return Err(refused.into());
         }
     }
@@ -336,8 +347,12 @@ async fn own_memberships(on: OnAccount, ask: Ask) -> Result<Page<MembershipAttri
     let name = &on.reader.user.name;
     let directory = &on.reader.user.directory;
     let is_member = |id: &OrganizationId| directory.members(*id).contains(name);
-    let own =
-        directory.organizations(name).into_iter().filter(is_member).map(|id| (id, name.clone())).collect();
+    let own = directory
+        .organizations(on.reader.user.principal())
+        .into_iter()
+        .filter(is_member)
+        .map(|id| (id, name.clone()))
+        .collect();
     let cut = cut(ask.page, own);
     let (documents, included) = on.reader.memberships(&cut.items, &ask.include);
     Ok(ask.paged(cut.total, documents).including(included))
@@ -348,7 +363,7 @@ async fn read_membership(on: OnMembership, ask: Ask) -> Result<One<MembershipAtt
 }
 
 async fn remove_membership(on: OnMembership, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().remove_member(&on.reader.user.name, on.organization, &on.member).await?;
+    on.reader.api.admin().remove_member(on.reader.user.principal(), on.organization, &on.member).await?;
     Ok(NoContent)
 }
 

@@ -1,6 +1,7 @@
 //! User, team and organization tokens.
 
-use engine::{TokenRequest, Who};
+use admin::TokenRequest;
+use authz::Principal;
 use lifecycle::OrganizationRights;
 use wire::{Body, NewToken, One, TokenAttributes};
 
@@ -63,41 +64,41 @@ pub(super) fn operations() -> Vec<Operation> {
 
 pub(super) async fn make(
     reader: &Reader,
-    whose: Who<'_>,
+    whose: Principal<'_>,
     body: Option<Body<NewToken>>,
     alone: bool,
 ) -> Result<Created<One<TokenAttributes>>> {
     let new = body.map(|body| body.data.attributes).unwrap_or_default();
     let request =
         TokenRequest { description: new.description.unwrap_or_default(), expires_at: new.expired_at, alone };
-    let (token, secret) = reader.api.engine().create_token(&reader.user.name, whose, request).await?;
+    let (token, secret) = reader.api.admin().create_token(reader.user.principal(), whose, request).await?;
     Ok(Created(team::token(&token, Some(secret)).into()))
 }
 
-pub(super) fn all(reader: &Reader, whose: Who<'_>) -> Vec<wire::Token> {
-    let tokens = reader.api.engine().directory().tokens_of(&whose.name());
+pub(super) fn all(reader: &Reader, whose: Principal<'_>) -> Vec<wire::Token> {
+    let tokens = reader.api.engine().directory().tokens_of(whose);
     tokens.iter().map(|token| team::token(token, None)).collect()
 }
 
-fn newest(reader: &Reader, whose: Who<'_>) -> Result<One<TokenAttributes>> {
+fn newest(reader: &Reader, whose: Principal<'_>) -> Result<One<TokenAttributes>> {
     let newest = all(reader, whose).pop();
     Ok(newest.ok_or_else(|| ApiError::not_found("authentication token"))?.into())
 }
 
-async fn take_back(reader: &Reader, whose: Who<'_>) -> Result<NoContent> {
+async fn take_back(reader: &Reader, whose: Principal<'_>) -> Result<NoContent> {
     let engine = reader.api.engine();
-    let tokens = engine.directory().tokens_of(&whose.name());
+    let tokens = engine.directory().tokens_of(whose);
     if tokens.is_empty() {
         return Err(ApiError::not_found("authentication token"));
     }
     for token in tokens {
-        engine.discard::<store::Token>(token.id).await?;
+        reader.api.admin().discard::<store::Token>(token.id).await?;
     }
     Ok(NoContent)
 }
 
 async fn of_user(on: OnOwnAccount, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, all(&on.reader, Who::of(&on.reader.user.name)));
+    let cut = cut(ask.page, all(&on.reader, on.reader.user.principal()));
     Ok(ask.paged(cut.total, cut.items))
 }
 
@@ -105,7 +106,7 @@ async fn create_for_user(
     on: OnOwnAccount,
     ask: Ask<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Who::of(&on.reader.user.name), ask.body, false).await
+    make(&on.reader, on.reader.user.principal(), ask.body, false).await
 }
 
 async fn read(on: OnToken, _: Ask) -> Result<One<TokenAttributes>> {
@@ -113,12 +114,12 @@ async fn read(on: OnToken, _: Ask) -> Result<One<TokenAttributes>> {
 }
 
 async fn remove(on: OnToken, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<store::Token>(on.token.id).await?;
+    on.reader.api.admin().discard::<store::Token>(on.token.id).await?;
     Ok(NoContent)
 }
 
 async fn of_team(on: OnTeamTokens, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, all(&on.reader, Who::Team(on.team.id)));
+    let cut = cut(ask.page, all(&on.reader, Principal::Team(on.team.id)));
     Ok(ask.paged(cut.total, cut.items))
 }
 
@@ -126,29 +127,29 @@ async fn create_for_team(
     on: OnTeamTokens,
     ask: Ask<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Who::Team(on.team.id), ask.body, false).await
+    make(&on.reader, Principal::Team(on.team.id), ask.body, false).await
 }
 
 async fn newest_of_team(on: OnTeamTokens, _: Ask) -> Result<One<TokenAttributes>> {
-    newest(&on.reader, Who::Team(on.team.id))
+    newest(&on.reader, Principal::Team(on.team.id))
 }
 
 async fn replace_for_team(
     on: OnTeamTokens,
     ask: Ask<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Who::Team(on.team.id), ask.body, true).await
+    make(&on.reader, Principal::Team(on.team.id), ask.body, true).await
 }
 
 async fn remove_of_team(on: OnTeamTokens, _: Ask) -> Result<NoContent> {
-    take_back(&on.reader, Who::Team(on.team.id)).await
+    take_back(&on.reader, Principal::Team(on.team.id)).await
 }
 
 async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttributes>> {
     let text = ask.query.get("q").map(str::to_lowercase);
     let teams = on.reader.user.directory.teams_in(on.id).into_iter();
     let teams = teams.filter(|team| text.as_ref().is_none_or(|text| team.name.to_lowercase().contains(text)));
-    let mut tokens: Vec<_> = teams.flat_map(|team| all(&on.reader, Who::Team(team.id))).collect();
+    let mut tokens: Vec<_> = teams.flat_map(|team| all(&on.reader, Principal::Team(team.id))).collect();
     // Tokens without an expiry sort last.
     let end = |token: &wire::Token| token.attributes.expired_at.unwrap_or(jiff::Timestamp::MAX);
     match ask.query.get(SORT) {
@@ -162,9 +163,9 @@ async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttribut
 
 /// Returns the organization as the token's owner. Rejects requests for an audit trail token, which must not read,
 /// replace or revoke the full-access token.
-fn organization(on: &OnOrganization, query: &Query) -> Result<Who<'static>> {
+fn organization(on: &OnOrganization, query: &Query) -> Result<Principal<'static>> {
     match query.get(KIND.name) {
-        None => Ok(Who::Organization(on.id)),
+        None => Ok(Principal::Organization(on.id)),
         Some(_) => Err(ApiError::bad_parameter(
             KIND.name,
             "an organization has one kind of token: audit trail tokens are not supported",

@@ -1,6 +1,6 @@
 //! Variable sets.
 
-use engine::ShownVariable;
+use admin::ShownVariable;
 use lifecycle::OrganizationRights;
 use lifecycle::access::Action;
 use lifecycle::id::{ProjectId, VariableId, VariableSetId, WorkspaceId};
@@ -189,13 +189,13 @@ async fn relate(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Re
         now.extend(ids);
     }
     if is_named {
-        on.api.engine().apply_variable_set(set, now, Relink::Replace).await?;
+        on.api.admin().apply_variable_set(set, now, Relink::Replace).await?;
     }
     Ok(())
 }
 
 /// Parses the variables to create along with a set.
-fn new_variables(related: &Related) -> Result<Vec<engine::VariableChange>> {
+fn new_variables(related: &Related) -> Result<Vec<admin::VariableChange>> {
     let described = related.get("vars").map(RelatedTo::all).unwrap_or_default();
     let read = |(place, linked): (usize, &wire::Linked)| {
         let attributes = serde_json::Value::from_iter(linked.attributes.clone());
@@ -220,16 +220,17 @@ async fn create(
     apply(data.attributes, &parent, &mut name, &mut set)?;
     let variables = new_variables(&data.relationships)?;
     let engine = on.reader.api.engine();
-    let made = engine.keep(Object::new(on.organization, parent, name, set, engine.now())).await?;
+    let made =
+        on.reader.api.admin().keep(Object::new(on.organization, parent, name, set, engine.now())).await?;
     let filled = async {
         for variable in variables {
-            engine.create_variable(on.organization, made.id, variable).await?;
+            on.reader.api.admin().create_variable(on.organization, made.id, variable).await?;
         }
         relate(&on.reader, &made, &data.relationships).await
     };
     if let Err(refused) = filled.await {
         // Roll back the creation.
-        engine.discard::<VariableSet>(made.id).await?;
+        on.reader.api.admin().discard::<VariableSet>(made.id).await?;
         return Err(refused);
     }
     Ok(Created(on.reader.variable_set(&made, &ask.include).await?))
@@ -251,12 +252,12 @@ async fn change(
         (object.name, object.data) = (name, set);
         Ok(())
     };
-    let changed = on.reader.api.engine().alter(on.set.id, change).await?;
+    let changed = on.reader.api.admin().alter(on.set.id, change).await?;
     on.reader.variable_set(&changed, &ask.include).await
 }
 
 async fn remove(on: OnVariableSet, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<VariableSet>(on.set.id).await?;
+    on.reader.api.admin().discard::<VariableSet>(on.set.id).await?;
     Ok(NoContent)
 }
 
@@ -274,7 +275,7 @@ async fn create_variable(
     ask: Ask<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
     let change = change_of(ask.body.data.attributes)?;
-    let made = on.reader.api.engine().create_variable(on.set.organization, on.set.id, change).await?;
+    let made = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
     Ok(Created(shown(on.set.id, &made).into()))
 }
 
@@ -287,21 +288,21 @@ async fn change_variable(
     ask: Ask<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
     let change = change_of(ask.body.data.attributes)?;
-    let changed = on.reader.api.engine().change_variable(&on.variable, change).await?;
+    let changed = on.reader.api.admin().change_variable(&on.variable, change).await?;
     Ok(shown(on.set.id, &changed).into())
 }
 
 async fn remove_variable(on: OnSetVariable, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<Variable>(on.variable.id).await?;
+    on.reader.api.admin().discard::<Variable>(on.variable.id).await?;
     Ok(NoContent)
 }
 
 async fn give(on: OnVariableSet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.engine().apply_variable_set(&on.set, ask.body.ids(), Relink::Add).await?;
+    on.reader.api.admin().apply_variable_set(&on.set, ask.body.ids(), Relink::Add).await?;
     Ok(NoContent)
 }
 
 async fn take(on: OnVariableSet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.engine().relink(Link::VariableSet, on.set.id, ask.body.ids(), Relink::Remove).await?;
+    on.reader.api.admin().relink(Link::VariableSet, on.set.id, ask.body.ids(), Relink::Remove).await?;
     Ok(NoContent)
 }

@@ -1,6 +1,6 @@
 //! Workspace variables. Those defined in the config file are read-only.
 
-use engine::{Engine, ShownVariable, VariableChange};
+use admin::{ShownVariable, VariableChange};
 use lifecycle::id::WorkspaceId;
 use store::{Object, VariableCategory, Workspace};
 use wire::{Body, Many, One, Patch, VariableAttributes, VariableSettings};
@@ -90,7 +90,7 @@ pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
 }
 
 async fn documents(reader: &Reader, workspace: &Workspace) -> Result<Many<VariableAttributes>> {
-    let all = reader.api.engine().variables_of(workspace).await?;
+    let all = reader.api.admin().variables_of(workspace).await?;
     Ok(all.iter().map(|one| variable::of_workspace(workspace, one)).collect::<Vec<_>>().into())
 }
 
@@ -99,9 +99,9 @@ async fn make(
     workspace: &Workspace,
     settings: VariableSettings,
 ) -> Result<Created<One<VariableAttributes>>> {
-    let engine = reader.api.engine();
-    engine.not_in_file(workspace)?;
-    let made = engine.create_variable(workspace.organization, workspace.id, change_of(settings)?).await?;
+    let admin = reader.api.admin();
+    admin.not_in_file(workspace)?;
+    let made = admin.create_variable(workspace.organization, workspace.id, change_of(settings)?).await?;
     Ok(Created(variable::of_workspace(workspace, &ShownVariable::from(&made)).into()))
 }
 
@@ -110,9 +110,9 @@ async fn list(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
 }
 
 async fn list_all(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
-    let engine = on.reader.api.engine();
-    let own = engine.variables_of(&on.workspace).await?;
-    let inherited = engine.inherited_variables(&on.workspace).await?;
+    let admin = on.reader.api.admin();
+    let own = admin.variables_of(&on.workspace).await?;
+    let inherited = admin.inherited_variables(&on.workspace).await?;
     // Omit variables that a priority set overrides. Terraform 1.14 uses the first duplicate, and later versions the
     // last.
     let counts = |own: &&ShownVariable| {
@@ -135,22 +135,21 @@ async fn read(on: OnVariable, _: Ask) -> Result<One<VariableAttributes>> {
 }
 
 /// Loads the record of an API-managed variable.
-async fn record(engine: &Engine, on: &OnVariable) -> Result<Object<store::Variable>> {
-    engine.not_in_file(&on.workspace)?;
-    Ok(engine.store().object(on.variable.id).await?)
+async fn record(on: &OnVariable) -> Result<Object<store::Variable>> {
+    on.reader.api.admin().not_in_file(&on.workspace)?;
+    Ok(on.reader.api.store().object(on.variable.id).await?)
 }
 
 async fn change(on: OnVariable, ask: Ask<Body<VariableSettings>>) -> Result<One<VariableAttributes>> {
-    let engine = on.reader.api.engine();
-    let before = record(engine, &on).await?;
-    let changed = engine.change_variable(&before, change_of(ask.body.data.attributes)?).await?;
+    let before = record(&on).await?;
+    let changed =
+        on.reader.api.admin().change_variable(&before, change_of(ask.body.data.attributes)?).await?;
     Ok(variable::of_workspace(&on.workspace, &ShownVariable::from(&changed)).into())
 }
 
 async fn remove(on: OnVariable, _: Ask) -> Result<NoContent> {
-    let engine = on.reader.api.engine();
-    let found = record(engine, &on).await?;
-    engine.discard::<store::Variable>(found.id).await?;
+    let found = record(&on).await?;
+    on.reader.api.admin().discard::<store::Variable>(found.id).await?;
     Ok(NoContent)
 }
 

@@ -1,6 +1,6 @@
 //! Workspaces. Those defined in the config file are read-only, and errors point to their definition.
 
-use engine::WorkspaceRequest;
+use admin::WorkspaceRequest;
 use lifecycle::access::ProjectRights;
 use store::ExecutionMode;
 use store::Settings;
@@ -99,19 +99,19 @@ async fn read<By>(on: OnWorkspace<By>, ask: Ask) -> Result<One<WorkspaceAttribut
 
 async fn lock(on: OnWorkspace, ask: Ask<LockReason>) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
-    let locked = api.engine().lock_workspace(&user.name, on.workspace.id, ask.body.text()).await?;
+    let locked = api.engine().lock_workspace(user.principal(), on.workspace.id, ask.body.text()).await?;
     on.reader.workspace_document(&locked, &ask.include).await
 }
 
 async fn unlock(on: OnWorkspace, ask: Ask) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
-    let unlocked = api.engine().unlock_workspace(&user.name, on.workspace.id).await?;
+    let unlocked = api.engine().unlock_workspace(user.principal(), on.workspace.id).await?;
     on.reader.workspace_document(&unlocked, &ask.include).await
 }
 
 async fn force_unlock(on: OnWorkspace, ask: Ask) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
-    let unlocked = api.engine().force_unlock_workspace(&user.name, on.workspace.id).await?;
+    let unlocked = api.engine().force_unlock_workspace(user.principal(), on.workspace.id).await?;
     on.reader.workspace_document(&unlocked, &ask.include).await
 }
 
@@ -134,15 +134,18 @@ async fn create(
         }
         request.tags.extend(tags);
     }
-    CommandPatch::new(engine, &attributes, &ask.headers).await?.apply(&mut request.settings)?;
+    CommandPatch::new(on.reader.api.admin(), &attributes, &ask.headers)
+        .await?
+        .apply(&mut request.settings)?;
     let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
     let inherited = on.reader.user.directory.default_execution_mode(on.organization, project.id);
     workspace_settings::apply(attributes, inherited, &mut request.settings)?;
     repository.apply(&mut request.settings)?;
     if let Some(pool) = request.settings.execution_mode.and_then(ExecutionMode::agent_pool) {
-        engine.check_agent_pool(on.organization, project.id, None, pool).await?;
+        on.reader.api.admin().check_agent_pool(on.organization, project.id, None, pool).await?;
     }
-    let made = engine.create_workspace(&on.reader.user.name, on.organization, request).await?;
+    let made =
+        on.reader.api.admin().create_workspace(on.reader.user.principal(), on.organization, request).await?;
     Ok(Created(on.reader.workspace_document(&made, &ask.include).await?))
 }
 
@@ -153,7 +156,7 @@ async fn change<By>(
     let Reader { api, user } = &on.reader;
     let Data { attributes, relationships, .. } = ask.body.data;
     let engine = api.engine();
-    engine.not_in_file(&on.workspace)?;
+    api.admin().not_in_file(&on.workspace)?;
     let name = attributes.name.clone();
     let inherited = user.directory.default_execution_mode(on.workspace.organization, on.workspace.project);
     // Validate the request before changing anything.
@@ -167,9 +170,9 @@ async fn change<By>(
         trial.execution_mode.filter(|new| Some(*new) != mode).and_then(ExecutionMode::agent_pool)
     {
         let store::Workspace { organization, id, project: own, .. } = on.workspace;
-        engine.check_agent_pool(organization, project.unwrap_or(own), Some(id), pool).await?;
+        api.admin().check_agent_pool(organization, project.unwrap_or(own), Some(id), pool).await?;
     }
-    let commands = CommandPatch::new(engine, &attributes, &ask.headers).await?;
+    let commands = CommandPatch::new(on.reader.api.admin(), &attributes, &ask.headers).await?;
     let repository =
         RepositoryPatch::new(engine, on.workspace.organization, attributes.vcs_repo.clone()).await?;
     let change = move |workspace: &mut store::Workspace, settings: &mut Settings| {
@@ -186,16 +189,17 @@ async fn change<By>(
         repository.apply(settings)?;
         commands.apply(settings)
     };
-    let changed = engine.change_workspace(&user.name, on.workspace.id, project, tags, change).await?;
+    let changed =
+        api.admin().change_workspace(user.principal(), on.workspace.id, project, tags, change).await?;
     on.reader.workspace_document(&changed, &ask.include).await
 }
 
 async fn remove<By>(on: OnWorkspace<By>, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_workspace(&on.reader.user.name, on.workspace.id, false).await?;
+    on.reader.api.admin().delete_workspace(on.reader.user.principal(), on.workspace.id, false).await?;
     Ok(NoContent)
 }
 
 async fn remove_safely<By>(on: OnWorkspace<By>, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().delete_workspace(&on.reader.user.name, on.workspace.id, true).await?;
+    on.reader.api.admin().delete_workspace(on.reader.user.principal(), on.workspace.id, true).await?;
     Ok(NoContent)
 }

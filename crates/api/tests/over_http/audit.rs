@@ -76,7 +76,7 @@ async fn entries_omit_variable_values() {
 async fn entries_identify_tokens_and_grants() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
-    let team = engine::team_of_file("admins");
+    let team = authz::team_of_file("admins");
     let relationships =
         json!({ "team": { "data": { "id": team } }, "workspace": { "data": { "id": workspace } } });
     let grant = json!({ "data": { "attributes": { "access": "admin" }, "relationships": relationships } });

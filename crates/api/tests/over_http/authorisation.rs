@@ -247,7 +247,7 @@ async fn matrix_permissions_match_callers() {
     let network = server.engine.store().workspace_by_name("network").await.unwrap().unwrap();
     for (user, _, rights) in CALLERS {
         let Some(rights) = rights.filter(|_| user != RUN) else { continue };
-        assert_eq!(server.engine.access(user, &network), rights, "{user}");
+        assert_eq!(server.engine.access(authz::Principal::User(user), &network), rights, "{user}");
     }
 }
 

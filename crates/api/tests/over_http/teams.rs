@@ -90,7 +90,7 @@ async fn team_managers_cannot_escalate_privileges() {
     );
     assert_eq!(reader(Method::DELETE, &format!("teams/{strong}"), String::new()).await, 404);
     // A manager cannot create tokens for a config file team.
-    let admins = format!("teams/{}/authentication-token", engine::team_of_file("admins"));
+    let admins = format!("teams/{}/authentication-token", authz::team_of_file("admins"));
     assert_eq!(reader(Method::POST, &admins, String::new()).await, 404);
     let more = body("teams", &json!({ "organization-access": { "manage-workspaces": true } }));
     assert_eq!(reader(Method::PATCH, &format!("teams/{managers}"), more).await, 404);
@@ -146,7 +146,7 @@ async fn user_token_authenticates_until_revoked() {
 #[tokio::test]
 async fn issues_team_and_organization_tokens() {
     let server = Seeding::begin().await.start().await;
-    let team = engine::team_of_file("planners");
+    let team = authz::team_of_file("planners");
     let token = async |path: String| {
         let made = post(&server, &path, &json!({})).await.ok(201);
         made["data"]["attributes"]["token"].as_str().unwrap().to_owned()

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -254,7 +255,8 @@ impl WorkspaceState {
         stranded: &[RunId],
     ) {
         let config = self.context.config();
-        let decides = |user: &String| self.context.access(user, workspace).allows(Action::Discard);
+        let decides =
+            |user: &String| self.context.access(Principal::parse(user), workspace).allows(Action::Discard);
         let abandoned = !config.users.keys().any(decides);
         for entry in entries {
             let why = match entry.state {

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use authz::Directory;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
 use lifecycle::slots::{self, Slots};
@@ -20,7 +21,6 @@ use super::messages::{Changes, WorkspacesMessage};
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
 use crate::actors::supervise::{Children, Exhausted, Policy};
 use crate::context::{Context, slot_limits};
-use crate::directory::Directory;
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
 use crate::upkeep::retention::sweep;
@@ -79,7 +79,7 @@ impl Actor for Workspaces {
         context: Self::Arguments,
     ) -> Result<WorkspacesState, ActorProcessingErr> {
         // Subscribe before the first read, so that no change is missed.
-        let (changes, configuration) = (context.store.changes(), context.directory.subscribe());
+        let (changes, configuration) = (context.store.changes(), context.authz.subscribe());
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
         let listeners = [

@@ -3,14 +3,13 @@
 //! A token is its scope and an HMAC of that scope, so nothing is stored, and a restarted daemon derives the same token. The
 //! job's record decides what the token can still do.
 
+use authz::pool_of_file;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64_URL;
 use config::TOKEN_PREFIX;
 use lifecycle::id::AgentPoolId;
 use ring::hmac;
 use runner::protocol::Ticket;
-
-use crate::directory::pool_of_file;
 
 /// Issues the tokens of single jobs.
 pub struct JobSigner(pub(super) hmac::Key);

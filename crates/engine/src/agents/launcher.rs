@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use authz::{Directory, pool_of_file};
 use lifecycle::id::RunId;
 use lifecycle::job::{JobEvent, JobState};
 use runner::protocol::Ticket;
@@ -14,7 +15,6 @@ use super::board::{Jobs, required_site};
 use super::caller::AgentError;
 use super::job_token::JobSigner;
 use super::result;
-use crate::directory::{Directory, pool_of_file};
 use crate::{Engine, Refusal, identity};
 
 /// An open job of a pool.
@@ -51,7 +51,7 @@ pub(super) fn ticket_of(record: &JobRecord) -> Ticket {
 impl Engine {
     /// Subscribes to changes.
     pub fn job_changes(&self) -> JobChanges {
-        JobChanges(self.context.agents.watch(), self.context.directory.subscribe())
+        JobChanges(self.context.agents.watch(), self.context.authz.subscribe())
     }
 
     /// The issuer of job tokens. Its key is created on first use.

@@ -40,7 +40,7 @@ impl Engine {
             return Ok(News { claimed: Some(ticket), ..News::default() });
         }
         let mut board = context.agents.watch();
-        let mut tokens = context.directory.subscribe();
+        let mut tokens = context.authz.subscribe();
         let mut news = News { warning, ..News::default() };
         let mut used_slots = 0;
         for (ticket, seen) in &poll.jobs {

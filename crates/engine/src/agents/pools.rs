@@ -1,11 +1,11 @@
 //! Which agent pools exist, and which workspaces may use them.
 
+use authz::pool_of_file;
 use lifecycle::id::{AgentPoolId, OrganizationId, ProjectId, WorkspaceId};
 use store::{AgentPool, ChosenPool, Link, Object, Workspace};
 
 use crate::Refusal;
 use crate::context::Context;
-use crate::directory::pool_of_file;
 
 impl Context {
     /// The pool for workspaces that have none. A cluster needs one, because a run must outlive its daemon's machine.

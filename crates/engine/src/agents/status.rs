@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
+use authz::pool_of_file;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{AgentId, AgentPoolId, OrganizationId};
 use lifecycle::job::{AgentStatus, Availability, JobState};
 use store::{Agent, AgentPool};
 
 use crate::Engine;
-use crate::directory::pool_of_file;
 
 /// An agent not seen for this long has missed several polls.
 const SILENCE: SignedDuration = SignedDuration::from_secs(120);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use authz::{ActingRun, Principal};
 use automation::Provenance;
 use automation::releases::Release;
 use config::ModuleConfig;
@@ -14,7 +15,6 @@ use super::publishing;
 use super::remote::Remote;
 use super::watched::{Live, Registry};
 use crate::context::Context;
-use crate::directory::{ActingRun, Who};
 use crate::{Engine, Refusal};
 
 /// One `terraform init` requests many modules, which share a fetch for this long.
@@ -39,22 +39,24 @@ impl Engine {
     /// [`Refusal`]: there is no such module, or the caller may not read it.
     pub async fn module_for(
         &self,
-        who: &str,
+        caller: Principal<'_>,
         organization: &str,
         name: &str,
     ) -> Result<RegistryModule, Refusal> {
         let not_found = || Refusal::not_found(format_args!("module {organization:.90}/{name:.130}"));
         let (config, registry) = (self.config(), self.context.registry().await?);
-        let rights = self.directory().organization_rights(who, OrganizationId::OF_FILE);
+        let rights = self.directory().organization_rights(caller, OrganizationId::OF_FILE);
         if !rights.contains(OrganizationRights::SEE)
             || !config.organization.eq_ignore_ascii_case(organization)
         {
             return Err(not_found());
         }
         let module = config.modules.get(&name.to_ascii_lowercase()).ok_or_else(not_found)?;
-        match Who::of(who) {
-            Who::Task(..) => return Err(not_found()),
-            Who::Run(run) if !module.allow_untrusted_plans && !self.is_trusted(&registry, run).await? => {
+        match caller {
+            Principal::Task(..) => return Err(not_found()),
+            Principal::Run(run)
+                if !module.allow_untrusted_plans && !self.is_trusted(&registry, run).await? =>
+            {
                 let fix = "set allow_untrusted_plans = true in its module block";
                 return Err(Refusal::Conflict(format!(
                     "an untrusted pull request may not read {name}; {fix}"

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use authz::Principal;
 use automation::{Cursor, Provenance, Retried};
 use config::PullRequestConfig;
 use lifecycle::PlanOptions;
-use lifecycle::access::{Action, DAEMON};
+use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Arrival;
 use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
@@ -51,7 +52,7 @@ pub(crate) async fn queue_current(
         draft.inherit(version).await?;
         draft.join_change(version.sibling()).await?;
     } else if let Some((repository, watch)) = watched {
-        let command = request.options.change.filter(|_| draft.asked.by != DAEMON);
+        let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
         let fetched = repository.live.fetch_for(command, PIN_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
             _alone = repository.live.cursors.lock().await;
@@ -99,7 +100,7 @@ impl Draft<'_> {
             let Some((refs, cursor)) = repository.live.refs().zip(cursor.as_mut()) else { return Ok(()) };
             let (asked, now) = (&mut self.asked, Position::at(&refs, &watch.reference, None));
             if let Movement::Blocked(why) = cursor.position.movement(&refs, &watch.reference, None) {
-                if asked.by == DAEMON {
+                if asked.by == Principal::DAEMON {
                     return Err(Refusal::Conflict(why));
                 }
                 if now.tip.is_some() && !self.request.plan_only && asked.rights.allows(Action::Apply) {
@@ -148,7 +149,7 @@ impl Draft<'_> {
         let is_same = (*destroy, *plan_only, *save_plan) == (facts.destroy, facts.plan_only, facts.save_plan)
             && (&options.plan, &options.exclude_addrs) == (&old.plan, &old.exclude_addrs)
             && (options.variables.is_empty() && old.variable_names.is_empty() && terraform_version.is_none()
-                || original.created_by == self.asked.by);
+                || original.created_by == self.asked.by.name());
         if is_same {
             options.change = options.change.or(old.change);
         }

@@ -1,5 +1,6 @@
 //! Queues and cancels the runs that a pull request's record calls for.
 
+use authz::Principal;
 use automation::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 use futures::StreamExt as _;
 use lifecycle::Priority;
@@ -64,7 +65,7 @@ impl PullRequests<'_> {
                     record,
                     workspace,
                     merge,
-                    Asked { by, priority, ..Asked::by_daemon(*run) },
+                    Asked { by: Principal::parse(by), priority, ..Asked::by_daemon(*run) },
                 ))
                 .await
             }

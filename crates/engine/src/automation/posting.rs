@@ -1,5 +1,6 @@
 //! Writes one status or comment. Its record is marked unconfirmed first, so that a lost response is never forgotten.
 
+use authz::new_token;
 use automation::outbox::{Change, Kind};
 use automation::{PostedComment, PostedStatus, PullRequest};
 use store::{Digest, Tracked as _};
@@ -8,7 +9,6 @@ use vcs::comment::marker;
 use super::error::Error;
 use super::ports::ForgeApi;
 use super::pull_requests::PullRequests;
-use crate::new_token::new_token;
 
 pub(super) async fn post_status(of: &PullRequests<'_>, change: &Change<'_>) -> Result<(), Error> {
     let (store, key, status) = (&of.context.store, &of.repository.key, &change.status);

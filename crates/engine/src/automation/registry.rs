@@ -204,13 +204,15 @@ impl Builder<'_> {
         let secret = |text: String| Secret::new(&text).ok_or_else(|| damaged("a secret is empty"));
         let url = |text| Site::parse_url(text).map_err(damaged);
         let webhook_secrets = match client.data.webhook_secret {
-            Some(blob) => vec![secret(self.context.reveal(blob).await?)?],
+            Some(blob) => vec![secret(self.context.store.blobs().read_secret(blob).await?)?],
             None => Vec::new(),
         };
         Ok(Arc::new(Connection {
             name: client.id.to_string(),
             site: Site::new(client.data.kind, url(&client.data.http_url)?, Some(url(&client.data.api_url)?)),
-            credentials: Credentials::Token(secret(self.context.reveal(client.data.token).await?)?),
+            credentials: Credentials::Token(secret(
+                self.context.store.blobs().read_secret(client.data.token).await?,
+            )?),
             webhook_secrets,
             poll_interval: None,
         }))

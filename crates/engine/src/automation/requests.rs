@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use authz::Principal;
 use automation::{Entry, Hold, Merge, Progress, PullRequest};
 use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
@@ -66,7 +67,11 @@ impl Engine {
 
     /// Polls the repositories of the organization's modules, and of the workspaces in which the user may queue runs.
     /// Waits until the resulting runs are queued and versions are published.
-    pub async fn sync(&self, user: &str, organization: OrganizationId) -> Result<Vec<Synced>, Refusal> {
+    pub async fn sync(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+    ) -> Result<Vec<Synced>, Refusal> {
         let registry = self.context.registry().await?;
         let mut repositories: HashMap<&str, &Repository> = HashMap::new();
         for workspace in
@@ -74,7 +79,7 @@ impl Engine {
         {
             if let Some((repository, _)) = registry.watch_of(workspace.id)
                 && !repositories.contains_key(repository.key.as_str())
-                && self.access(user, workspace).allows(Action::QueueRun)
+                && self.access(caller, workspace).allows(Action::QueueRun)
             {
                 repositories.insert(&repository.key, repository);
             }
@@ -104,14 +109,14 @@ impl Engine {
     /// [`Refusal`]: no permission, no such open pull request, or another head.
     pub async fn plan_pull_request(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         id: WorkspaceId,
         number: u64,
         commit: Option<&str>,
         approves: bool,
     ) -> Result<RunId, Refusal> {
         let workspace =
-            self.workspace_for(user, id, if approves { Action::Apply } else { Action::QueueRun }).await?;
+            self.workspace_for(caller, id, if approves { Action::Apply } else { Action::QueueRun }).await?;
         let registry = self.context.registry().await?;
         let (repository, watch) = registry.watch_of(id).ok_or_else(|| not_watched(&workspace))?;
         let (Some(pull_requests), Some(config)) =
@@ -161,7 +166,7 @@ impl Engine {
         let request = |record: Option<PullRequest>| {
             let mut record = record
                 .filter(|record| (&record.head, &record.base, &record.closed) == (head, &seen.base, &None))?;
-            record.request(id, run, user, approves && commit.is_some());
+            record.request(id, run, &caller.name(), approves && commit.is_some());
             Some(record)
         };
         pull_requests.change(number, request).await?;
@@ -178,9 +183,9 @@ impl Engine {
     /// Requests a drift check, which starts once the workspace is idle.
     ///
     /// # Errors
-    /// [`Refusal`] if permission is missing, drift detection is disabled, or nothing has been applied.
-    pub async fn request_drift_check(&self, user: &str, id: WorkspaceId) -> Result<(), Refusal> {
-        let name = self.workspace_for(user, id, Action::QueueRun).await?.name;
+    /// [`Refusal`]: no permission, no drift detection, or nothing applied.
+    pub async fn request_drift_check(&self, caller: Principal<'_>, id: WorkspaceId) -> Result<(), Refusal> {
+        let name = self.workspace_for(caller, id, Action::QueueRun).await?.name;
         if self.context.registry().await?.drift_of(id).is_none() {
             return Err(Refusal::Conflict(format!(
                 "workspace {name} has no drift detection; add a `drift_detection` block, or set assessments-enabled"

@@ -1,5 +1,6 @@
 //! Decisions that lift a requirement for one run. Each is stored as a comment, so it appears in the run's timeline.
 
+use authz::Principal;
 use automation::{PullRequest, Retried};
 use lifecycle::State;
 use lifecycle::access::Action;
@@ -33,13 +34,18 @@ impl Engine {
     ///
     /// # Errors
     /// [`Refusal`]: no such run, no permission to apply, or the run waits for no upstream workspace.
-    pub async fn release_run(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
+    pub async fn release_run(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        comment: Option<String>,
+    ) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
-        let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
+        let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
         if self.upstream_wait(&run).await?.is_none() {
             return Err(Refusal::Conflict(format!("{} is not waiting for an upstream workspace", run.id)));
         }
-        self.waive(user, &run, &workspace, Waiver::Order, comment).await
+        self.waive(caller, &run, &workspace, Waiver::Order, comment).await
     }
 
     /// Returns the override status, or `None` unless the run is a pull request's plan that failed soft-mandatory
@@ -72,7 +78,7 @@ impl Engine {
     /// Overrides the policies of a pull request's plan. Returns `false` for any other run. The caller has checked permissions.
     pub(crate) async fn override_for_pull_request(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
         comment: Option<String>,
@@ -80,7 +86,7 @@ impl Engine {
         let why = match self.pull_request_override(run).await? {
             None => return Ok(false),
             Some(PullRequestOverride::Possible) => {
-                return self.waive(user, run, workspace, Waiver::Policies, comment).await.map(|()| true);
+                return self.waive(caller, run, workspace, Waiver::Policies, comment).await.map(|()| true);
             }
             Some(PullRequestOverride::Done) => "the policies have already been overridden",
             Some(PullRequestOverride::Outdated) => "this is not the current plan of an open pull request",
@@ -90,7 +96,7 @@ impl Engine {
 
     async fn waive(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
         waiver: Waiver,
@@ -101,8 +107,11 @@ impl Engine {
             Waiver::Policies => "Overrode the failed policies for the pull request",
         };
         let body = comment.map_or_else(|| action.to_owned(), |comment| format!("{action}: {comment}"));
-        let comment = Comment { by: user.to_owned(), body, waiver: Some(waiver) };
-        self.keep(Object::new(workspace.organization, run.id, None, comment, self.now())).await?;
+        let comment = Comment { by: caller.name(), body, waiver: Some(waiver) };
+        self.context
+            .store
+            .create(Object::new(workspace.organization, run.id, None, comment, self.now()))
+            .await?;
         if let Some((repository, _)) = self.context.watched.latest().watch_of(workspace.id) {
             repository.live.report.notify_one();
         }

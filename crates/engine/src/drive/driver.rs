@@ -124,7 +124,7 @@ impl Driver {
 
     async fn turn(&mut self) -> Result<Next, DriverError> {
         fault::point(&self.context.data_dir, "run-actor");
-        self.context.refresh_stale_directory().await?;
+        self.context.authz.reload_if_stale().await?;
         let run = self.context.store.run(self.run).await?;
         self.stalls.publish(&self.context, &run).await;
         if let (Some(words), Mode::Ordinary) = (&run.damaged, &self.mode) {

@@ -199,9 +199,9 @@ pub(crate) async fn send(
     notification: &Notification,
     body: &str,
 ) -> Result<Answer, store::Error> {
-    let url = context.reveal(notification.url).await?;
+    let url = context.store.blobs().read_secret(notification.url).await?;
     let token = match notification.token {
-        Some(token) => context.reveal(token).await?,
+        Some(token) => context.store.blobs().read_secret(token).await?,
         None => String::new(),
     };
     let signed = (notification.destination == Destination::Generic)

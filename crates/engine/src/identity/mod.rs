@@ -122,13 +122,13 @@ async fn read_or_make(context: &Context) -> Result<Signer, Refusal> {
         None => {
             let made = tokio::task::spawn_blocking(Signer::generate).await;
             let text = made.map_err(|error| error.to_string()).flatten();
-            let key = context.hide(&text.map_err(Refusal::Conflict)?).await?;
+            let key = context.store.blobs().put_secret(&text.map_err(Refusal::Conflict)?).await?;
             let organization = OrganizationId::OF_FILE;
             let new = Object::new(organization, organization, None, SigningKey { key }, context.now());
             context.store.create(new).await?
         }
     };
-    let text = context.reveal(kept.data.key).await?;
+    let text = context.store.blobs().read_secret(kept.data.key).await?;
     Signer::read(&text)
         .map_err(|why| Refusal::Conflict(format!("the key that signs tokens is damaged: {why}")))
 }

@@ -55,7 +55,7 @@ async fn in_state(context: &Context, workspace: WorkspaceId) -> Result<BTreeSet<
     let Some(blob) = context.store.state_binding(workspace).await?.secrets else {
         return Ok(BTreeSet::new());
     };
-    match context.reveal_json(blob).await {
+    match context.store.blobs().read_secret_json(blob).await {
         // Failing here would prevent any run from replacing the corrupt blob.
         Err(error) if !error.can_pass() => {
             tracing::error!(%error, %workspace, "cannot read the workspace's former secrets; they are no longer masked");
@@ -87,7 +87,8 @@ pub(crate) async fn remember(
     });
     let texts = filtered.await.map_err(|error| StageError::broken_off(&error))?;
     if texts != before {
-        let blob = if texts.is_empty() { None } else { Some(context.hide_json(&texts).await?) };
+        let blob =
+            if texts.is_empty() { None } else { Some(context.store.blobs().put_secret_json(&texts).await?) };
         context.store.set_state_secrets(run.workspace, blob).await?;
     }
     Ok(())

@@ -13,6 +13,7 @@
 mod look;
 mod question;
 
+use authz::new_token;
 use lifecycle::{TaskStage, TaskStages};
 use store::{
     AskedStage, Object, ObjectFilter, Run, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace,
@@ -21,7 +22,6 @@ use store::{
 
 use crate::context::Context;
 use crate::drive::error::DriverError;
-use crate::new_token::new_token;
 use lifecycle::StageError;
 use look::{Due, TRIES};
 pub(crate) use question::{refusal, send, trial};
@@ -80,7 +80,12 @@ async fn settle_stage(
             continue;
         }
         let token = new_token().map_err(StageError::NotNow)?;
-        let hidden = context.hide(&token).await.map_err(|refusal| StageError::NotNow(refusal.to_string()))?;
+        let hidden = context
+            .store
+            .blobs()
+            .put_secret(&token)
+            .await
+            .map_err(|refusal| StageError::NotNow(refusal.to_string()))?;
         let data = TaskResult {
             stage,
             task: task.id,
@@ -168,12 +173,12 @@ async fn ask(
     workspace: &Workspace,
     result: &Object<TaskResult>,
 ) -> Result<(), store::Error> {
-    let url = context.reveal(result.data.url).await?;
+    let url = context.store.blobs().read_secret(result.data.url).await?;
     let key = match result.data.hmac_key {
-        Some(key) => context.reveal(key).await?,
+        Some(key) => context.store.blobs().read_secret(key).await?,
         None => String::new(),
     };
-    let token = context.reveal(result.data.token).await?;
+    let token = context.store.blobs().read_secret(result.data.token).await?;
     let folder =
         context.settings_of_run(run).await?.map(|settings| settings.working_directory).unwrap_or_default();
     let question = question::question(context, run, workspace, result, &token, &folder);

@@ -3,6 +3,7 @@
 //! Each action is committed in the caller's task, so it survives any actor failure. Actors learn of it through
 //! [`store::Records::changes`].
 
+use authz::Principal;
 use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -44,8 +45,8 @@ impl RunAction {
 
 impl Engine {
     /// Returns the user's permissions in the workspace.
-    pub fn access(&self, user: &str, workspace: &Workspace) -> WorkspaceRights {
-        self.context.access(user, workspace)
+    pub fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspaceRights {
+        self.context.access(caller, workspace)
     }
 
     /// Returns the workspace if the user may perform `action` in it.
@@ -54,35 +55,40 @@ impl Engine {
     /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::NotAuthorized`] if a permission is missing.
     pub async fn workspace_for(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         id: WorkspaceId,
         action: Action,
     ) -> Result<Workspace, Refusal> {
         let not_found = || Refusal::not_found(id.described());
         let workspace = self.context.store.workspace(id).await.map_err(unless_absent(not_found))?;
-        self.authorize(user, &workspace, action, not_found)?;
+        self.authorize(caller, &workspace, action, not_found)?;
         Ok(workspace)
     }
 
     /// Returns the run and its workspace if the user may perform `action` on it.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::NotAuthorized`] if a permission is missing.
-    pub async fn run_for(&self, user: &str, id: RunId, action: Action) -> Result<(Run, Workspace), Refusal> {
+    /// [`Refusal::NotFound`] if there is none that they may see, [`Refusal::NotAuthorized`] if they may not do this.
+    pub async fn run_for(
+        &self,
+        caller: Principal<'_>,
+        id: RunId,
+        action: Action,
+    ) -> Result<(Run, Workspace), Refusal> {
         let not_found = || Refusal::not_found(id.described());
         let store = &self.context.store;
         let run = match store.run(id).await {
             // Force-cancel is how a user clears a corrupt run.
             Err(store::Error::Damaged { .. }) if action == Action::ForceCancel => {
                 let workspace = store.workspace(store.workspace_of_run(id).await?).await?;
-                self.authorize(user, &workspace, action, not_found)?;
+                self.authorize(caller, &workspace, action, not_found)?;
                 store.mend_run(id, self.context.now()).await?;
                 store.run(id).await?
             }
             found => found.map_err(unless_absent(not_found))?,
         };
         let workspace = store.workspace(run.workspace).await?;
-        self.authorize_on(user, &run, &workspace, action)?;
+        self.authorize_on(caller, &run, &workspace, action)?;
         Ok((run, workspace))
     }
 
@@ -92,23 +98,23 @@ impl Engine {
     /// See [`run_for`](Self::run_for).
     pub fn authorize_on(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
         action: Action,
     ) -> Result<(), Refusal> {
-        let access = self.access(user, workspace).on_run(run.created_by == user, run.state);
+        let access = self.access(caller, workspace).on_run(run.created_by == caller.name(), run.state);
         allowed(access, workspace, action, || Refusal::not_found(run.id.described()))
     }
 
     fn authorize(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: &Workspace,
         action: Action,
         not_found: impl Fn() -> Refusal,
     ) -> Result<(), Refusal> {
-        allowed(self.access(user, workspace), workspace, action, not_found)
+        allowed(self.access(caller, workspace), workspace, action, not_found)
     }
 
     /// Returns the run data that policies see as `tfrun` and `input.run`.
@@ -122,21 +128,21 @@ impl Engine {
     /// [`Refusal`] if the workspace or permission is missing, or the request is invalid.
     pub async fn queue_run(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
-        let workspace = self.workspace_for(user, workspace, Action::QueueRun).await?;
+        let workspace = self.workspace_for(caller, workspace, Action::QueueRun).await?;
         if request.options.force_unlock.is_some() {
-            self.workspace_for(user, workspace.id, Action::ForceUnlock).await?;
+            self.workspace_for(caller, workspace.id, Action::ForceUnlock).await?;
         }
-        let mut asked = Asked::by_user(RunId::generate(), user, self.access(user, &workspace));
+        let mut asked = Asked::by_user(RunId::generate(), caller, self.access(caller, &workspace));
         // A command's runs follow the dependencies, as a push's do. That order would be wrong for a destroy.
         if request.options.change.is_some() && !request.destroy {
             asked.priority = Priority::Automatic;
         }
         if workspace.orphaned.is_some() {
-            self.workspace_for(user, workspace.id, Action::Delete).await?;
+            self.workspace_for(caller, workspace.id, Action::Delete).await?;
             let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;
             return self.context.queue_with(&workspace, settings, asked, &request).await;
         }
@@ -149,7 +155,7 @@ impl Engine {
     /// [`Refusal`] if the run or permission is missing, or the run's state does not allow the action.
     pub async fn act(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         run: RunId,
         action: RunAction,
         comment: Option<String>,
@@ -157,7 +163,7 @@ impl Engine {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         loop {
             // Permissions depend on the run's state, so check again if it changed concurrently.
-            if let Some(done) = self.try_act(user, run, action, comment.clone()).await? {
+            if let Some(done) = self.try_act(caller, run, action, comment.clone()).await? {
                 return Ok(done);
             }
         }
@@ -166,13 +172,13 @@ impl Engine {
     /// Attempts the action once. Returns `None` if the run changed concurrently.
     async fn try_act(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         run: RunId,
         action: RunAction,
         comment: Option<String>,
     ) -> Result<Option<Run>, Refusal> {
         let of_damaged = (action == RunAction::ForceCancel).then_some(Action::ForceCancel);
-        let (current, workspace) = self.run_for(user, run, of_damaged.unwrap_or(Action::Read)).await?;
+        let (current, workspace) = self.run_for(caller, run, of_damaged.unwrap_or(Action::Read)).await?;
         // A corrupt run has no cool-off period, but must still be canceled first.
         let at_once = Event::ForceCancel { cool_off_over: true };
         let is_first = current.damaged.is_some()
@@ -180,10 +186,10 @@ impl Engine {
             && step(current.state, current.facts, at_once).is_err();
         let event = if is_first { Event::Cancel } else { action.event() };
         if let Some(needed) = Action::of(event) {
-            self.authorize_on(user, &current, &workspace, needed)?;
+            self.authorize_on(caller, &current, &workspace, needed)?;
         }
         if event == Event::Override
-            && self.override_for_pull_request(user, &current, &workspace, comment.clone()).await?
+            && self.override_for_pull_request(caller, &current, &workspace, comment.clone()).await?
         {
             return Ok(Some(current));
         }
@@ -195,7 +201,7 @@ impl Engine {
             _ => is_first.then(|| self.now()),
         };
         let update = RunUpdate { force_cancel_from, ..RunUpdate::default() };
-        let by = Actor::User(user.to_owned());
+        let by = Actor::User(caller.name());
         match self.context.record_decision(&current, event, by, comment, update).await {
             Ok(run) => Ok(Some(run)),
             Err(RecordError::GoneOn(_)) => Ok(None),
@@ -224,15 +230,15 @@ impl Engine {
     /// [`Refusal`] if the workspace or permission is missing, or a user or run already holds it.
     pub async fn lock_workspace(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         reason: String,
     ) -> Result<Workspace, Refusal> {
-        self.workspace_for(user, workspace, Action::Lock).await?;
+        self.workspace_for(caller, workspace, Action::Lock).await?;
         check_text("/reason", &reason)?;
-        let lock = Lock { by: user.to_owned(), reason, at: self.context.now() };
+        let lock = Lock { by: caller.name(), reason, at: self.context.now() };
         self.context.store.lock_workspace(workspace, lock).await.map_err(|error| match error {
-            LockError::Locked(held) if held.by == user => {
+            LockError::Locked(held) if held.by == caller.name() => {
                 let held = LockError::Locked(held);
                 Refusal::Conflict(format!("{held}, which is you: it stays locked until you unlock it"))
             }
@@ -243,11 +249,15 @@ impl Engine {
     /// Releases the user's own lock or the daemon's.
     ///
     /// # Errors
-    /// [`Refusal`] if the workspace or permission is missing, or it is unlocked or locked by another user.
-    pub async fn unlock_workspace(&self, user: &str, workspace: WorkspaceId) -> Result<Workspace, Refusal> {
-        let current = self.workspace_for(user, workspace, Action::Lock).await?;
+    /// [`Refusal`]: no such workspace, no right, not locked, or locked by another.
+    pub async fn unlock_workspace(
+        &self,
+        caller: Principal<'_>,
+        workspace: WorkspaceId,
+    ) -> Result<Workspace, Refusal> {
+        let current = self.workspace_for(caller, workspace, Action::Lock).await?;
         let of_daemon = current.lock.is_some_and(|lock| lock.by == Lock::DAEMON);
-        let whose = if of_daemon { Lock::DAEMON } else { user };
+        let whose = if of_daemon { Lock::DAEMON } else { &caller.name() };
         let now = self.context.now();
         self.context.store.unlock_workspace(workspace, whose, now).await.map_err(lock_refusal)
     }
@@ -258,10 +268,10 @@ impl Engine {
     /// [`Refusal`] if the workspace or permission is missing, or it is not locked.
     pub async fn force_unlock_workspace(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
     ) -> Result<Workspace, Refusal> {
-        self.workspace_for(user, workspace, Action::ForceUnlock).await?;
+        self.workspace_for(caller, workspace, Action::ForceUnlock).await?;
         let now = self.context.now();
         self.context.store.force_unlock_workspace(workspace, now).await.map_err(lock_refusal)
     }

@@ -1,5 +1,6 @@
 //! Collects the circumstances that a run's [`Consent`] is checked against.
 
+use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::consent::{AutoApplySettings, Circumstances, ConfigurationOrigin, Withheld};
 use lifecycle::{Consent, Event, Rule, State, WorkspaceRights, step};
@@ -34,7 +35,7 @@ impl Decision {
         let circumstances = Circumstances {
             matches_review: (needs_review && run.is_push()).then_some(matched.is_some()),
             creator_may_apply: facts.queued_with_apply_right
-                && may_apply(context, &run.created_by, &workspace),
+                && may_apply(context, Principal::parse(&run.created_by), &workspace),
             settings: settings.map_or_else(AutoApplySettings::default, |settings| AutoApplySettings {
                 user_runs: settings.auto_apply,
                 triggered_runs: settings.auto_apply_run_trigger,
@@ -73,8 +74,8 @@ impl Decision {
     }
 }
 
-fn may_apply(context: &Context, user: &str, workspace: &Workspace) -> bool {
-    context.access(user, workspace).allows(Action::Apply)
+fn may_apply(context: &Context, caller: Principal<'_>, workspace: &Workspace) -> bool {
+    context.access(caller, workspace).allows(Action::Apply)
 }
 
 async fn origin(
@@ -90,7 +91,8 @@ async fn origin(
         Some(Verdict::Rejected) => ConfigurationOrigin::Rejected,
         None => {
             let uploader = context.store.configuration_version(id).await?.created_by;
-            let uploader_may_apply = uploader.is_some_and(|user| may_apply(context, &user, workspace));
+            let uploader_may_apply =
+                uploader.is_some_and(|user| may_apply(context, Principal::parse(&user), workspace));
             ConfigurationOrigin::Undecided { uploader_may_apply }
         }
     })

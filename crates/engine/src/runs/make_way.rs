@@ -1,5 +1,6 @@
 //! Force-executes a pending run.
 
+use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use lifecycle::queue::{NoWay, is_applied, making_way};
@@ -14,11 +15,15 @@ impl Engine {
     /// `comment` is recorded in their journals.
     ///
     /// # Errors
-    /// [`Refusal`] if the run or permission is missing, or the runs ahead cannot be preempted. Runs already ended stay
-    /// ended.
-    pub async fn make_way(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
+    /// [`Refusal`]: no such run, no right, or nobody who could make way. Who has made way by then stays ended.
+    pub async fn make_way(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        comment: Option<String>,
+    ) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
-        let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
+        let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
         if let Some(wait) = self.upstream_wait(&run).await? {
             return Err(Refusal::Conflict(format!(
                 "the run is waiting for {wait}; to skip that, use `signalbox run release {}`",
@@ -31,24 +36,24 @@ impl Engine {
                 Some(comment) => format!("{} goes first: {comment}", run.id),
                 None => format!("{} goes first", run.id),
             };
-            self.end(user, other, why).await?;
+            self.end(caller, other, why).await?;
         }
         Ok(())
     }
 
-    async fn end(&self, user: &str, run: RunId, why: String) -> Result<(), Refusal> {
+    async fn end(&self, caller: Principal<'_>, run: RunId, why: String) -> Result<(), Refusal> {
         loop {
-            let (current, workspace) = self.run_for(user, run, Action::Read).await?;
+            let (current, workspace) = self.run_for(caller, run, Action::Read).await?;
             // The run was confirmed concurrently.
             if is_applied(current.state) {
                 return Err(no_way(NoWay::Applying(run)));
             }
             let can_be_declined = step(current.state, current.facts, Event::Discard).is_ok();
             let event = if can_be_declined { Event::Discard } else { Event::Cancel };
-            self.authorize_on(user, &current, &workspace, Action::Cancel)?;
+            self.authorize_on(caller, &current, &workspace, Action::Cancel)?;
             let update =
                 RunUpdate { force_cancel_from: Some(self.force_cancel_from()), ..RunUpdate::default() };
-            let (by, why) = (Actor::User(user.to_owned()), Some(why.clone()));
+            let (by, why) = (Actor::User(caller.name()), Some(why.clone()));
             match self.context.record_decision(&current, event, by, why, update).await {
                 // It has ended, or is about to.
                 Ok(_) | Err(RecordError::Illegal(_)) => return Ok(()),

@@ -1,7 +1,8 @@
 //! Queues runs for users and automation.
 
+use authz::Principal;
 use futures::future::BoxFuture;
-use lifecycle::access::{Action, DAEMON};
+use lifecycle::access::Action;
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::{Consent, Facts, Priority, TaskStage, TaskStages, WorkspaceRights};
@@ -22,7 +23,7 @@ use crate::{Refusal, RunRequest, run_tasks};
 pub(crate) struct Asked<'a> {
     /// The new run's ID, which must not exist yet.
     pub(crate) id: RunId,
-    pub(crate) by: &'a str,
+    pub(crate) by: Principal<'a>,
     pub(crate) rights: WorkspaceRights,
     pub(crate) priority: Priority,
     /// Written in the same transaction as the run.
@@ -30,7 +31,7 @@ pub(crate) struct Asked<'a> {
 }
 
 impl<'a> Asked<'a> {
-    pub(crate) const fn by_user(id: RunId, by: &'a str, rights: WorkspaceRights) -> Self {
+    pub(crate) const fn by_user(id: RunId, by: Principal<'a>, rights: WorkspaceRights) -> Self {
         Self { id, by, rights, priority: Priority::Interactive, progress: Vec::new() }
     }
 
@@ -38,7 +39,7 @@ impl<'a> Asked<'a> {
     pub(crate) const fn by_daemon(id: RunId) -> Self {
         Self {
             id,
-            by: DAEMON,
+            by: Principal::DAEMON,
             rights: WorkspaceRights::WRITE,
             priority: Priority::Automatic,
             progress: Vec::new(),
@@ -125,7 +126,7 @@ impl Context {
                     ..run_variables::move_to_snapshot(request.options.clone(), &mut settings)
                 },
                 source: request.source.clone(),
-                created_by: asked.by.to_owned(),
+                created_by: asked.by.name(),
                 created_at: self.now(),
                 configuration_version,
             };
@@ -144,7 +145,7 @@ impl Context {
             {
                 tracing::warn!(%error, "can't store the workspace's settings; its next run tries again");
             }
-            tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
+            tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by.name(), "queued");
             Ok(run)
         })
     }
@@ -269,7 +270,7 @@ fn facts(
     on_agent: bool,
 ) -> Facts {
     let requester = match asked.by {
-        DAEMON if request.options.triggered_by.is_some() => Requester::System,
+        Principal::DAEMON if request.options.triggered_by.is_some() => Requester::System,
         _ => Requester::User { auto_apply: request.auto_apply },
     };
     let is_push = request.options.commit.as_ref().is_some_and(|commit| commit.is_push());

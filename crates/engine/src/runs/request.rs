@@ -41,7 +41,7 @@ const FORCE_UNLOCK: &str = "/data/attributes/force-unlock";
 const MAX_TEXT: usize = 4096;
 
 /// Rejects text longer than [`MAX_TEXT`].
-pub(crate) fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusal> {
+pub fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusal> {
     match text.len() {
         0..=MAX_TEXT => Ok(()),
         length => {

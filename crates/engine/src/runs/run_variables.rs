@@ -46,13 +46,13 @@ async fn put(context: &Context, plain: &[RunVariable]) -> Result<Option<Digest>,
     if plain.is_empty() {
         return Ok(None);
     }
-    context.hide_json(&plain).await.map(Some)
+    context.store.blobs().put_secret_json(&plain).await.map(Some)
 }
 
 /// The values that may be shown. There are none before the plan has finished.
 pub(crate) async fn plain(context: &Context, run: &Run) -> Result<Vec<RunVariable>, store::Error> {
     match run.plan.as_ref().and_then(|plan| plan.plain_variables) {
-        Some(blob) => context.reveal_json(blob).await,
+        Some(blob) => context.store.blobs().read_secret_json(blob).await,
         None => Ok(Vec::new()),
     }
 }

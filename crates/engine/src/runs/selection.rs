@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use authz::Principal;
 use automation::Cursor;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
@@ -69,12 +70,12 @@ impl Engine {
     /// As [`Engine::act`]. [`Refusal::Conflict`] if the run has changed, or had to be selected explicitly.
     pub async fn confirm_selected(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         selected: Selected<'_>,
         comment: Option<String>,
     ) -> Result<Run, Refusal> {
         let refuse = |why: &str| Err(Refusal::Conflict(why.to_owned()));
-        let (run, workspace) = self.run_for(user, selected.run, Action::Apply).await?;
+        let (run, workspace) = self.run_for(caller, selected.run, Action::Apply).await?;
         if !run.state.waits_for_person() {
             return refuse(&format!(
                 "the run does not wait for a confirmation: its state is {}",
@@ -96,7 +97,7 @@ impl Engine {
                 return refuse("the plan must be selected explicitly, because it is destructive");
             }
         }
-        Box::pin(self.act(user, run.id, RunAction::Apply, comment)).await
+        Box::pin(self.act(caller, run.id, RunAction::Apply, comment)).await
     }
 }
 

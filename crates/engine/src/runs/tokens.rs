@@ -4,11 +4,10 @@
 use std::collections::HashMap;
 use std::sync::{PoisonError, RwLock};
 
+use authz::{ActingRun, Principal};
 use config::TokenDigest;
 use lifecycle::id::{RunId, TaskResultId};
 use store::{Run, Workspace};
-
-use crate::directory::{ActingRun, Who};
 
 /// The tokens and principals of unfinished runs. Held in memory, and restored at startup.
 #[derive(Default)]
@@ -16,15 +15,15 @@ pub(crate) struct RunTokens(RwLock<HashMap<TokenDigest, (RunId, String)>>);
 
 impl RunTokens {
     pub(crate) fn give(&self, token: &str, run: &Run, workspace: &Workspace) {
-        self.give_to(token, Who::Run(acting(run, workspace)), run);
+        self.give_to(token, Principal::Run(acting(run, workspace)), run);
     }
 
     /// Registers a run task's callback token.
     pub(crate) fn give_task(&self, token: &str, result: TaskResultId, run: &Run, workspace: &Workspace) {
-        self.give_to(token, Who::Task(result, acting(run, workspace)), run);
+        self.give_to(token, Principal::Task(result, acting(run, workspace)), run);
     }
 
-    fn give_to(&self, token: &str, who: Who<'_>, run: &Run) {
+    fn give_to(&self, token: &str, who: Principal<'_>, run: &Run) {
         let name = who.name();
         let mut tokens = self.0.write().unwrap_or_else(PoisonError::into_inner);
         tokens.insert(TokenDigest::of(token), (run.id, name));

@@ -2,6 +2,7 @@
 
 use std::io::{self, BufReader};
 
+use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use store::{
@@ -23,12 +24,12 @@ impl Engine {
     /// speculative.
     pub async fn announce_configuration(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         purpose: ConfigurationPurpose,
         source: &str,
     ) -> Result<ConfigurationVersion, Refusal> {
-        let found = self.workspace_for(user, workspace, Action::QueueRun).await?;
+        let found = self.workspace_for(caller, workspace, Action::QueueRun).await?;
         let settings = self.context.settings(&found).await?;
         if !purpose.speculative && settings.is_some_and(|settings| settings.source.is_some()) {
             return Err(Refusal::Invalid {
@@ -46,7 +47,7 @@ impl Engine {
             source: source.to_owned(),
             purpose,
             created_at: self.context.now(),
-            created_by: Some(user.to_owned()),
+            created_by: Some(caller.name()),
         };
         Ok(self.context.store.create_configuration_version(new).await?)
     }
@@ -67,7 +68,7 @@ impl Engine {
             return Err(Refusal::Conflict(format!("{message}; create a new configuration version")));
         }
         let missing = || Refusal::not_found(version.id.described());
-        let user = version.created_by.as_deref().ok_or_else(missing)?;
+        let user = version.created_by.as_deref().map(Principal::parse).ok_or_else(missing)?;
         self.workspace_for(user, version.workspace, Action::QueueRun).await?;
         let archive = match self.examined(archive).await? {
             Ok(archive) => archive,
@@ -99,7 +100,9 @@ impl Engine {
     /// # Errors
     /// See [`queue_run`](Self::queue_run).
     pub async fn queue_run_of(&self, version: &ConfigurationVersion) -> Result<(), Refusal> {
-        let (Some(user), true) = (version.created_by.as_deref(), version.purpose.auto_queue_runs) else {
+        let (Some(user), true) =
+            (version.created_by.as_deref().map(Principal::parse), version.purpose.auto_queue_runs)
+        else {
             return Ok(());
         };
         let id: RunId = version.id.sibling();

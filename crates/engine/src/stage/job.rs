@@ -1,5 +1,6 @@
 //! Describes a run's next execution to a runner.
 
+use authz::new_token;
 use lifecycle::StageError;
 use lifecycle::queue::Fetch;
 use runner::identity::{Issued, Phase};
@@ -19,7 +20,6 @@ use super::verify;
 use crate::context::Context;
 use crate::identity;
 use crate::logs::secrets;
-use crate::new_token::new_token;
 use crate::workspaces::settings;
 use crate::workspaces::settings::access;
 

@@ -155,7 +155,7 @@ async fn parameters(
     let all: Vec<Object<Variable>> = context.store.all_matching(&ObjectFilter::within(set)).await?;
     let mut parameters = std::collections::BTreeMap::new();
     for parameter in all {
-        let text = context.value_of(&parameter.data).await?;
+        let text = context.store.blobs().variable_value(&parameter.data).await?;
         // Parameters are typed, so parse literals and fall back to a string.
         let value = literal(&text).unwrap_or(serde_json::Value::String(text));
         let sensitive = parameter.data.is_sensitive();

@@ -30,7 +30,7 @@ pub(crate) async fn recover_tokens(context: &Context) -> Result<(), store::Error
         let asked: Vec<Object<TaskResult>> =
             context.store.all_matching(&ObjectFilter::within(run.id)).await?;
         for result in asked {
-            let token = context.reveal(result.data.token).await?;
+            let token = context.store.blobs().read_secret(result.data.token).await?;
             context.run_tokens.give_task(&token, result.id, &run, &workspace);
         }
     }

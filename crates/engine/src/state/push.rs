@@ -3,6 +3,7 @@
 use std::io::BufReader;
 use std::path::Path;
 
+use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
 use source::StateKept;
@@ -83,16 +84,16 @@ impl Engine {
     /// current one.
     pub async fn push_state(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         push: StatePush,
     ) -> Result<StateVersion, Refusal> {
-        let current = self.workspace_for(user, workspace, Action::WriteState).await?;
+        let current = self.workspace_for(caller, workspace, Action::WriteState).await?;
         self.check_keeper(&current).await?;
         let at = At { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
         let serial = self.serial_in(workspace, push.serial, push.force).await?;
         let (meta, blob) = self.take_state(push.state, serial, push.lineage.as_deref(), at).await?;
-        let new = self.new_version(StateVersionId::generate(), workspace, user, meta, blob);
+        let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
         self.context.store.push_state_version(new, push.force).await.map_err(refused)
     }
 
@@ -102,11 +103,11 @@ impl Engine {
     /// Fails like [`push_state`](Self::push_state), except for checks that need the content.
     pub async fn announce_state(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         announcement: StateAnnouncement,
     ) -> Result<StateUpload, Refusal> {
-        let current = self.workspace_for(user, workspace, Action::WriteState).await?;
+        let current = self.workspace_for(caller, workspace, Action::WriteState).await?;
         self.check_keeper(&current).await?;
         let upload = StateUpload {
             id: StateVersionId::generate(),
@@ -117,7 +118,7 @@ impl Engine {
             force: announcement.force,
             json: None,
             created_at: self.context.now(),
-            created_by: user.to_owned(),
+            created_by: caller.name(),
         };
         self.context.store.announce_state(upload.clone()).await.map_err(refused)?;
         Ok(upload)
@@ -133,7 +134,7 @@ impl Engine {
         state: Blob,
         md5: &str,
     ) -> Result<StateVersion, Refusal> {
-        let user = &upload.created_by;
+        let user = Principal::parse(&upload.created_by);
         self.workspace_for(user, upload.workspace, Action::WriteState).await?;
         if let Some(announced) = upload.md5.as_ref().filter(|announced| *announced != md5) {
             let detail = format!("the content has MD5 {md5}, but {announced} was declared");
@@ -173,7 +174,7 @@ impl Engine {
         &self,
         id: StateVersionId,
         workspace: WorkspaceId,
-        user: &str,
+        caller: Principal<'_>,
         meta: StateMeta,
         blob: PutBlob,
     ) -> NewStateVersion {
@@ -185,7 +186,7 @@ impl Engine {
             digest: blob.digest,
             size: blob.size,
             created_at: self.context.now(),
-            created_by: user.to_owned(),
+            created_by: caller.name(),
             json: None,
         }
     }

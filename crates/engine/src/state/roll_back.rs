@@ -1,5 +1,6 @@
 //! State rollback.
 
+use authz::Principal;
 use lifecycle::Backing;
 use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
@@ -15,11 +16,11 @@ impl Engine {
     /// Fails like [`push_state`](Self::push_state), and if the version is current, deleted or in another workspace.
     pub async fn roll_back_state(
         &self,
-        user: &str,
+        caller: Principal<'_>,
         workspace: WorkspaceId,
         to: StateVersionId,
     ) -> Result<StateVersion, Refusal> {
-        self.workspace_for(user, workspace, Action::WriteState).await?;
+        self.workspace_for(caller, workspace, Action::WriteState).await?;
         let store = &self.context.store;
         let earlier = match store.state_version(to).await {
             Ok(version) if version.workspace == workspace => version,
@@ -37,6 +38,6 @@ impl Engine {
         let state = store.blobs().open_verified(earlier.digest).await?;
         // Force, because the lineage may have changed since.
         let push = StatePush { state, serial: Some(serial), lineage: None, force: true };
-        self.push_state(user, workspace, push).await
+        self.push_state(caller, workspace, push).await
     }
 }

@@ -101,7 +101,7 @@ async fn remove_records(context: &Context) -> Result<(), Error> {
         store.remove(token.id).await?;
     }
     if !ended.is_empty() {
-        context.read_directory().await?;
+        context.authz.reload().await?;
     }
     for set in store.readable_objects::<PolicySet>().await? {
         let mut versions: Vec<Object<PolicySetVersion>> =

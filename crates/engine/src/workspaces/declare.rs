@@ -17,15 +17,15 @@ const ORGANIZATION: OrganizationId = OrganizationId::OF_FILE;
 
 /// The objects and labels that the config file manages, by ID.
 #[derive(Default)]
-pub(crate) struct FileManaged {
+pub struct FileManaged {
     /// Where each object is defined, as `file:line`.
-    pub(crate) objects: HashMap<String, String>,
+    pub objects: HashMap<String, String>,
     /// The labels of each workspace and project that has any, and where it is defined.
-    pub(crate) labels: HashMap<String, (Labels, String)>,
+    pub labels: HashMap<String, (Labels, String)>,
 }
 
 /// The text of a variable's value, and whether it is an HCL literal.
-pub(crate) fn variable_text(value: &Value) -> (String, bool) {
+pub fn variable_text(value: &Value) -> (String, bool) {
     match value {
         Value::String(text) => (text.clone(), false),
         other => (hcl_reader::literal_of(other), true),

@@ -9,9 +9,9 @@ use store::{AppliedSet, Object, Reach, Variable, VariableCategory};
 #[derive(Debug, PartialEq)]
 pub struct Layers<'a> {
     /// Variables that the workspace's own override.
-    pub(crate) below: Vec<&'a Object<Variable>>,
+    pub below: Vec<&'a Object<Variable>>,
     /// Variables of priority sets, which override workspace and run variables.
-    pub(crate) above: Vec<&'a Object<Variable>>,
+    pub above: Vec<&'a Object<Variable>>,
 }
 
 impl<'a> Layers<'a> {

@@ -1,6 +1,7 @@
 //! The settings of workspaces, from the config file or the API.
 
 pub(crate) mod declare;
+mod delete;
 pub(crate) mod fingerprints;
 pub(crate) mod layers;
 mod removed;

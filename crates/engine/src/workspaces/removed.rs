@@ -75,11 +75,16 @@ impl Context {
         suppliers.retain(|name, _| !own.contains(name));
         let last = LastSettings::new(settings.clone(), suppliers);
         if let Some(blob) = self.store.last_settings(workspace.id).await?
-            && self.reveal_json(blob).await.is_ok_and(|stored: LastSettings| stored == last)
+            && self
+                .store
+                .blobs()
+                .read_secret_json(blob)
+                .await
+                .is_ok_and(|stored: LastSettings| stored == last)
         {
             return Ok(());
         }
-        self.store.set_last_settings(workspace.id, self.hide_json(&last).await?).await
+        self.store.set_last_settings(workspace.id, self.store.blobs().put_secret_json(&last).await?).await
     }
 
     /// The settings and the request for a destroy run in a removed workspace. It uses the configuration that was applied last,
@@ -99,7 +104,7 @@ impl Context {
                 "and its settings are not stored; restore its block to destroy its resources",
             ));
         };
-        let last: LastSettings = self.reveal_json(blob).await?;
+        let last: LastSettings = self.store.blobs().read_secret_json(blob).await?;
         let missing = last.missing_secrets(&self.store.variable_sets_of(workspace).await?);
         if !missing.is_empty() {
             let needs_block = missing.iter().any(|name| name.starts_with("backend/"));

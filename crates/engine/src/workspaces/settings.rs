@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 
+use authz::pool_of_file;
 use config::{Config, WorkspaceConfig};
 use lifecycle::CommandOptions;
 use lifecycle::StageError;
@@ -18,12 +19,11 @@ use runner::variables::literal;
 use serde_json::Value;
 use store::{
     Blobs, ExecutionMode, Object, ObjectFilter, Origin, Run, Settings, Source, SshKey, Variable,
-    VariableCategory, VariableValue, Workspace,
+    VariableCategory, Workspace,
 };
 use versions::{Engine, EngineSettings, Version};
 
 use crate::context::Context;
-use crate::directory::pool_of_file;
 use crate::local::BlobKeys;
 use crate::workspaces::layers::layers;
 
@@ -171,11 +171,13 @@ impl Context {
         let Some(mut settings) = own else { return Ok(None) };
         self.add_variables(workspace, &mut settings).await?;
         for (name, digest) in &settings.backend_secrets {
-            settings.sensitive_backend_config.insert(name.clone(), self.reveal_json(*digest).await?);
+            settings
+                .sensitive_backend_config
+                .insert(name.clone(), self.store.blobs().read_secret_json(*digest).await?);
         }
         if let Some(key) = settings.ssh_key {
             let key: Object<SshKey> = self.store.object(key).await?;
-            settings.ssh_private_key = Some(self.reveal(key.data.value).await?);
+            settings.ssh_private_key = Some(self.store.blobs().read_secret(key.data.value).await?);
         }
         Ok(Some(settings))
     }
@@ -195,21 +197,13 @@ impl Context {
         let layers = layers(&sets);
         for variable in layers.around(&own) {
             if !has(&of_file, variable.data.category, &variable.data.key) {
-                let text = self.value_of(&variable.data).await?;
+                let text = self.store.blobs().variable_value(&variable.data).await?;
                 let is_operators = self.file_managed.borrow().objects.contains_key(&variable.parent);
                 put(settings, variable, text, is_operators)?;
             }
         }
         settings.fixed_variables = layers.fixed_keys();
         Ok(())
-    }
-
-    /// Returns a variable's value, reading its blob if it is sensitive.
-    pub(crate) async fn value_of(&self, variable: &Variable) -> Result<String, store::Error> {
-        match &variable.value {
-            VariableValue::Clear(text) => Ok(text.clone()),
-            VariableValue::Sensitive(digest) => self.reveal(*digest).await,
-        }
     }
 }
 

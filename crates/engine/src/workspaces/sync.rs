@@ -107,7 +107,7 @@ pub(crate) async fn reload(
 /// Refreshes the caches derived from projects and workspaces.
 async fn refresh(context: &Context) {
     context.watched.invalidate();
-    if let Err(error) = context.read_directory().await {
+    if let Err(error) = context.authz.reload().await {
         tracing::error!(%error, "permissions cannot be read; the next request tries again");
     }
 }
@@ -213,8 +213,9 @@ async fn store_secrets(context: &Context, config: &Config) -> Result<HashMap<Str
         return Ok(blobs);
     }
     let known = stream::iter(context.store.file_inventory().await?.secrets);
-    let mut known =
-        known.map(|blob| async move { (blob, context.reveal(blob).await) }).buffer_unordered(BLOBS_AT_ONCE);
+    let mut known = known
+        .map(|blob| async move { (blob, context.store.blobs().read_secret(blob).await) })
+        .buffer_unordered(BLOBS_AT_ONCE);
     while let Some((blob, text)) = known.next().await {
         match text {
             Ok(text) => blobs.extend(missing.take(&text).map(|text| (text, blob))),
@@ -225,7 +226,7 @@ async fn store_secrets(context: &Context, config: &Config) -> Result<HashMap<Str
         }
     }
     let new = stream::iter(missing)
-        .map(|text| async move { context.put_salted(text.as_bytes()).await.map(|blob| (text, blob)) });
+        .map(|text| async move { context.store.blobs().put_secret(&text).await.map(|blob| (text, blob)) });
     blobs.extend(new.buffer_unordered(BLOBS_AT_ONCE).try_collect::<Vec<_>>().await?);
     Ok(blobs)
 }

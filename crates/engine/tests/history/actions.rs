@@ -7,6 +7,7 @@ use engine::{Recovery, RunAction, RunRequest, StatePush};
 use lifecycle::{State, Work};
 use store::{Change, Run, Storage, Store};
 
+use crate::OWNER;
 use crate::machine::Fault;
 use crate::process::{Process, now};
 use crate::world::{DAEMON, World};
@@ -146,12 +147,12 @@ impl World {
             Action::ForceCancel => self.force_cancel(|run| run.state.execution().is_some()),
             Action::ForceExecute => {
                 if let Some(run) = self.unfinished_runs().pop() {
-                    let _ = self.ask(async |engine| engine.make_way("owner", run.id, None).await);
+                    let _ = self.ask(async |engine| engine.make_way(OWNER, run.id, None).await);
                 }
             }
             Action::Unlock => {
                 self.ledger().is_locked = false;
-                drop(self.ask(async |engine| engine.unlock_workspace("owner", workspace).await))
+                drop(self.ask(async |engine| engine.unlock_workspace(OWNER, workspace).await))
             }
             Action::Ticks(ticks) => (0..ticks).for_each(|_| self.tick()),
             // Errors more than two minutes apart would not count as one series.
@@ -223,14 +224,14 @@ impl World {
         self.ledger().next_run.is_confirmed_in_advance = kind == Kind::ConfirmedInAdvance;
         self.ledger().next_run.was_queued_with_auto_apply = self.block.auto_apply && kind == Kind::Normal;
         let workspace = self.workspace;
-        let run = self.ask(async |engine| engine.queue_run("owner", workspace, &request).await.unwrap());
+        let run = self.ask(async |engine| engine.queue_run(OWNER, workspace, &request).await.unwrap());
         self.ledger().run(run.id);
     }
 
     /// Acts on the newest run that matches and allows it, and returns that run as the user saw it.
     fn act(&mut self, action: RunAction, matches: fn(&Run) -> bool) -> Option<Run> {
         let mut runs = self.unfinished_runs().into_iter().rev().filter(matches);
-        runs.find(|run| self.ask(async |engine| engine.act("owner", run.id, action, None).await.is_ok()))
+        runs.find(|run| self.ask(async |engine| engine.act(OWNER, run.id, action, None).await.is_ok()))
     }
 
     fn confirm(&mut self) {
@@ -241,7 +242,7 @@ impl World {
             || run.basis().is_some_and(|basis| basis.hazard.is_some());
         // The apply may begin before the reply arrives.
         self.ledger().run(run.id).is_confirmed = true;
-        if self.ask(async |engine| engine.act("owner", run.id, RunAction::Apply, None).await).is_err() {
+        if self.ask(async |engine| engine.act(OWNER, run.id, RunAction::Apply, None).await).is_err() {
             self.ledger().run(run.id).is_confirmed = false;
         } else if was_warned {
             self.ledger().write_off_unknown_objects(run.id);
@@ -252,12 +253,12 @@ impl World {
         let workspace = self.workspace;
         let pushed = self.ask(async |engine| {
             let current = engine.store().current_state(workspace).await.unwrap()?;
-            engine.lock_workspace("owner", workspace, String::new()).await.ok()?;
+            engine.lock_workspace(OWNER, workspace, String::new()).await.ok()?;
             let state = engine.store().blobs().open(current.digest).await.unwrap();
             let push =
                 StatePush { state, serial: Some(current.meta.serial + 1), lineage: None, force: false };
-            engine.push_state("owner", workspace, push).await.unwrap();
-            engine.unlock_workspace("owner", workspace).await.ok()
+            engine.push_state(OWNER, workspace, push).await.unwrap();
+            engine.unlock_workspace(OWNER, workspace).await.ok()
         });
         let ledger = &mut *self.ledger();
         ledger.pushed_at.extend(pushed.map(|_| ledger.moment));

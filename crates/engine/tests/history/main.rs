@@ -35,3 +35,5 @@ fn random_machine_histories() {
         .into()
     });
 }
+
+const OWNER: authz::Principal = authz::Principal::User("owner");

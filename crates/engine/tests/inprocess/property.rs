@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use authz::Principal;
 use engine::{RunAction, RunRequest};
 use executor::{Observation, Outcome};
 use lifecycle::id::RunId;
@@ -153,7 +154,10 @@ fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
         Op::Act(index, action) if !runs.is_empty() => drop(life.try_act("owner", *index.get(runs), action)),
         Op::Lock(workspace) => {
             let workspace = life.workspace(workspace).id;
-            let _ = life.wait("a lock", life.engine().lock_workspace("owner", workspace, String::new()));
+            let _ = life.wait(
+                "a lock",
+                life.engine().lock_workspace(Principal::User("owner"), workspace, String::new()),
+            );
         }
         Op::Unlock(workspace) => unlock(life, workspace),
         Op::End(index) if !running.is_empty() => {
@@ -182,7 +186,7 @@ fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
 
 fn unlock(life: &Life, workspace: &str) {
     let workspace = life.workspace(workspace).id;
-    let _ = life.wait("no lock", life.engine().force_unlock_workspace("owner", workspace));
+    let _ = life.wait("no lock", life.engine().force_unlock_workspace(Principal::User("owner"), workspace));
 }
 
 /// Ends executions and decides waiting runs until none remain, advancing the clock by `time` in each round.

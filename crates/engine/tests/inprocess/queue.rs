@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use authz::Principal;
 use engine::RunAction;
 use lifecycle::Rule::{self, Launched};
 use lifecycle::{Stage, State, Work};
@@ -43,13 +44,17 @@ fn locked_workspace_starts_only_plan_only_runs() {
     let world = World::new();
     let life = world.live();
     let workspace = life.workspace("net").id;
-    life.wait("a lock", life.engine().lock_workspace("operator", workspace, "hands off".into())).unwrap();
+    life.wait(
+        "a lock",
+        life.engine().lock_workspace(Principal::User("operator"), workspace, "hands off".into()),
+    )
+    .unwrap();
     let run = life.queue("net", &auto());
     let beside = life.queue("net", &plan_only());
     life.reaches(beside, State::PlannedAndFinished);
     life.quiet();
     assert_eq!((life.run(run).state, world.executor().started(run)), (State::Pending, vec![]));
-    life.wait("no lock", life.engine().unlock_workspace("operator", workspace)).unwrap();
+    life.wait("no lock", life.engine().unlock_workspace(Principal::User("operator"), workspace)).unwrap();
     life.reaches(run, State::Applied);
 }
 
@@ -151,7 +156,9 @@ fn workspace_removal_cancels_only_pending_runs() {
     life.quiet();
     world.assert_over(&life, running);
     let workspace = life.run(running).workspace;
-    assert!(life.wait("no run", life.engine().queue_run("owner", workspace, &plain())).is_err());
+    assert!(
+        life.wait("no run", life.engine().queue_run(Principal::User("owner"), workspace, &plain())).is_err()
+    );
 }
 
 #[test]

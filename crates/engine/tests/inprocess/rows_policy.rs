@@ -1,5 +1,6 @@
 //! Policy check transitions: T11 to T17.
 
+use authz::Principal;
 use engine::RunAction;
 use lifecycle::Rule::{self, Launched, PlanOnlyEnded, PolicyCheckCanceled};
 use lifecycle::{Stage, State};
@@ -58,8 +59,11 @@ fn t13_override_records_user_and_reason() {
     let run = soft_failed(&world, &life, &plain());
     assert!(life.try_act("operator", run, RunAction::OverridePolicies).is_err());
     let why = Some("it is only a test".to_owned());
-    life.wait("an override", life.engine().act("owner", run, RunAction::OverridePolicies, why.clone()))
-        .unwrap();
+    life.wait(
+        "an override",
+        life.engine().act(Principal::User("owner"), run, RunAction::OverridePolicies, why.clone()),
+    )
+    .unwrap();
     life.ends_as(run, State::PolicyChecked, &rules(&[Rule::T12, Rule::T13]));
     let entry = life.journal(run).pop().unwrap();
     assert_eq!((entry.by, entry.why), (Actor::User("owner".into()), why));

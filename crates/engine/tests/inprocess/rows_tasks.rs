@@ -3,7 +3,8 @@
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 
-use engine::{RunAction, RunTaskChange, TaskAnswer};
+use admin::{Admin, RunTaskChange, TaskAnswer};
+use engine::RunAction;
 use lifecycle::Rule::{self, Launched, TasksDue, TasksFailed, TasksPassed};
 use lifecycle::id::{OrganizationId, RunId};
 use lifecycle::{Stage, State, TaskStage};
@@ -30,11 +31,12 @@ fn taker() -> String {
 fn ask(life: &Life, name: &str, stages: &[TaskStage], is_mandatory: bool) {
     let change =
         RunTaskChange { name: Some(name.to_owned()), url: Some(taker()), ..RunTaskChange::default() };
-    let made = life.engine().create_run_task(OrganizationId::OF_FILE, change);
+    let admin = Admin::new(life.engine().clone());
+    let made = admin.create_run_task(OrganizationId::OF_FILE, change);
     let task = life.wait("a run task", made).unwrap();
     let terms = TaskTerms { stages: stages.to_vec(), is_mandatory };
     let workspace = life.workspace("net");
-    life.wait("it is attached", life.engine().attach_run_task(&workspace, task.id, terms)).unwrap();
+    life.wait("it is attached", admin.attach_run_task(&workspace, task.id, terms)).unwrap();
 }
 
 /// Waits until the task's request has been delivered, and returns its result record.
@@ -54,7 +56,7 @@ fn asked(life: &Life, run: RunId, stage: TaskStage, name: &str) -> Object<TaskRe
 
 fn answers(life: &Life, result: &Object<TaskResult>, status: TaskStatus, message: &str) {
     let answer = TaskAnswer { status, message: Some(message.to_owned()), details: None };
-    life.wait("an answer", life.engine().answer_task(result, answer)).unwrap();
+    life.wait("an answer", Admin::new(life.engine().clone()).answer_task(result, answer)).unwrap();
 }
 
 #[test]

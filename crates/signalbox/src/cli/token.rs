@@ -23,9 +23,9 @@ pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failu
     ))
 }
 
-/// See [`engine::new_token`].
+/// See [`authz::new_token`].
 pub(crate) fn generate() -> Result<String, Failure> {
-    engine::new_token().map_err(Failure::Local)
+    authz::new_token().map_err(Failure::Local)
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
 //! Maps OIDC accounts (`oidc` in the config file) to Signalbox users.
 
+use admin::{Admin, TokenRequest};
+use authz::Principal;
 use config::{Config, OidcConfig};
-use engine::{Engine, TokenRequest, Who};
+use engine::Engine;
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
 use page::{Account, Accounts, MadeToken, Provider};
@@ -46,7 +48,8 @@ impl Accounts for OfConfigFile {
             let Some((name, Some(email))) = user else { return Ok(None) };
             warn_about_group_paths(&engine.config(), &groups);
             let sign_in = SignIn { issuer, groups, expires_at: until };
-            engine.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
+            let (admin, user) = (Admin::new(engine), Principal::User(&name));
+            admin.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
             let request = TokenRequest {
                 description: "a browser".to_owned(),
                 expires_at: Some(until),
@@ -58,8 +61,7 @@ impl Accounts for OfConfigFile {
                 target: format!("user.{name}"),
                 ..AuditEvent::default()
             };
-            let (made, _) =
-                store::audited(event, engine.create_token(&name, Who::User(&name), request)).await;
+            let (made, _) = store::audited(event, admin.create_token(user, user, request)).await;
             let (token, secret) = made.map_err(|error| error.to_string())?;
             Ok(Some(MadeToken { id: token.id.to_string(), secret }))
         }

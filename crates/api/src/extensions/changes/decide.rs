@@ -40,7 +40,7 @@ async fn decide(
 ) -> Result<(), Refusal> {
     let (engine, user) = (on.reader.api.engine(), &on.reader.user);
     let id = selected.id.parse::<RunId>().map_err(|error| Refusal::Conflict(error.to_string()))?;
-    let (run, workspace) = engine.run_for(&user.name, id, Action::Read).await?;
+    let (run, workspace) = engine.run_for(user.principal(), id, Action::Read).await?;
     if run.options.change != Some(on.id) || workspace.organization != on.organization {
         return Err(Refusal::Conflict(format!("the run is not part of {}", on.id)));
     }
@@ -57,9 +57,9 @@ async fn decide(
     let decision = async {
         if confirms {
             let selected = Selected { run: id, token: &selected.token, is_explicit: selected.explicit };
-            engine.confirm_selected(&user.name, selected, comment).await
+            engine.confirm_selected(user.principal(), selected, comment).await
         } else {
-            engine.act(&user.name, id, RunAction::Discard, comment).await
+            engine.act(user.principal(), id, RunAction::Discard, comment).await
         }
     };
     store::audited(event, Box::pin(decision)).await.0.map(drop)

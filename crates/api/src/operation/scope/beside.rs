@@ -57,7 +57,7 @@ impl Scope for OnNotification {
         let notification: Object<Notification> = present(reader.api.store().object(id).await, not_found)?;
         if let Ok(project) = notification.parent.parse() {
             let needs = lifecycle::access::ProjectRights::UPDATE;
-            reader.api.engine().project_for(&reader.user.name, project, needs).await?;
+            reader.api.admin().project_for(reader.user.principal(), project, needs).await?;
         } else {
             let workspace = notification.parent.parse().map_err(|_| not_found())?;
             reader.within(workspace, right, not_found).await?;
@@ -85,7 +85,7 @@ impl Scope for OnSshKey {
         let id: SshKeyId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let key: Object<SshKey> = present(reader.api.store().object(id).await, not_found)?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, key.organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), key.organization, right)?;
         Ok(Self { reader, key, _checked: () })
     }
 }
@@ -109,7 +109,7 @@ impl Scope for OnReservedTagKey {
         let id: ReservedTagKeyId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let key: Object<ReservedTagKey> = present(reader.api.store().object(id).await, not_found)?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, key.organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), key.organization, right)?;
         Ok(Self { reader, key, _checked: () })
     }
 }
@@ -133,7 +133,7 @@ impl Scope for OnAgentPool {
         let id: AgentPoolId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let pool: Object<AgentPool> = present(reader.api.store().object(id).await, not_found)?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, pool.organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), pool.organization, right)?;
         Ok(Self { reader, pool, _checked: () })
     }
 }

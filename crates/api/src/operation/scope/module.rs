@@ -20,7 +20,7 @@ pub(crate) struct OnModule {
 
 async fn module(reader: &Reader, names: &mut Names) -> Result<RegistryModule> {
     let (organization, name) = (names.name()?, format!("{}/{}", names.name()?, names.name()?));
-    let found = Box::pin(reader.api.engine().module_for(&reader.user.name, &organization, &name)).await;
+    let found = Box::pin(reader.api.engine().module_for(reader.user.principal(), &organization, &name)).await;
     found.map_err(|refusal| ApiError::from(refusal).in_status_line())
 }
 

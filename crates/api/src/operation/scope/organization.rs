@@ -33,7 +33,7 @@ impl Scope for OnOrganization {
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
         let name = names.name()?;
         let id = reader.user.organization(&name)?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, id, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), id, right)?;
         Ok(Self { reader, id, name, _checked: () })
     }
 }
@@ -57,8 +57,8 @@ impl Scope for OnDaemon {
     }
 
     async fn resolve(reader: Reader, _: Names, right: OrganizationRights) -> Result<Self> {
-        let engine = reader.api.engine();
-        engine.authorize_in_organization(&reader.user.name, OrganizationId::OF_FILE, right)?;
+        let admin = reader.api.admin();
+        admin.authorize_in_organization(reader.user.principal(), OrganizationId::OF_FILE, right)?;
         Ok(Self { reader, _checked: () })
     }
 }
@@ -75,7 +75,8 @@ impl OnNamedProject {
     /// Looks up the project, or the default one, and checks the declared permission.
     pub(crate) async fn project(&self, id: Option<ProjectId>) -> Result<Object<Project>> {
         let id = id.unwrap_or_else(|| self.organization.default_project());
-        let project = self.reader.api.engine().project_for(&self.reader.user.name, id, self.right).await?;
+        let project =
+            self.reader.api.admin().project_for(self.reader.user.principal(), id, self.right).await?;
         if project.organization == self.organization {
             Ok(project)
         } else {
@@ -157,7 +158,7 @@ impl Scope for OnProject {
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: ProjectRights) -> Result<Self> {
-        let project = reader.api.engine().project_for(&reader.user.name, names.id()?, right).await?;
+        let project = reader.api.admin().project_for(reader.user.principal(), names.id()?, right).await?;
         Ok(Self { reader, project, _checked: () })
     }
 }

@@ -20,7 +20,7 @@ async fn found<D: store::ObjectData>(
     let id: lifecycle::id::Id<D::Kind> = names.id()?;
     let object: Object<D> =
         present(reader.api.store().object(id).await, || ApiError::not_found(id.described()))?;
-    reader.api.engine().authorize_in_organization(&reader.user.name, object.organization, right)?;
+    reader.api.admin().authorize_in_organization(reader.user.principal(), object.organization, right)?;
     Ok(object)
 }
 

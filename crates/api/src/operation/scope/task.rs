@@ -1,6 +1,6 @@
 //! Scopes for run tasks and their results.
 
-use engine::Who;
+use authz::Principal;
 use lifecycle::OrganizationRights;
 use lifecycle::id::{RunId, RunTaskId, TaskResultId, TaskStageId, WorkspaceTaskId};
 use store::{AskedStage, Object, Run, RunTask, TaskResult, Workspace, WorkspaceTask};
@@ -29,7 +29,7 @@ impl Scope for OnRunTask {
         let id: RunTaskId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let task: Object<RunTask> = present(reader.api.store().object(id).await, not_found)?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, task.organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), task.organization, right)?;
         Ok(Self { reader, task, _checked: () })
     }
 }
@@ -147,8 +147,8 @@ impl Scope for OnOwnAnswer {
     async fn resolve(reader: Reader, mut names: Names, _: Asked) -> Result<Self> {
         let id: TaskResultId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        match Who::of(&reader.user.name) {
-            Who::Task(asked, _) if asked == id => {}
+        match reader.user.principal() {
+            Principal::Task(asked, _) if asked == id => {}
             _ => return Err(not_found()),
         }
         let result: Object<TaskResult> = present(reader.api.store().object(id).await, not_found)?;

@@ -1,6 +1,7 @@
 //! Scopes for teams, team access, users and tokens.
 
-use engine::{KnownTeam, Who, membership_id};
+use admin::membership_id;
+use authz::{KnownTeam, Principal};
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
 use lifecycle::id::{
@@ -30,7 +31,7 @@ impl Scope for OnTeam {
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let team = reader.api.engine().team_for(&reader.user.name, names.id()?, right)?;
+        let team = reader.api.admin().team_for(reader.user.principal(), names.id()?, right)?;
         Ok(Self { reader, team, _checked: () })
     }
 }
@@ -53,10 +54,11 @@ impl Scope for OnTeamTokens {
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
         let engine = reader.api.engine();
-        let team = engine.team_for(&reader.user.name, names.id()?, OrganizationRights::SEE)?;
-        if !engine.directory().may_manage_tokens_of(&reader.user.name, Who::Team(team.id)) {
-            engine.authorize_in_organization(
-                &reader.user.name,
+        let team =
+            reader.api.admin().team_for(reader.user.principal(), names.id()?, OrganizationRights::SEE)?;
+        if !engine.directory().may_manage_tokens_of(reader.user.principal(), Principal::Team(team.id)) {
+            reader.api.admin().authorize_in_organization(
+                reader.user.principal(),
                 team.organization,
                 right | team.for_tokens(),
             )?;
@@ -112,7 +114,7 @@ impl Scope for OnTeamProjectAccess {
         let not_found = || ApiError::not_found(id.described());
         let access: Object<TeamProjectAccess> = present(reader.api.store().object(id).await, not_found)?;
         let project: ProjectId = access.parent.parse().map_err(|_| not_found())?;
-        let project = reader.api.engine().project_for(&reader.user.name, project, right).await?;
+        let project = reader.api.admin().project_for(reader.user.principal(), project, right).await?;
         Ok(Self { reader, project, access, _checked: () })
     }
 }
@@ -127,7 +129,7 @@ pub(crate) struct OnProjectAsked {
 impl OnProjectAsked {
     /// Looks up a project by ID and checks the declared permission.
     pub(crate) async fn project(&self, id: ProjectId) -> Result<Object<Project>> {
-        Ok(self.reader.api.engine().project_for(&self.reader.user.name, id, self.right).await?)
+        Ok(self.reader.api.admin().project_for(self.reader.user.principal(), id, self.right).await?)
     }
 }
 
@@ -172,9 +174,9 @@ impl Scope for OnMembership {
             let member = members.into_iter().find(|member| membership_id(organization, member) == id)?;
             Some((organization, member))
         };
-        let found = directory.organizations(&reader.user.name).into_iter().find_map(in_one);
+        let found = directory.organizations(reader.user.principal()).into_iter().find_map(in_one);
         let (organization, member) = found.ok_or_else(|| ApiError::not_found(id.described()))?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), organization, right)?;
         Ok(Self { reader, organization, member, _checked: () })
     }
 }
@@ -218,7 +220,7 @@ impl Scope for OnOwnAccount {
 
     async fn resolve(reader: Reader, mut names: Names, _: Own) -> Result<Self> {
         let id: UserId = names.id()?;
-        if user::id(&reader.user.name) == id && matches!(Who::of(&reader.user.name), Who::User(_)) {
+        if user::id(&reader.user.name) == id && matches!(reader.user.principal(), Principal::User(_)) {
             Ok(Self { reader, _checked: () })
         } else {
             Err(ApiError::not_found(id.described()))
@@ -242,7 +244,7 @@ impl Scope for OnToken {
     }
 
     async fn resolve(reader: Reader, mut names: Names, _: Own) -> Result<Self> {
-        let token = reader.api.engine().token_for(&reader.user.name, names.id()?).await?;
+        let token = reader.api.admin().token_for(reader.user.principal(), names.id()?).await?;
         Ok(Self { reader, token, _checked: () })
     }
 }

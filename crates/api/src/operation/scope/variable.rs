@@ -14,7 +14,7 @@ use crate::reader::{Reader, present};
 pub(crate) struct OnVariable {
     pub(crate) reader: Reader,
     pub(crate) workspace: Workspace,
-    pub(crate) variable: engine::ShownVariable,
+    pub(crate) variable: admin::ShownVariable,
     _checked: (),
 }
 
@@ -29,7 +29,7 @@ impl Scope for OnVariable {
     async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
         let workspace = reader.workspace_for(names.id()?, right).await?;
         let id: VariableId = names.id()?;
-        let all = reader.api.engine().variables_of(&workspace).await?;
+        let all = reader.api.admin().variables_of(&workspace).await?;
         let variable = all.into_iter().find(|variable| variable.id == id);
         let variable = variable.ok_or_else(|| ApiError::not_found(id.described()))?;
         Ok(Self { reader, workspace, variable, _checked: () })
@@ -73,7 +73,7 @@ impl Scope for OnVariableSet {
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let set = reader.api.engine().variable_set_for(&reader.user.name, names.id()?, right).await?;
+        let set = reader.api.admin().variable_set_for(reader.user.principal(), names.id()?, right).await?;
         Ok(Self { reader, set, _checked: () })
     }
 }
@@ -95,7 +95,7 @@ impl Scope for OnSetVariable {
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let set = reader.api.engine().variable_set_for(&reader.user.name, names.id()?, right).await?;
+        let set = reader.api.admin().variable_set_for(reader.user.principal(), names.id()?, right).await?;
         let variable = reader.object_in(&set.id.to_string(), names.id()?).await?;
         Ok(Self { reader, set, variable, _checked: () })
     }
@@ -112,8 +112,8 @@ pub(crate) struct OnNewVariableSet {
 impl OnNewVariableSet {
     /// Returns the parent's ID, if the caller may create variable sets in it.
     pub(crate) async fn parent(&self, project: Option<ProjectId>) -> Result<String> {
-        let engine = self.reader.api.engine();
-        engine.may_make_variable_set(&self.reader.user.name, self.organization, project).await?;
+        let admin = self.reader.api.admin();
+        admin.may_make_variable_set(self.reader.user.principal(), self.organization, project).await?;
         Ok(project.map_or_else(|| self.organization.to_string(), |project| project.to_string()))
     }
 }

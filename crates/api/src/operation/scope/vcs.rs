@@ -34,7 +34,7 @@ impl<K: Kind + 'static> Scope for OnOAuthClient<K> {
         let id: Id<K> = names.id()?;
         let client: Object<OAuthClient> =
             present(reader.api.store().object(id.sibling()).await, || ApiError::not_found(id.described()))?;
-        reader.api.engine().authorize_in_organization(&reader.user.name, client.organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), client.organization, right)?;
         Ok(Self { reader, client, by: PhantomData })
     }
 }

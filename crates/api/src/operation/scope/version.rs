@@ -35,8 +35,8 @@ impl Scope for OnConfigurationVersion {
 
     async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
         let version = reader.configuration_version(names.id()?, right).await?;
-        let reviewed_in = match engine::Who::of(&reader.user.name) {
-            engine::Who::Task(_, acting) => {
+        let reviewed_in = match reader.user.principal() {
+            authz::Principal::Task(_, acting) => {
                 let run = reader.api.store().run(acting.run).await?;
                 (run.configuration_version == Some(version.id)).then_some(run.id)
             }

@@ -127,7 +127,7 @@ impl World {
         // Seed directly: the API cannot grant access to config file workspaces.
         let project = OrganizationId::OF_FILE.default_project().to_string();
         let access =
-            TeamAccess { team: engine::team_of_file("readers"), access: Access::Level(AccessLevel::Read) };
+            TeamAccess { team: authz::team_of_file("readers"), access: Access::Level(AccessLevel::Read) };
         let access = store::Object::new(OrganizationId::OF_FILE, workspace, None, access, now);
         let access = store.create(access).await.unwrap();
         let source = seeding.workspace("guarded").await;
@@ -355,7 +355,7 @@ impl World {
                 json!({ "data": {
                     "attributes": { "access": "read" },
                     "relationships": {
-                        "team": one("teams", &engine::team_of_file("readers").to_string()),
+                        "team": one("teams", &authz::team_of_file("readers").to_string()),
                         "workspace": one("workspaces", self.named("workspace")),
                         "project": one("projects", self.named("project")),
                     },

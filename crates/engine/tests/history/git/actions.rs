@@ -10,6 +10,7 @@ use super::outside::{Command, Outside};
 use super::repository::File;
 use super::settings::{Feature, Mode, Workspace};
 use super::world::{TICK, World};
+use crate::OWNER;
 use crate::process::now;
 
 pub type Edits = &'static [(Workspace, File)];
@@ -163,9 +164,8 @@ impl World {
         let newest = |skip: usize, matches: fn(&RunFacts) -> bool| {
             self.oracle.runs_of(workspace).rev().filter(|run| matches(run)).nth(skip).map(|run| run.id)
         };
-        let act = |action, run| {
-            self.ask(async |engine| engine.act("owner", run, action, None).await).ok().map(drop)
-        };
+        let act =
+            |action, run| self.ask(async |engine| engine.act(OWNER, run, action, None).await).ok().map(drop);
         match operation {
             Operation::Queue => self.queue(workspace, Request::default(), false),
             Operation::QueueConfirmed => {
@@ -192,7 +192,7 @@ impl World {
             Operation::Release => {
                 let run =
                     self.oracle.runs_of(workspace).find(|run| run.is_full && run.state == State::Pending)?.id;
-                self.ask(async |engine| engine.release_run("owner", run, None).await).ok()?;
+                self.ask(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
                 self.oracle.released.insert(run);
                 self.oracle.count("releases");
                 Some(())
@@ -224,7 +224,7 @@ impl World {
             request.configuration_version = Some(self.run(original).configuration_version?);
         }
         let id = self.ids[&workspace];
-        match self.request(|engine| async move { engine.queue_run("owner", id, &request).await }) {
+        match self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await }) {
             Ok(run) => self.oracle.requests.extend([(run.id, asked)]),
             Err(refusal) => self.oracle.trace.push(format!("  refused: {refusal}")),
         }
@@ -237,7 +237,7 @@ impl World {
         for pull in &pulls {
             let (id, number, head) = (self.ids[&workspace], pull.number, pull.head());
             let planned = self.request(|engine| async move {
-                engine.plan_pull_request("owner", id, number, Some(&head.hash()), approves).await
+                engine.plan_pull_request(OWNER, id, number, Some(&head.hash()), approves).await
             });
             match planned {
                 Ok(_) if approves => {

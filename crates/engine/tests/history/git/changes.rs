@@ -6,6 +6,7 @@ use store::RunOptions;
 
 use super::oracle::{Origin, Request};
 use super::world::World;
+use crate::OWNER;
 
 impl World {
     /// Queues a run in every workspace, as `run start '*'` does.
@@ -16,7 +17,7 @@ impl World {
                 options: RunOptions { change, ..RunOptions::default() },
                 ..RunRequest::default()
             };
-            let Ok(run) = self.request(|engine| async move { engine.queue_run("owner", id, &request).await })
+            let Ok(run) = self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await })
             else {
                 return;
             };
@@ -41,7 +42,7 @@ impl World {
     pub fn confirm_reviewed(&mut self) {
         for (run, shown_state, token) in self.oracle.reviewed.clone() {
             let selected = Selected { run, token: &token, is_explicit: false };
-            let Ok(stored) = self.ask(async |engine| engine.confirm_selected("owner", selected, None).await)
+            let Ok(stored) = self.ask(async |engine| engine.confirm_selected(OWNER, selected, None).await)
             else {
                 self.oracle.count("refused bulk confirmations");
                 continue;

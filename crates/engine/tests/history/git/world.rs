@@ -13,8 +13,8 @@ use super::executor::Executions;
 use super::oracle::Oracle;
 use super::outside::Shared;
 use super::settings::{Settings, Workspace};
-use crate::install;
 use crate::process::{Process, advance_now, alone, other_threads_sleep};
+use crate::{OWNER, install};
 
 /// Longer than the pauses between the daemon's fetches, and between its reports.
 pub const TICK: Duration = Duration::from_millis(1010);
@@ -128,7 +128,7 @@ impl World {
     pub fn notify(&self) {
         let Some((process, engine)) = &self.daemon else { return };
         let engine = engine.clone();
-        process.handle().spawn(async move { engine.sync("owner", OrganizationId::OF_FILE).await });
+        process.handle().spawn(async move { engine.sync(OWNER, OrganizationId::OF_FILE).await });
     }
 
     /// Runs the daemon until nothing can happen without the clock.

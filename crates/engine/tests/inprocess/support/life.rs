@@ -7,6 +7,7 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use authz::Principal;
 use config::Config;
 use engine::{Engine, HostEnvironment, Parts, Refusal, RunAction, RunRequest};
 use lifecycle::id::{RunId, WorkspaceId};
@@ -340,7 +341,10 @@ impl Life {
         let (engine, user, request) = (self.engine().clone(), user.to_owned(), request.clone());
         let run = self.wait("a run is queued", async {
             // Return at the commit, because the daemon may have advanced by the time of the response.
-            let mut asked = tokio::spawn(async move { engine.queue_run(&user, workspace, &request).await });
+            let mut asked =
+                tokio::spawn(
+                    async move { engine.queue_run(Principal::User(&user), workspace, &request).await },
+                );
             loop {
                 let change = tokio::select! {
                     biased;
@@ -371,7 +375,7 @@ impl Life {
     }
 
     pub fn try_act(&self, user: &str, run: RunId, action: RunAction) -> Result<Run, Refusal> {
-        self.wait("it is recorded", self.engine().act(user, run, action, None))
+        self.wait("it is recorded", self.engine().act(Principal::User(user), run, action, None))
     }
 
     pub fn run(&self, run: RunId) -> Run {

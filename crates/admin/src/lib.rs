@@ -1,0 +1,148 @@
+//! Administration of organizations, workspaces and their records.
+//!
+//! Operations on organizations, projects and workspaces check permissions again here. Their child records (`objects`)
+//! rely on the API operation's check.
+
+mod agent_pools;
+mod backing;
+mod comments;
+mod file_managed;
+mod notifications;
+mod oauth_clients;
+mod objects;
+mod organizations;
+mod policies;
+mod run_tasks;
+mod run_triggers;
+mod sign_ins;
+mod ssh_keys;
+mod tags;
+mod teams;
+mod tokens;
+mod variable_sets;
+mod variables;
+mod workspaces;
+
+use authz::Principal;
+use engine::{AdminPort, Engine, Refusal};
+use lifecycle::OrganizationRights;
+use lifecycle::access::ProjectRights;
+use lifecycle::id::{OrganizationId, ProjectId};
+use store::{AuditEvent, Object, Project, Store};
+
+pub use notifications::{NotificationChange, ShownNotification};
+pub use oauth_clients::OAuthClientChange;
+pub use policies::{MAX_POLICY, enforcement_level};
+pub use run_tasks::{RunTaskChange, ShownRunTask, TaskAnswer};
+pub use teams::membership_id;
+pub use tokens::TokenRequest;
+pub use variables::{ShownVariable, VariableChange};
+pub use workspaces::WorkspaceRequest;
+
+/// Whether a workspace, an organization or a project may have this name.
+///
+/// # Errors
+/// [`Refusal::Invalid`] if it is empty, too long, or has invalid characters.
+pub fn check_name(name: &str, most: usize) -> Result<(), Refusal> {
+    let is_fit = |char: char| char.is_ascii_alphanumeric() || char == '-' || char == '_';
+    let detail = if name.is_empty() {
+        "a name is required".to_owned()
+    } else if !name.chars().all(is_fit) {
+        format!("{name:?} is not a name: it may have letters, digits, - and _")
+    } else if name.len() > most {
+        format!("the name has {} characters, and the limit is {most}", name.len())
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
+}
+
+fn taken(error: store::Error, what: &str) -> Refusal {
+    match error {
+        store::Error::Exists(_) => {
+            let detail = format!("Name has already been taken: there is another {what} of that name");
+            Refusal::Invalid { pointer: "/data/attributes/name", detail }
+        }
+        store::Error::Refused(why) => Refusal::Conflict(why),
+        other => Refusal::Failed(other),
+    }
+}
+
+/// Maps the store's not-found error to [`Refusal::NotFound`].
+fn found<T>(found: Result<T, store::Error>, what: impl FnOnce() -> String) -> Result<T, Refusal> {
+    match found {
+        Err(store::Error::NotFound(_)) => Err(Refusal::not_found(what())),
+        found => Ok(found?),
+    }
+}
+
+/// Administers the records of a running engine. Cheap to clone.
+#[derive(Clone)]
+pub struct Admin {
+    engine: Engine,
+}
+
+impl Admin {
+    /// Creates a handle for this engine.
+    pub fn new(engine: Engine) -> Self {
+        Self { engine }
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the port exists for this crate")]
+    fn port(&self) -> AdminPort<'_> {
+        AdminPort::new(&self.engine)
+    }
+
+    fn store(&self) -> &Store {
+        self.port().store()
+    }
+
+    /// Appends an event to the audit log.
+    pub async fn record_audit(&self, event: AuditEvent) -> Result<(), store::Error> {
+        self.store().record_audit(event).await
+    }
+
+    /// Refuses who may not do this in the organization.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
+    pub fn authorize_in_organization(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        needs: OrganizationRights,
+    ) -> Result<(), Refusal> {
+        let directory = self.engine.directory();
+        let rights = directory.organization_rights(caller, organization);
+        let place = format!("organization {}", directory.organization_name(organization));
+        if rights.contains(needs) {
+            Ok(())
+        } else if rights.contains(OrganizationRights::SEE) {
+            Err(Refusal::Forbidden { place, takes: needs.words() })
+        } else {
+            Err(Refusal::not_found(place))
+        }
+    }
+
+    /// Returns the project if the caller holds `needs` in it.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
+    pub async fn project_for(
+        &self,
+        caller: Principal<'_>,
+        id: ProjectId,
+        needs: ProjectRights,
+    ) -> Result<Object<Project>, Refusal> {
+        let project: Object<Project> = found(self.store().object(id).await, || id.described())?;
+        let rights = self.engine.directory().project_rights(caller, project.organization, id);
+        if rights.contains(needs) {
+            Ok(project)
+        } else if rights.contains(ProjectRights::READ) {
+            let place = format!("project {}", project.name());
+            Err(Refusal::Forbidden { place, takes: needs.words().to_owned() })
+        } else {
+            Err(Refusal::not_found(id.described()))
+        }
+    }
+}

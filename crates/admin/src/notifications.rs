@@ -1,0 +1,171 @@
+//! Notification configurations.
+
+use engine::Refusal;
+use lifecycle::id::{NotificationId, OrganizationId};
+use lifecycle::{integration, names};
+use store::{Delivery, Destination, Notification, Object};
+use url::Url;
+
+use crate::Admin;
+
+/// The attributes to set on a notification configuration. `None` leaves an attribute unchanged.
+#[derive(Debug, Clone, Default)]
+pub struct NotificationChange {
+    /// The name, unique within the workspace or project.
+    pub name: Option<String>,
+    /// The destination type, which cannot change after creation.
+    pub destination: Option<Destination>,
+    /// Whether notifications are sent.
+    pub enabled: Option<bool>,
+    /// The webhook URL.
+    pub url: Option<String>,
+    /// The HMAC key that signs payloads. Empty disables signing.
+    pub token: Option<String>,
+    /// The events that trigger a notification.
+    pub triggers: Option<Vec<String>>,
+}
+
+/// A notification configuration with its URL.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ShownNotification {
+    /// The stored configuration.
+    pub notification: Object<Notification>,
+    /// The webhook URL, reduced to its origin for config file notifications.
+    pub url: String,
+}
+
+fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
+    Refusal::Invalid { pointer, detail: detail.into() }
+}
+
+impl Admin {
+    /// Loads a notification configuration's URL for display.
+    pub async fn shown_notification(
+        &self,
+        notification: Object<Notification>,
+    ) -> Result<ShownNotification, store::Error> {
+        let mut url = self.store().blobs().read_secret(notification.data.url).await?;
+        if self.defined_at(notification.id).is_some() {
+            // The path may be the operator's secret, which workspace admins must not see.
+            url = url.parse::<Url>().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
+        }
+        Ok(ShownNotification { notification, url })
+    }
+
+    /// Creates a notification configuration in a workspace or project, verifying it first if it is enabled.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] for an invalid attribute, or [`Refusal::Undeliverable`] if verification fails.
+    pub async fn create_notification(
+        &self,
+        organization: OrganizationId,
+        parent: impl ToString + Send,
+        change: NotificationChange,
+    ) -> Result<Object<Notification>, Refusal> {
+        let destination = change.destination.ok_or_else(|| {
+            invalid("/data/attributes/destination-type", "a destination is required: generic or slack")
+        })?;
+        let url = change.url.clone().unwrap_or_default();
+        let name = name(change.name.as_deref().unwrap_or_default())?;
+        let data = Notification {
+            destination,
+            enabled: change.enabled.unwrap_or_default(),
+            url: self.store().blobs().put_secret(check_url(&url)?).await?,
+            token: self.token(change.token.as_deref()).await?,
+            triggers: check_triggers(change.triggers.unwrap_or_default())?,
+        };
+        let new = Object::new(organization, parent.to_string(), Some(name), data, self.engine.now());
+        if new.data.enabled {
+            self.try_address(new.id, &new.data).await?;
+        }
+        self.keep(new).await
+    }
+
+    /// Updates a notification configuration, verifying it first if it is enabled.
+    ///
+    /// # Errors
+    /// See [`create_notification`](Self::create_notification).
+    pub async fn change_notification(
+        &self,
+        notification: &Object<Notification>,
+        change: NotificationChange,
+    ) -> Result<Object<Notification>, Refusal> {
+        // Check before sending the verification message to the new URL.
+        self.refuse_file_managed(notification.id)?;
+        let mut data = notification.data.clone();
+        if change.destination.is_some_and(|destination| destination != data.destination) {
+            return Err(invalid(
+                "/data/attributes/destination-type",
+                "it cannot be changed; create another notification",
+            ));
+        }
+        let name = name(change.name.as_deref().unwrap_or(notification.name()))?;
+        data.enabled = change.enabled.unwrap_or(data.enabled);
+        if let Some(url) = &change.url {
+            data.url = self.store().blobs().put_secret(check_url(url)?).await?;
+        }
+        if change.token.is_some() {
+            data.token = self.token(change.token.as_deref()).await?;
+        }
+        if let Some(triggers) = change.triggers {
+            data.triggers = check_triggers(triggers)?;
+        }
+        if data.enabled {
+            self.try_address(notification.id, &data).await?;
+        }
+        let change = move |object: &mut Object<Notification>| {
+            (object.name, object.data) = (Some(name), data);
+            Ok(())
+        };
+        self.alter(notification.id, change).await
+    }
+
+    async fn token(&self, token: Option<&str>) -> Result<Option<store::Digest>, Refusal> {
+        match token {
+            None | Some("") => Ok(None),
+            Some(token) => Ok(Some(self.store().blobs().put_secret(token).await?)),
+        }
+    }
+
+    /// Sends a verification message, and records the response.
+    ///
+    /// # Errors
+    /// [`Refusal::Undeliverable`] unless the endpoint accepts it.
+    pub async fn try_address(&self, id: NotificationId, data: &Notification) -> Result<(), Refusal> {
+        let (body, answer) = self.port().send_test_notification(id, data).await?;
+        let (successful, code, words) = (answer.successful, answer.code, answer.body.clone());
+        let delivery = Delivery {
+            id: format!("verification/{id}/{}", self.engine.now().as_nanosecond()),
+            notification: id,
+            body,
+            attempts: 1,
+            due_at: None,
+            answer: serde_json::to_value(answer).ok(),
+        };
+        self.store().delivered(delivery).await?;
+        let what = match code {
+            _ if successful => return Ok(()),
+            Some(code) => format!("it responded with the status {code}"),
+            None => format!("it did not respond: {words}"),
+        };
+        Err(Refusal::Undeliverable(format!("the URL did not accept the test message: {what}")))
+    }
+}
+
+fn name(name: &str) -> Result<String, Refusal> {
+    names::check_title("notification", name)
+        .map_err(|rule| invalid("/data/attributes/name", format!("Name can't be blank: {rule}")))?;
+    Ok(name.trim().to_owned())
+}
+
+pub(crate) fn check_url(url: &str) -> Result<&str, Refusal> {
+    integration::check_url(url).map(|()| url).map_err(|rule| invalid("/data/attributes/url", rule))
+}
+
+fn check_triggers(triggers: Vec<String>) -> Result<Vec<String>, Refusal> {
+    for trigger in &triggers {
+        integration::check_trigger(trigger)
+            .map_err(|why| invalid("/data/attributes/triggers", format!("{trigger:.60?} {why}")))?;
+    }
+    Ok(triggers)
+}

@@ -1,0 +1,121 @@
+//! Organizations and projects.
+
+use authz::Principal;
+use config::OWNERS;
+use engine::Refusal;
+use lifecycle::OrganizationRights;
+use lifecycle::access::ProjectRights;
+use lifecycle::id::{OrganizationId, ProjectId};
+use store::{Object, Organization, Project, Team};
+
+use crate::{Admin, check_name, taken};
+
+/// The name of each organization's default project.
+const DEFAULT_PROJECT: &str = "Default Project";
+
+impl Admin {
+    /// Makes an organization, whose owner is who asked for it. The owners of the config file may do that.
+    ///
+    /// # Errors
+    /// [`Refusal`] if permission is missing, or the name is invalid or taken.
+    pub async fn create_organization(
+        &self,
+        caller: Principal<'_>,
+        name: &str,
+        data: Organization,
+    ) -> Result<OrganizationId, Refusal> {
+        check_name(name, 60)?;
+        self.authorize_in_organization(caller, OrganizationId::OF_FILE, OrganizationRights::OWN)?;
+        let directory = self.engine.directory();
+        if directory.organization_named(name).is_some() {
+            return Err(taken(store::Error::Exists(name.to_owned()), "organization"));
+        }
+        let (id, now, store) = (OrganizationId::generate(), self.engine.now(), self.store());
+        let new = Object { id, ..Object::new(id, "", Some(name.to_owned()), data, now) };
+        let project = Object::new(id, id, Some(DEFAULT_PROJECT.to_owned()), Project::default(), now);
+        let project = Object { id: id.default_project(), ..project };
+        let owners = Object::new(id, id, Some(OWNERS.to_owned()), Team::default(), now);
+        let made = store.create_organization(new, project, owners, caller.name()).await;
+        made.map_err(|error| taken(error, "organization"))?;
+        self.port().authz().reload().await?;
+        tracing::info!(target: "engine::manage::organizations", organization = name, by = caller.name(), "made");
+        Ok(id)
+    }
+
+    /// Updates an API-managed organization.
+    ///
+    /// # Errors
+    /// [`Refusal`] if permission is missing, the name is taken, or the config file defines the organization.
+    pub async fn change_organization(
+        &self,
+        caller: Principal<'_>,
+        id: OrganizationId,
+        change: impl FnOnce(&mut Object<Organization>) -> Result<(), Refusal> + Send + 'static,
+    ) -> Result<(), Refusal> {
+        self.authorize_in_organization(caller, id, OrganizationRights::OWN)?;
+        self.not_of_file(id)?;
+        let (before, directory) =
+            (self.engine.directory().organization_name(id).to_owned(), self.engine.directory());
+        let changed = self.store().change(id, self.engine.now(), move |organization| {
+            change(organization)?;
+            let name = organization.name();
+            check_name(name, 60)?;
+            if name != before && directory.organization_named(name).is_some() {
+                return Err(taken(store::Error::Exists(name.to_owned()), "organization"));
+            }
+            Ok(())
+        });
+        changed.await?;
+        Ok(self.port().authz().reload().await?)
+    }
+
+    /// Deletes an API-managed organization and its workspaces.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no right, a run that is being applied, or the organization of the config file.
+    pub async fn delete_organization(
+        &self,
+        caller: Principal<'_>,
+        id: OrganizationId,
+    ) -> Result<(), Refusal> {
+        self.authorize_in_organization(caller, id, OrganizationRights::OWN)?;
+        self.not_of_file(id)?;
+        let mut workspaces = self.store().workspaces().await?;
+        workspaces.retain(|workspace| workspace.organization == id && workspace.removed_at.is_none());
+        self.port().delete_workspaces(&workspaces).await?;
+        self.store().remove_organization(id).await.map_err(|error| taken(error, "organization"))?;
+        Ok(self.port().authz().reload().await?)
+    }
+
+    fn not_of_file(&self, id: OrganizationId) -> Result<(), Refusal> {
+        if id != OrganizationId::OF_FILE {
+            return Ok(());
+        }
+        let config = self.engine.config();
+        let detail = format!(
+            "the organization {} is in {}: change it there",
+            config.organization,
+            config.file.display()
+        );
+        Err(Refusal::Invalid { pointer: "", detail })
+    }
+
+    /// Deletes an empty project.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no right, workspaces that are left, or the default project.
+    pub async fn delete_project(&self, caller: Principal<'_>, id: ProjectId) -> Result<(), Refusal> {
+        let project = self.project_for(caller, id, ProjectRights::DELETE).await?;
+        self.refuse_file_managed(id)?;
+        let refused = |detail: String| Refusal::Invalid { pointer: "", detail };
+        if id == project.organization.default_project() {
+            let why = "the default project can't be deleted; it holds the workspaces that have no other";
+            return Err(refused(why.to_owned()));
+        }
+        self.store().remove_project(id).await.map_err(|error| match error {
+            store::Error::Refused(why) => refused(why),
+            other => Refusal::Failed(other),
+        })?;
+        Ok(self.port().authz().reload().await?)
+    }
+}

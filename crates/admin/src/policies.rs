@@ -1,0 +1,131 @@
+//! API-managed policies and policy sets.
+
+use authz::Principal;
+use engine::Refusal;
+use lifecycle::OrganizationRights;
+use lifecycle::id::PolicySetId;
+use store::{Blob, Link, Object, Policy, PolicyKind, PolicySet, PolicySetVersion, Relink};
+
+use crate::{Admin, found};
+
+/// The maximum size of a policy, in bytes.
+pub const MAX_POLICY: u64 = 10 << 20;
+
+impl Admin {
+    /// Keeps the text of a policy.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] if it is not UTF-8.
+    pub async fn set_policy_code(&self, policy: &Object<Policy>, code: Vec<u8>) -> Result<(), Refusal> {
+        if std::str::from_utf8(&code).is_err() {
+            return Err(Refusal::Invalid { pointer: "", detail: "a policy must be UTF-8 text".to_owned() });
+        }
+        let digest = self.store().blobs().put_bytes(code).await?.digest;
+        let change = move |object: &mut Object<Policy>| {
+            object.data.code = Some(digest);
+            Ok(())
+        };
+        self.alter(policy.id, change).await.map(drop)
+    }
+
+    /// Updates the policies in a set.
+    ///
+    /// # Errors
+    /// [`Refusal`] if a policy is not in the organization, or its kind differs from the set's.
+    pub async fn link_policies(
+        &self,
+        set: &Object<PolicySet>,
+        policies: Vec<String>,
+        how: Relink,
+    ) -> Result<(), Refusal> {
+        if how != Relink::Remove {
+            for id in &policies {
+                let what = || format!("policy {id:.64}");
+                let parsed = id.parse().map_err(|_| Refusal::not_found(what()))?;
+                let policy: Object<Policy> = found(self.store().object(parsed).await, what)?;
+                if policy.organization != set.organization {
+                    return Err(Refusal::not_found(what()));
+                }
+                if policy.data.kind != set.data.kind {
+                    let (is, wanted) = (policy.data.kind.as_str(), set.data.kind.as_str());
+                    let detail = format!(
+                        "the policy {} is of the kind {is}, and the set needs the kind {wanted}",
+                        policy.name()
+                    );
+                    return Err(Refusal::Invalid { pointer: "/data", detail });
+                }
+            }
+        }
+        self.relink(Link::Policy, set.id, policies, how).await
+    }
+
+    /// Updates the workspaces and projects that a set applies to or excludes.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] if a target is not in the organization.
+    pub async fn apply_policy_set(
+        &self,
+        set: &Object<PolicySet>,
+        link: Link,
+        to: Vec<String>,
+        how: Relink,
+    ) -> Result<(), Refusal> {
+        if how != Relink::Remove {
+            for id in &to {
+                self.project_of(set.organization, id).await?;
+            }
+        }
+        self.relink(link, set.id, to, how).await
+    }
+
+    /// Stores a policy set version's archive, and makes the version current. Its creator must still have permission.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] if the archive is malformed or escapes its root, or [`Refusal::Conflict`] if different
+    /// content was already uploaded.
+    pub async fn finish_policy_set_version(
+        &self,
+        version: &Object<PolicySetVersion>,
+        archive: Blob,
+    ) -> Result<(), Refusal> {
+        let by = Principal::parse(&version.data.announced_by);
+        self.authorize_in_organization(by, version.organization, OrganizationRights::MANAGE_POLICIES)?;
+        let limits = self.port().configuration_limits();
+        let examined = tokio::task::spawn_blocking(move || {
+            let found = source::examine(archive.reader(), limits).map_err(|error| error.to_string());
+            (archive, found)
+        });
+        let (archive, examined) = examined.await.map_err(|error| Refusal::Conflict(error.to_string()))?;
+        examined.map_err(|detail| Refusal::Invalid { pointer: "", detail })?;
+        let digest = self.store().blobs().put_blob(archive).await?.digest;
+        let fill = move |object: &mut Object<PolicySetVersion>| {
+            if *object.data.content.get_or_insert(digest) == digest {
+                Ok(())
+            } else {
+                Err(Refusal::Conflict("this version was already uploaded; create another".to_owned()))
+            }
+        };
+        self.alter(version.id, fill).await?;
+        let set: PolicySetId =
+            version.parent.parse().map_err(|_| Refusal::not_found(version.id.described()))?;
+        let id = version.id;
+        let change = move |object: &mut Object<PolicySet>| {
+            object.data.version = Some(id);
+            Ok(())
+        };
+        self.alter(set, change).await.map(drop)
+    }
+}
+
+/// Normalizes an enforcement level for policies of this kind.
+///
+/// # Errors
+/// Fails for an unknown level.
+pub fn enforcement_level(kind: PolicyKind, word: &str) -> Result<&'static str, String> {
+    match (word, kind) {
+        ("advisory", _) => Ok("advisory"),
+        ("soft-mandatory", _) | ("mandatory", PolicyKind::Opa) => Ok("soft-mandatory"),
+        ("hard-mandatory", _) => Ok("hard-mandatory"),
+        _ => Err(format!("{word:.40?} is not one of advisory, soft-mandatory, hard-mandatory")),
+    }
+}

@@ -1,0 +1,67 @@
+//! Groups from single sign-on.
+
+use std::collections::BTreeSet;
+
+use authz::team_of_file;
+use engine::Refusal;
+use lifecycle::id::OrganizationId;
+use store::{AuditEvent, AuditResource, Object, ObjectFilter, SignIn, Token};
+
+use crate::Admin;
+
+impl Admin {
+    /// Replaces the groups of the user with this email address.
+    ///
+    /// # Errors
+    /// If the store fails, the sign-in must fail too, because the previous groups still apply.
+    pub async fn record_sign_in(&self, user: &str, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
+        store::audited(self.teams_event(user, &sign_in), self.replace_groups(email, sign_in)).await.0
+    }
+
+    /// Builds the audit event, with the teams joined or left as attributes and the resulting teams as resources.
+    fn teams_event(&self, user: &str, sign_in: &SignIn) -> AuditEvent {
+        let directory = self.engine.directory();
+        let before: BTreeSet<&str> = directory.oidc_teams(user).collect();
+        let after: BTreeSet<&str> = directory.teams_through(user, &sign_in.groups).collect();
+        let team = |name: &&str| AuditResource {
+            name: Some((*name).to_owned()),
+            ..AuditResource::new(team_of_file(name))
+        };
+        AuditEvent {
+            actor: user.to_owned(),
+            token: None,
+            facts: [].into(),
+            action: "oidc.teams".to_owned(),
+            target: format!("user.{user}"),
+            attributes: before.symmetric_difference(&after).map(|name| (*name).to_owned()).collect(),
+            resources: after.iter().map(team).collect(),
+        }
+    }
+
+    async fn replace_groups(&self, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
+        let filter =
+            ObjectFilter { names: Some(vec![email.to_owned()]), ..ObjectFilter::within(Token::USERS) };
+        match self.store().all_matching::<SignIn>(&filter).await?.pop() {
+            Some(earlier) => {
+                let replace = |object: &mut Object<SignIn>| {
+                    object.data = sign_in;
+                    Ok(())
+                };
+                self.alter(earlier.id, replace).await.map(drop)
+            }
+            None if sign_in.groups.is_empty() => Ok(()),
+            None => {
+                let name = Some(email.to_owned());
+                self.keep(Object::new(
+                    OrganizationId::OF_FILE,
+                    Token::USERS,
+                    name,
+                    sign_in,
+                    self.engine.now(),
+                ))
+                .await
+                .map(drop)
+            }
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Teams and organization memberships. Config file teams are read-only.
+//!
+//! To change a team's organization permissions or members, the caller must hold all of those permissions. As in
+//! Terraform Enterprise, the caller need not hold the team's workspace access.
+
+use authz::{KnownTeam, Principal, organization_rights_of};
+use engine::Refusal;
+use lifecycle::id::{MembershipId, OrganizationId, TeamId};
+use lifecycle::{OrganizationRights, WorkspaceRights};
+use store::{Digest, Link, Membership, Object, Relink, Team};
+
+use crate::{Admin, check_name, taken};
+
+/// Validates a team name, which may contain inner spaces.
+fn check_team_name(name: &str) -> Result<(), Refusal> {
+    if name.trim() == name { check_name(&name.replace(' ', "-"), 90) } else { check_name(name, 90) }
+}
+
+impl Admin {
+    /// The team, if they may see it and do this in its organization.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    pub fn team_for(
+        &self,
+        caller: Principal<'_>,
+        id: TeamId,
+        needs: OrganizationRights,
+    ) -> Result<KnownTeam, Refusal> {
+        let directory = self.engine.directory();
+        let team = directory.team(id).filter(|team| directory.sees_team(caller, team));
+        let team = team.ok_or_else(|| Refusal::not_found(id.described()))?;
+        self.authorize_in_organization(caller, team.organization, needs)?;
+        Ok(team)
+    }
+
+    /// Checks that the caller holds all the organization permissions in `given`.
+    fn has_all(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        given: OrganizationRights,
+    ) -> Result<(), Refusal> {
+        let directory = self.engine.directory();
+        if directory.organization_rights(caller, organization).contains(given) {
+            return Ok(());
+        }
+        let place = format!("organization {}", directory.organization_name(organization));
+        Err(Refusal::Forbidden {
+            place,
+            takes: "every permission of the team: users can grant only permissions that they hold".to_owned(),
+        })
+    }
+
+    fn team_not_in_file(&self, team: &KnownTeam) -> Result<(), Refusal> {
+        if !team.of_file {
+            return Ok(());
+        }
+        let config = self.engine.config();
+        let place = config.teams.get(&team.name).map(|team| team.defined_at.to_string());
+        let place = place.unwrap_or_else(|| config.file.display().to_string());
+        let detail = format!("the team {} is in the config file: change it there, at {place}", team.name);
+        Err(Refusal::Invalid { pointer: "", detail })
+    }
+
+    /// Creates a team.
+    ///
+    /// # Errors
+    /// [`Refusal`] if its permissions exceed the caller's, or its name is invalid or taken.
+    pub async fn create_team(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        name: String,
+        data: Team,
+    ) -> Result<Object<Team>, Refusal> {
+        check_team_name(&name)?;
+        self.team_name_is_free(organization, &name)?;
+        self.has_all(caller, organization, organization_rights_of(&name, &data))?;
+        self.keep(Object::new(organization, organization, Some(name), data, self.engine.now())).await
+    }
+
+    /// Rejects the name of a config file team.
+    fn team_name_is_free(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
+        let of_file =
+            organization == OrganizationId::OF_FILE && self.engine.config().teams.contains_key(name);
+        if of_file { Err(taken(store::Error::Exists(name.to_owned()), "team")) } else { Ok(()) }
+    }
+
+    /// Updates a team.
+    ///
+    /// # Errors
+    /// Fails like [`create_team`](Self::create_team), and for a config file team.
+    pub async fn change_team(
+        &self,
+        caller: Principal<'_>,
+        team: &KnownTeam,
+        name: String,
+        data: Team,
+    ) -> Result<(), Refusal> {
+        self.team_not_in_file(team)?;
+        let is_owners = team.name == config::OWNERS;
+        if is_owners && name != team.name {
+            let detail = "the owners team can't be renamed".to_owned();
+            return Err(Refusal::Invalid { pointer: "/data/attributes/name", detail });
+        }
+        check_team_name(&name)?;
+        if name != team.name {
+            self.team_name_is_free(team.organization, &name)?;
+        }
+        self.has_all(caller, team.organization, team.rights | organization_rights_of(&name, &data))?;
+        let change = move |object: &mut Object<Team>| {
+            (object.name, object.data) = (Some(name), data);
+            Ok(())
+        };
+        self.alter::<Team>(team.id, change).await.map(drop)
+    }
+
+    /// Deletes a team, with its access grants and tokens.
+    ///
+    /// # Errors
+    /// [`Refusal`]: the owners, or a team of the config file.
+    pub async fn delete_team(&self, caller: Principal<'_>, team: &KnownTeam) -> Result<(), Refusal> {
+        self.team_not_in_file(team)?;
+        if team.name == config::OWNERS {
+            return Err(Refusal::Conflict("the owners team can't be deleted".to_owned()));
+        }
+        self.has_all(caller, team.organization, team.rights)?;
+        self.discard::<Team>(team.id).await
+    }
+
+    /// Updates a team's members. Each handle is a user name or an invited email address.
+    ///
+    /// # Errors
+    /// [`Refusal`] for an unknown user or a config file team.
+    pub async fn change_members(
+        &self,
+        caller: Principal<'_>,
+        team: &KnownTeam,
+        handles: Vec<String>,
+        how: Relink,
+    ) -> Result<(), Refusal> {
+        self.team_not_in_file(team)?;
+        self.has_all(caller, team.organization, team.rights)?;
+        let directory = self.engine.directory();
+        if how == Relink::Remove {
+            let left =
+                directory.members_of(team).into_iter().filter(|member| !handles.contains(member)).count();
+            if team.name == config::OWNERS && left == 0 {
+                return Err(Refusal::Conflict(
+                    "the organization needs an owner; add another one first".to_owned(),
+                ));
+            }
+        } else {
+            let members = directory.members(team.organization);
+            let is_known =
+                |handle: &&String| directory.user_known_as(handle).is_some() || members.contains(handle);
+            if let Some(unknown) = handles.iter().find(|handle| !is_known(handle)) {
+                let detail = format!("there is no user {unknown:.64?}: users are in the config file");
+                return Err(Refusal::Invalid { pointer: "/data", detail });
+            }
+        }
+        // Remove a user under both their name and their email address.
+        let both = |handle: String| directory.handles_of(&handle);
+        let handles =
+            if how == Relink::Remove { handles.into_iter().flat_map(both).collect() } else { handles };
+        self.relink(Link::Member, team.id, handles, how).await
+    }
+
+    /// Invites a user by email address or name. The membership takes effect once the config file has a matching user.
+    ///
+    /// # Errors
+    /// [`Refusal`] for an existing member or an invalid address.
+    pub async fn invite(&self, organization: OrganizationId, handle: &str) -> Result<(), Refusal> {
+        let handle = handle.trim().to_lowercase();
+        let directory = self.engine.directory();
+        let name = directory.user_known_as(&handle).unwrap_or(&handle).to_owned();
+        let invalid = |detail: &str| {
+            Err(Refusal::Invalid { pointer: "/data/attributes/email", detail: detail.to_owned() })
+        };
+        if directory.members(organization).contains(&name) {
+            return invalid("Email has already been taken: the user belongs to the organization");
+        }
+        if name == handle && !handle.contains('@') {
+            return invalid("this is neither an email address nor a user name");
+        }
+        let new = Object::new(organization, organization, Some(handle), Membership {}, self.engine.now());
+        self.keep(new).await.map(drop)
+    }
+
+    /// Removes a member from the organization and its teams.
+    ///
+    /// # Errors
+    /// [`Refusal`] for the last owner, or for a config file user in the config file's organization.
+    pub async fn remove_member(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        handle: &str,
+    ) -> Result<(), Refusal> {
+        let directory = self.engine.directory();
+        if organization == OrganizationId::OF_FILE && self.engine.config().users.contains_key(handle) {
+            let file = self.engine.config().file.display().to_string();
+            let detail =
+                format!("the user {handle} is defined in the config file; remove them there, at {file}");
+            return Err(Refusal::Invalid { pointer: "", detail });
+        }
+        for team in directory.teams_in(organization) {
+            if !team.of_file && directory.members_of(&team).iter().any(|member| member == handle) {
+                self.change_members(caller, &team, vec![handle.to_owned()], Relink::Remove).await?;
+            }
+        }
+        let handles = directory.handles_of(handle);
+        self.store().remove_memberships(organization, handles).await?;
+        Ok(self.port().authz().reload().await?)
+    }
+
+    /// Checks that the caller holds every workspace permission that they are granting.
+    ///
+    /// # Errors
+    /// [`Refusal::Forbidden`] if `given` exceeds `own`.
+    pub fn may_give(&self, own: WorkspaceRights, given: WorkspaceRights, place: &str) -> Result<(), Refusal> {
+        if own.contains(given) {
+            return Ok(());
+        }
+        let takes =
+            "every permission that the team would get: users can grant only permissions that they hold"
+                .to_owned();
+        Err(Refusal::Forbidden { place: place.to_owned(), takes })
+    }
+}
+
+/// Derives a stable membership ID from the organization and the member.
+pub fn membership_id(organization: OrganizationId, member: &str) -> MembershipId {
+    let digest = Digest::of(format!("membership/{organization}/{member}").as_bytes());
+    MembershipId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
+}

@@ -1,0 +1,102 @@
+//! API-managed tokens of users, teams, organizations and agent pools.
+
+use authz::{Principal, new_token};
+use engine::Refusal;
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
+use lifecycle::OrganizationRights;
+use lifecycle::id::{OrganizationId, TokenId};
+use store::{AgentPool, Digest, Object, Token};
+
+use crate::{Admin, found};
+
+/// The default token lifetime, as in HCP Terraform. Config file tokens do not expire.
+const TOKEN_YEARS: i64 = 2;
+
+/// The options for a new token.
+#[derive(Debug, Clone, Default)]
+pub struct TokenRequest {
+    /// The token's description.
+    pub description: String,
+    /// The expiry time. Defaults to two years from now.
+    pub expires_at: Option<Timestamp>,
+    /// Whether to revoke the principal's other tokens.
+    pub alone: bool,
+}
+
+fn years_after(now: Timestamp) -> Timestamp {
+    let end = now.to_zoned(TimeZone::UTC).checked_add(TOKEN_YEARS.years());
+    end.map_or(Timestamp::MAX, |end| end.timestamp())
+}
+
+impl Admin {
+    /// Makes a token that lets in whoever acts under this name, and gives it with its secret, which is kept nowhere.
+    ///
+    /// # Errors
+    /// [`Refusal`] if the expiry is in the past, or the principal is a run or run task.
+    pub async fn create_token(
+        &self,
+        caller: Principal<'_>,
+        whose: Principal<'_>,
+        request: TokenRequest,
+    ) -> Result<(Object<Token>, String), Refusal> {
+        let now = self.engine.now();
+        if request.expires_at.is_some_and(|at| at <= now) {
+            let detail = "this time is in the past, so the token would never be valid".to_owned();
+            return Err(Refusal::Invalid { pointer: "/data/attributes/expired-at", detail });
+        }
+        let (organization, parent) = match whose {
+            Principal::Team(team) => {
+                let known =
+                    self.engine.directory().team(team).ok_or_else(|| Refusal::not_found(team.described()))?;
+                (known.organization, team.to_string())
+            }
+            Principal::Organization(organization) => (organization, organization.to_string()),
+            Principal::AgentPool(pool) => {
+                let pool: Object<AgentPool> = found(self.store().object(pool).await, || pool.described())?;
+                (pool.organization, pool.id.to_string())
+            }
+            Principal::User(_) => (OrganizationId::OF_FILE, Token::USERS.to_owned()),
+            Principal::Run(_) | Principal::Task(..) => {
+                return Err(Refusal::not_found("an account that can have tokens".to_owned()));
+            }
+        };
+        let secret = new_token().map_err(Refusal::Conflict)?;
+        let token = Token {
+            digest: Digest::of(secret.as_bytes()),
+            who: whose.name(),
+            description: request.description,
+            created_by: caller.name(),
+            expires_at: Some(request.expires_at.unwrap_or_else(|| years_after(now))),
+        };
+        let before = if request.alone { self.engine.directory().tokens_of(whose) } else { Vec::new() };
+        let made = self.keep(Object::new(organization, parent, None, token, now)).await?;
+        for old in before {
+            self.discard::<Token>(old.id).await?;
+        }
+        tracing::info!(target: "engine::manage::tokens", of = %made.data.who, by = caller.name(), "a token was created");
+        Ok((made, secret))
+    }
+
+    /// A token that they may see and take back: their own, that of a team whose members and tokens they manage, that of an
+    /// organization that they own, that of an agent pool that they manage.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`].
+    pub async fn token_for(&self, caller: Principal<'_>, id: TokenId) -> Result<Object<Token>, Refusal> {
+        let token: Object<Token> = found(self.store().object(id).await, || id.described())?;
+        let (directory, whose) = (self.engine.directory(), Principal::parse(&token.data.who));
+        let manages_pools = || {
+            directory
+                .organization_rights(caller, token.organization)
+                .contains(OrganizationRights::MANAGE_AGENT_POOLS)
+        };
+        if directory.may_manage_tokens_of(caller, whose)
+            || matches!(whose, Principal::AgentPool(_)) && manages_pools()
+        {
+            Ok(token)
+        } else {
+            Err(Refusal::not_found(id.described()))
+        }
+    }
+}

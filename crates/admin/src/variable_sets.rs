@@ -1,0 +1,74 @@
+//! Variable sets and their attachments.
+
+use authz::Principal;
+use engine::Refusal;
+use lifecycle::OrganizationRights;
+use lifecycle::access::ProjectRights;
+use lifecycle::id::{OrganizationId, ProjectId, VariableSetId};
+use store::{Link, Object, Relink, VariableSet};
+
+use crate::{Admin, found};
+
+impl Admin {
+    /// The variable set, if they may do this with it.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
+    pub async fn variable_set_for(
+        &self,
+        caller: Principal<'_>,
+        id: VariableSetId,
+        needs: OrganizationRights,
+    ) -> Result<Object<VariableSet>, Refusal> {
+        let set: Object<VariableSet> = found(self.store().object(id).await, || id.described())?;
+        let rights = self.engine.directory().variable_set_rights(caller, &set);
+        if rights.contains(needs) {
+            Ok(set)
+        } else if rights.contains(OrganizationRights::SEE) {
+            // Do not reveal the set's name to a caller who may not read it.
+            let place =
+                format!("organization {}", self.engine.directory().organization_name(set.organization));
+            Err(Refusal::Forbidden { place, takes: needs.words() })
+        } else {
+            Err(Refusal::not_found(id.described()))
+        }
+    }
+
+    /// Checks that the caller may create variable sets in `project`, or in the organization if that is `None`.
+    pub async fn may_make_variable_set(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        project: Option<ProjectId>,
+    ) -> Result<(), Refusal> {
+        let Some(project) = project else {
+            return self.authorize_in_organization(
+                caller,
+                organization,
+                OrganizationRights::MANAGE_VARIABLE_SETS,
+            );
+        };
+        let found = self.project_for(caller, project, ProjectRights::MANAGE_VARIABLE_SETS).await?;
+        if found.organization == organization { Ok(()) } else { Err(Refusal::not_found(project.described())) }
+    }
+
+    /// Attaches a variable set to workspaces and projects, or detaches it.
+    ///
+    /// # Errors
+    /// [`Refusal::NotFound`] for a target outside the set's organization or project.
+    pub async fn apply_variable_set(
+        &self,
+        set: &Object<VariableSet>,
+        to: Vec<String>,
+        how: Relink,
+    ) -> Result<(), Refusal> {
+        let own_project: Option<ProjectId> = set.parent.parse().ok();
+        for id in &to {
+            let project = self.project_of(set.organization, id).await?;
+            if own_project.is_some_and(|own| own != project) {
+                return Err(Refusal::not_found(format!("workspace or project {id:.64}")));
+            }
+        }
+        self.relink(Link::VariableSet, set.id, to, how).await
+    }
+}

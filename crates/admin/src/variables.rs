@@ -1,0 +1,259 @@
+//! API-managed variables of workspaces and variable sets.
+
+use std::collections::{BTreeMap, HashSet};
+
+use engine::{Refusal, layers, variable_text};
+use lifecycle::id::{OrganizationId, VariableId, VariableSetId};
+use store::{Digest, Object, ObjectFilter, Origin, Variable, VariableCategory, VariableValue, Workspace};
+
+use crate::Admin;
+use runner::variables::{is_name, literal};
+
+/// The attributes to set on a variable. `None` leaves an attribute unchanged.
+#[derive(Debug, Clone, Default)]
+pub struct VariableChange {
+    /// The variable's name.
+    pub key: Option<String>,
+    /// The category. Defaults to a Terraform variable.
+    pub category: Option<VariableCategory>,
+    /// The variable's description.
+    pub description: Option<String>,
+    /// Whether the value is an HCL literal.
+    pub hcl: Option<bool>,
+    /// The new value.
+    pub value: Option<String>,
+    /// The value was `null`. That empties a plain variable, and keeps a sensitive one, which reads as `null`.
+    pub clears_value: bool,
+    /// Whether the value becomes write-only. This cannot be undone.
+    pub sensitive: Option<bool>,
+}
+
+/// A variable with its sensitive value withheld.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ShownVariable {
+    /// The variable's ID.
+    pub id: VariableId,
+    /// The variable's name.
+    pub key: String,
+    /// Whether this is a Terraform or an environment variable.
+    pub category: VariableCategory,
+    /// The variable's description.
+    pub description: String,
+    /// Whether the value is an HCL literal.
+    pub hcl: bool,
+    /// The value, or `None` if it is sensitive.
+    pub value: Option<String>,
+    /// The time of the last update, or `None` for a config file variable.
+    pub updated_at: Option<jiff::Timestamp>,
+}
+
+impl From<&Object<Variable>> for ShownVariable {
+    fn from(variable: &Object<Variable>) -> Self {
+        let Variable { key, category, description, hcl, value } = variable.data.clone();
+        let value = match value {
+            VariableValue::Clear(text) => Some(text),
+            VariableValue::Sensitive(_) => None,
+        };
+        Self {
+            id: variable.id,
+            key,
+            category,
+            description,
+            hcl,
+            value,
+            updated_at: Some(variable.updated_at),
+        }
+    }
+}
+
+fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
+    Refusal::Invalid { pointer, detail: detail.into() }
+}
+
+const KEY: &str = "/data/attributes/key";
+
+/// Rejects variables that Terraform would not accept, or that would change the meaning of a plan.
+fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
+    let key = variable.key.as_str();
+    if key.is_empty() {
+        return Err(invalid(KEY, "Key can't be blank: a variable needs a name"));
+    }
+    if variable.category == VariableCategory::Env {
+        config::check_environment_size(key, value).map_err(|why| invalid("/data/attributes/value", why))?;
+    }
+    match variable.category {
+        VariableCategory::Terraform if !is_name(key) => {
+            let why = "has letters, digits, _ and -";
+            Err(invalid(KEY, format!("{key:.80?} is not the name of a terraform variable: it {why}")))
+        }
+        VariableCategory::Terraform if variable.hcl => literal(value)
+            .map(drop)
+            .map_err(|why| invalid("/data/attributes/value", format!("the value of {key} {why}"))),
+        VariableCategory::Terraform => Ok(()),
+        VariableCategory::Env if key.contains(['=', '\0']) => {
+            Err(invalid(KEY, "the name of an environment variable must not contain = or a NUL"))
+        }
+        VariableCategory::Env if value.contains('\0') => {
+            Err(invalid("/data/attributes/value", "an environment variable can't contain a NUL"))
+        }
+        VariableCategory::Env => match config::forbidden_environment(key) {
+            Some(why) => Err(invalid(KEY, format!("{key} can't be set for a run: {why}"))),
+            None => lifecycle::cli_args::parse(key, value).map(drop).map_err(|why| {
+                invalid("/data/attributes/value", format!("{key} can't be set for a run: {why}"))
+            }),
+        },
+    }
+}
+
+fn taken(error: Refusal) -> Refusal {
+    match error {
+        Refusal::Invalid { pointer: "/data/attributes/name", .. }
+        | Refusal::Failed(store::Error::Exists(_)) => {
+            invalid(KEY, "Key has already been taken: there is a variable of that name and category here")
+        }
+        other => other,
+    }
+}
+
+impl Admin {
+    /// Returns the workspace's own variables, from the API or the config file, sorted by name.
+    pub async fn variables_of(&self, workspace: &Workspace) -> Result<Vec<ShownVariable>, store::Error> {
+        if workspace.origin == Origin::Api {
+            let own: Vec<Object<Variable>> =
+                self.store().all_matching(&ObjectFilter::within(workspace.id)).await?;
+            return Ok(own.iter().map(ShownVariable::from).collect());
+        }
+        let config = self.engine.config();
+        let Some(of_file) = config.workspaces.get(&workspace.name) else { return Ok(Vec::new()) };
+        let shown = |category, key: &String, hcl, value| ShownVariable {
+            id: of_file_id(workspace, category, key),
+            key: key.clone(),
+            category,
+            description: String::new(),
+            hcl,
+            value,
+            updated_at: None,
+        };
+        let env = |key, value| shown(VariableCategory::Env, key, false, value);
+        let terraform = |key, hcl, value| shown(VariableCategory::Terraform, key, hcl, value);
+        let clear = of_file.variables.iter().map(|(key, value)| {
+            let (text, hcl) = variable_text(value);
+            terraform(key, hcl, Some(text))
+        });
+        let mut all: Vec<_> = clear
+            .chain(
+                of_file
+                    .sensitive_variables
+                    .iter()
+                    .map(|(key, value)| terraform(key, !value.expose().is_string(), None)),
+            )
+            .chain(of_file.environment.iter().map(|(key, value)| env(key, Some(value.clone()))))
+            .chain(of_file.sensitive_environment.keys().map(|key| env(key, None)))
+            .collect();
+        all.sort_by(|one, other| (one.category, &one.key).cmp(&(other.category, &other.key)));
+        Ok(all)
+    }
+
+    /// Returns the inherited variables that are not overridden, each with its variable set.
+    pub async fn inherited_variables(
+        &self,
+        workspace: &Workspace,
+    ) -> Result<Vec<(VariableSetId, ShownVariable)>, store::Error> {
+        let own = self.variables_of(workspace).await?;
+        let own: HashSet<_> = own.into_iter().map(|one| (one.category, one.key)).collect();
+        let sets = self.store().variable_sets_of(workspace).await?;
+        let layers = layers(&sets);
+        let is_new = |one: &&Object<Variable>| !own.contains(&(one.data.category, one.data.key.clone()));
+        let below = layers.below.into_iter().filter(is_new);
+        let above = layers.above.into_iter().filter(|one| workspace.origin == Origin::Api || is_new(one));
+        // Later variables take precedence.
+        let mut counting = BTreeMap::new();
+        for variable in below.chain(above) {
+            counting.insert((variable.data.category, variable.data.key.clone()), variable);
+        }
+        let with_set = |variable: &Object<Variable>| Some((variable.parent.parse().ok()?, variable.into()));
+        Ok(counting.into_values().filter_map(with_set).collect())
+    }
+
+    /// Creates a variable in a workspace or variable set.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] if the key is invalid or taken, or an HCL value is not a literal.
+    pub async fn create_variable(
+        &self,
+        organization: OrganizationId,
+        parent: impl ToString + Send,
+        change: VariableChange,
+    ) -> Result<Object<Variable>, Refusal> {
+        let parent = parent.to_string();
+        if let Ok(set) = parent.parse::<VariableSetId>() {
+            self.refuse_file_managed(set)?;
+        }
+        let new = self.changed(None, change).await?;
+        let name = Some(new.object_name());
+        self.keep(Object::new(organization, parent, name, new, self.engine.now())).await.map_err(taken)
+    }
+
+    /// Updates a variable.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] for an invalid attribute, or [`Refusal::Conflict`] after a concurrent update.
+    pub async fn change_variable(
+        &self,
+        variable: &Object<Variable>,
+        change: VariableChange,
+    ) -> Result<Object<Variable>, Refusal> {
+        let before = variable.data.clone();
+        let changed = self.changed(Some(&before), change).await?;
+        let change = move |object: &mut Object<Variable>| {
+            if object.data != before {
+                return Err(Refusal::Conflict("another request changed the variable; try again".to_owned()));
+            }
+            (object.name, object.data) = (Some(changed.object_name()), changed);
+            Ok(())
+        };
+        self.alter(variable.id, change).await.map_err(taken)
+    }
+
+    /// Applies and validates `change`, storing a sensitive value as a blob.
+    async fn changed(&self, before: Option<&Variable>, change: VariableChange) -> Result<Variable, Refusal> {
+        let known = match before {
+            Some(before) => self.store().blobs().variable_value(before).await?,
+            None => String::new(),
+        };
+        let was_sensitive = before.is_some_and(Variable::is_sensitive);
+        if was_sensitive && change.sensitive == Some(false) {
+            let why = "a sensitive variable stays sensitive; delete it and create it again";
+            return Err(invalid("/data/attributes/sensitive", why));
+        }
+        let is_sensitive = was_sensitive || change.sensitive.unwrap_or_default();
+        let text = match change.value {
+            Some(text) => text,
+            None if change.clears_value && !was_sensitive => String::new(),
+            None => known.clone(),
+        };
+        let mut variable = Variable {
+            key: change.key.or_else(|| Some(before?.key.clone())).unwrap_or_default(),
+            category: change
+                .category
+                .or_else(|| Some(before?.category))
+                .unwrap_or(VariableCategory::Terraform),
+            description: change.description.or_else(|| Some(before?.description.clone())).unwrap_or_default(),
+            hcl: change.hcl.or_else(|| Some(before?.hcl)).unwrap_or_default(),
+            value: VariableValue::Clear(String::new()),
+        };
+        check(&variable, &text)?;
+        variable.value = match before {
+            _ if !is_sensitive => VariableValue::Clear(text),
+            Some(before) if was_sensitive && text == known => before.value.clone(),
+            _ => VariableValue::Sensitive(self.store().blobs().put_secret(&text).await?),
+        };
+        Ok(variable)
+    }
+}
+
+/// Derives a stable ID for a config file variable.
+fn of_file_id(workspace: &Workspace, category: VariableCategory, key: &str) -> VariableId {
+    let digest = Digest::of(format!("variable/{}/{}/{key}", workspace.id, category.as_str()).as_bytes());
+    VariableId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
+}

@@ -1,0 +1,247 @@
+//! API-managed workspaces. Config file workspaces are read-only, but can move between projects unless their block names
+//! one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use authz::Principal;
+use engine::Refusal;
+use lifecycle::OrganizationRights;
+use lifecycle::access::{Action, ProjectRights};
+use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
+use store::{NewWorkspace, Origin, Settings, StateKeeper, Workspace};
+
+use crate::{Admin, check_name, taken};
+
+/// The attributes of a new workspace.
+#[derive(Debug, Clone, Default)]
+pub struct WorkspaceRequest {
+    /// The workspace's name.
+    pub name: String,
+    /// The project, or `None` for the organization's default project.
+    pub project: Option<ProjectId>,
+    /// The key-value tags.
+    pub tags: BTreeMap<String, String>,
+    /// The tags without values.
+    pub tag_names: BTreeSet<String>,
+    /// The workspace's settings.
+    pub settings: Settings,
+}
+
+/// The store also refuses the name of a removed workspace that has resources.
+fn name_refusal(error: store::Error) -> Refusal {
+    match error {
+        store::Error::Refused(detail) => Refusal::Invalid { pointer: "/data/attributes/name", detail },
+        other => taken(other, "workspace"),
+    }
+}
+
+impl Admin {
+    /// Makes a workspace.
+    ///
+    /// # Errors
+    /// [`Refusal`] if the project or permission is missing, or the name is invalid or taken.
+    pub async fn create_workspace(
+        &self,
+        caller: Principal<'_>,
+        organization: OrganizationId,
+        request: WorkspaceRequest,
+    ) -> Result<Workspace, Refusal> {
+        let project = request.project.unwrap_or_else(|| organization.default_project());
+        self.authorize_in_organization(caller, organization, OrganizationRights::SEE)?;
+        let project = self.project_for(caller, project, ProjectRights::CREATE_WORKSPACES).await?;
+        if project.organization != organization {
+            return Err(Refusal::not_found(project.id.described()));
+        }
+        self.check_tags(organization, project.id, &request.tags).await?;
+        self.check_tag_names(organization, project.id, &request.tag_names).await?;
+        check_name(&request.name, 90)?;
+        self.not_a_name_of_file(organization, &request.name)?;
+        let new = NewWorkspace {
+            organization,
+            project: project.id,
+            tags: request.tags,
+            tag_names: request.tag_names,
+            settings: request.settings,
+            ..NewWorkspace::named(request.name, self.engine.now())
+        };
+        let made = self.store().create_workspace(new).await.map_err(name_refusal)?;
+        self.port().invalidate_automation();
+        if self.engine.directory().knows_projects() {
+            self.port().authz().reload().await?;
+        }
+        tracing::info!(target: "engine::manage::workspaces", workspace = %made.name, by = caller.name(), "made");
+        Ok(made)
+    }
+
+    /// Atomically updates an API-managed workspace, optionally moving it to `project` and replacing its tag bindings.
+    ///
+    /// # Errors
+    /// [`Refusal`] if workspace or project permission is missing, the config file defines the workspace, or `change`
+    /// fails.
+    pub async fn change_workspace(
+        &self,
+        caller: Principal<'_>,
+        id: WorkspaceId,
+        project: Option<ProjectId>,
+        tags: Option<BTreeMap<String, String>>,
+        change: impl FnOnce(&mut Workspace, &mut Settings) -> Result<(), Refusal> + Send + 'static,
+    ) -> Result<Workspace, Refusal> {
+        let workspace = self.engine.workspace_for(caller, id, Action::Manage).await?;
+        self.not_in_file(&workspace)?;
+        let project = match project.filter(|project| *project != workspace.project) {
+            Some(project) => self.project_to_move_to(caller, &workspace, project).await?,
+            None => workspace.project,
+        };
+        if let Some(tags) = &tags {
+            self.check_tags(workspace.organization, project, tags).await?;
+        }
+        let admin = self.clone();
+        let changed =
+            self.store().change_workspace(id, tags, self.engine.now(), move |workspace, settings| {
+                let before = workspace.name.clone();
+                change(workspace, settings)?;
+                workspace.project = project;
+                check_name(&workspace.name, 90)?;
+                if workspace.name == before {
+                    Ok(())
+                } else {
+                    admin.not_a_name_of_file(workspace.organization, &workspace.name)
+                }
+            });
+        let changed = changed.await.map_err(|refusal| match refusal {
+            Refusal::Failed(error) => name_refusal(error),
+            other => other,
+        })?;
+        self.port().invalidate_automation();
+        self.port().recheck_file_workspaces().await;
+        // Remote state sharing may have changed.
+        self.port().authz().reload().await?;
+        Ok(changed)
+    }
+
+    /// Stores a secret backend argument, for [`Settings::backend_secrets`].
+    pub async fn store_backend_secret(&self, value: &serde_json::Value) -> Result<store::Digest, Refusal> {
+        Ok(self.store().blobs().put_secret_json(value).await?)
+    }
+
+    /// Rejects the name of a config file workspace, which may not be in the store yet.
+    fn not_a_name_of_file(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
+        if organization == OrganizationId::OF_FILE && self.engine.config().workspaces.contains_key(name) {
+            return Err(taken(store::Error::Exists(name.to_owned()), "workspace"));
+        }
+        Ok(())
+    }
+
+    /// Checks that the workspace is API-managed.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`], naming its location in the config file.
+    pub fn not_in_file(&self, workspace: &Workspace) -> Result<(), Refusal> {
+        if workspace.origin == Origin::Api {
+            return Ok(());
+        }
+        let config = self.engine.config();
+        let name = &workspace.name;
+        let detail = match config.workspaces.get(name) {
+            Some(block) => format!(
+                "the workspace {name} is defined in the config file: change it there, at {}",
+                block.defined_at
+            ),
+            None => format!(
+                "the workspace {name} was removed from the config file: restore its block to change it"
+            ),
+        };
+        Err(Refusal::Invalid { pointer: "", detail })
+    }
+
+    /// Deletes an API-managed or removed workspace. With `safely`, or if the caller may not force deletion
+    /// (`Directory::may_force_delete`), it must have no resources.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no right, a workspace of the config file, a run that is being applied, or resources.
+    pub async fn delete_workspace(
+        &self,
+        caller: Principal<'_>,
+        id: WorkspaceId,
+        safely: bool,
+    ) -> Result<(), Refusal> {
+        let workspace = self.engine.workspace_for(caller, id, Action::Delete).await?;
+        if !workspace.is_deletable() {
+            self.not_in_file(&workspace)?;
+        }
+        if safely || !self.engine.directory().may_force_delete(caller, &workspace) {
+            self.refuse_unless_empty(&workspace).await?;
+        }
+        self.port().delete_workspaces(std::slice::from_ref(&workspace)).await?;
+        self.port().recheck_file_workspaces().await;
+        tracing::info!(target: "engine::manage::workspaces", workspace = %workspace.name, by = caller.name(), "deleted");
+        Ok(())
+    }
+
+    /// Checks that deletion is safe. Clients match these messages (docs/reference/api.md, "Workspaces").
+    async fn refuse_unless_empty(&self, workspace: &Workspace) -> Result<(), Refusal> {
+        let store = self.store();
+        if workspace.lock.is_some() || !store.queue(workspace.id).await?.is_empty() {
+            return Err(Refusal::Conflict("the workspace is locked, or has an unfinished run".to_owned()));
+        }
+        if let Some(StateKeeper::Backend(kind)) = &workspace.state_keeper {
+            return Err(Refusal::Conflict(format!(
+                "it is not safe to delete the workspace: its backend {kind:?} stores its state, so Signalbox cannot \
+                 tell whether it still manages resources"
+            )));
+        }
+        let Some(state) = store.current_state(workspace.id).await? else { return Ok(()) };
+        let resources =
+            store.blobs().state_resource_count(state.digest).await.map_err(|error| match error {
+                store::ReadStateError::Store(error) => Refusal::Failed(error),
+                store::ReadStateError::Invalid(why) => {
+                    Refusal::Conflict(format!("its state can't be read: {why}"))
+                }
+            })?;
+        if resources == 0 {
+            return Ok(());
+        }
+        let count = text::count(resources, "resource");
+        Err(Refusal::Conflict(format!(
+            "it is not safe to delete the workspace: it is still managing {count}"
+        )))
+    }
+
+    /// Puts workspaces into a project.
+    ///
+    /// # Errors
+    /// [`Refusal`] if workspace or project permission is missing.
+    pub async fn move_workspaces(
+        &self,
+        caller: Principal<'_>,
+        workspaces: Vec<WorkspaceId>,
+        project: ProjectId,
+    ) -> Result<(), Refusal> {
+        for id in &workspaces {
+            let workspace = self.engine.workspace_for(caller, *id, Action::Move).await?;
+            self.project_to_move_to(caller, &workspace, project).await?;
+            self.keep_file_project(&workspace, project)?;
+        }
+        self.store().move_workspaces(workspaces, project).await?;
+        self.port().invalidate_automation();
+        if self.engine.directory().knows_projects() {
+            self.port().authz().reload().await?;
+        }
+        Ok(())
+    }
+
+    /// Checks that `project` is in the workspace's organization, and that the caller may create workspaces in it.
+    async fn project_to_move_to(
+        &self,
+        caller: Principal<'_>,
+        workspace: &Workspace,
+        project: ProjectId,
+    ) -> Result<ProjectId, Refusal> {
+        let found = self.project_for(caller, project, ProjectRights::CREATE_WORKSPACES).await?;
+        if found.organization == workspace.organization {
+            Ok(project)
+        } else {
+            Err(Refusal::not_found(project.described()))
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Keeps the current [`Directory`] consistent with the store and the configuration.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use config::Config;
+use lifecycle::id::TokenId;
+use store::Records;
+use tokio::sync::{Mutex, watch};
+
+use crate::Directory;
+use crate::grants::Granted;
+
+/// Holds the current [`Directory`], and replaces it when tokens, grants or the configuration change.
+pub struct AuthorizerCache {
+    store: Records,
+    current: watch::Sender<Arc<Directory>>,
+    /// Serializes reloads, so that an older read never replaces a newer one.
+    reloading: Mutex<()>,
+    /// Set if a reload failed, so a stored change may be missing.
+    is_stale: AtomicBool,
+}
+
+impl AuthorizerCache {
+    /// Loads the stored tokens and grants.
+    pub async fn load(store: Records, config: Arc<Config>) -> Result<Self, store::Error> {
+        let granted = Arc::new(Granted::read(&store).await?);
+        let current = watch::Sender::new(Arc::new(Directory::new(config, granted)));
+        Ok(Self { store, current, reloading: Mutex::default(), is_stale: AtomicBool::new(false) })
+    }
+
+    /// Returns the current snapshot.
+    pub fn current(&self) -> Arc<Directory> {
+        self.current.borrow().clone()
+    }
+
+    /// Subscribes to new snapshots.
+    pub fn subscribe(&self) -> watch::Receiver<Arc<Directory>> {
+        self.current.subscribe()
+    }
+
+    /// Replaces the configuration, keeping the stored grants.
+    pub fn set_config(&self, config: Arc<Config>) {
+        self.current.send_modify(|old| *old = Arc::new(Directory::new(config, old.granted.clone())));
+    }
+
+    /// Reloads all tokens and grants. Call it after changing them, and before responding to the request.
+    pub async fn reload(&self) -> Result<(), store::Error> {
+        let _guard = self.reloading.lock().await;
+        let granted =
+            Arc::new(Box::pin(Granted::read(&self.store)).await.inspect_err(|_| self.mark_stale())?);
+        self.current.send_modify(|old| *old = Arc::new(Directory::new(old.config.clone(), granted)));
+        self.is_stale.store(false, Ordering::Release);
+        Ok(())
+    }
+
+    /// Reloads one token after it was created or revoked.
+    pub async fn reload_token(&self, id: TokenId) -> Result<(), store::Error> {
+        let _guard = self.reloading.lock().await;
+        let token = match self.store.object(id).await {
+            Err(store::Error::NotFound(_)) => None,
+            found => Some(found.inspect_err(|_| self.mark_stale())?),
+        };
+        self.current.send_modify(|old| *old = Arc::new(old.with_token(id, token)));
+        Ok(())
+    }
+
+    /// Retries a failed reload. On an error, a revoked token may still look valid, so reject the request.
+    pub async fn reload_if_stale(&self) -> Result<(), store::Error> {
+        if self.is_stale.load(Ordering::Acquire) { self.reload().await } else { Ok(()) }
+    }
+
+    fn mark_stale(&self) {
+        self.is_stale.store(true, Ordering::Release);
+    }
+}

@@ -1,0 +1,51 @@
+//! Authentication and authorization for all organizations.
+//!
+//! ```text
+//! config file   its organization, users, teams and workspace access levels
+//! store         API-managed organizations, teams, tokens and access grants
+//! ```
+//!
+//! Both sources are merged in memory, so permission checks need no I/O. API changes are reloaded before the response is
+//! sent, and config reloads take effect immediately.
+//!
+//! People and tokens that act for nobody in particular are known by a name ([`Principal`]), which is what records keep of them.
+//! The owners of the config file own every organization.
+
+mod authorization;
+mod cache;
+mod defaults;
+mod grants;
+mod membership;
+mod new_token;
+mod policy_sets;
+mod principals;
+mod tokens;
+
+use std::sync::Arc;
+
+use config::Config;
+
+pub use cache::AuthorizerCache;
+use grants::{Granted, Grants};
+pub use grants::{KnownTeam, organization_rights_of, rights_of, team_of_file};
+pub use new_token::new_token;
+pub use principals::{ActingRun, Principal};
+pub use tokens::pool_of_file;
+
+/// An immutable snapshot of tokens, memberships and permissions.
+#[derive(Debug, Clone)]
+pub struct Directory {
+    /// The configuration that this snapshot was built from.
+    pub config: Arc<Config>,
+    granted: Arc<Granted>,
+}
+
+impl Directory {
+    pub(crate) fn new(config: Arc<Config>, granted: Arc<Granted>) -> Self {
+        Self { config, granted }
+    }
+
+    fn grants(&self) -> &Grants {
+        &self.granted.grants
+    }
+}

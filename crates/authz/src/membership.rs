@@ -1,0 +1,164 @@
+//! Looks up organizations, teams and their members.
+
+use std::collections::BTreeSet;
+
+use config::OWNERS;
+use jiff::Timestamp;
+use lifecycle::OrganizationRights;
+use lifecycle::id::{OrganizationId, TeamId};
+use store::{Object, Organization};
+
+use crate::Directory;
+use crate::grants::{KnownTeam, team_of_file};
+use crate::principals::Principal;
+
+impl Directory {
+    /// Looks up an organization by name.
+    pub fn organization_named(&self, name: &str) -> Option<OrganizationId> {
+        if self.config.organization == name {
+            return Some(OrganizationId::OF_FILE);
+        }
+        self.grants()
+            .organizations
+            .values()
+            .find(|organization| organization.name() == name)
+            .map(|one| one.id)
+    }
+
+    /// Returns the organization's name, or an empty string if it was deleted.
+    pub fn organization_name(&self, id: OrganizationId) -> &str {
+        match self.grants().organizations.get(&id) {
+            _ if id == OrganizationId::OF_FILE => &self.config.organization,
+            Some(organization) => organization.name(),
+            None => "",
+        }
+    }
+
+    /// Returns the record of an API-managed organization.
+    pub fn organization(&self, id: OrganizationId) -> Option<&Object<Organization>> {
+        self.grants().organizations.get(&id)
+    }
+
+    /// The team with this id.
+    pub fn team(&self, id: TeamId) -> Option<KnownTeam> {
+        let of_file = || {
+            let team = self.config.teams.values().find(|team| team_of_file(&team.name) == id)?;
+            Some(self.known(&team.name))
+        };
+        self.grants().teams.get(&id).cloned().or_else(of_file)
+    }
+
+    /// A team of the config file.
+    fn known(&self, name: &str) -> KnownTeam {
+        let is_owners = name == OWNERS;
+        KnownTeam {
+            id: team_of_file(name),
+            organization: OrganizationId::OF_FILE,
+            name: name.to_owned(),
+            of_file: true,
+            rights: if is_owners { OrganizationRights::OWNER } else { OrganizationRights::MEMBER },
+            secret: false,
+            members_make_tokens: false,
+            sso: None,
+        }
+    }
+
+    /// Returns an organization's teams, sorted by name.
+    pub fn teams_in(&self, organization: OrganizationId) -> Vec<KnownTeam> {
+        let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::OF_FILE);
+        let made = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
+        let mut teams: Vec<_> = of_file.map(|name| self.known(name)).chain(made).collect();
+        teams.sort_by_key(|team| team.name.to_lowercase());
+        teams
+    }
+
+    /// Returns the principal's teams in the organization.
+    pub fn teams_of(&self, caller: Principal<'_>, organization: OrganizationId) -> Vec<KnownTeam> {
+        let teams: Vec<KnownTeam> = match caller {
+            Principal::Team(team) => self.team(team).into_iter().collect(),
+            Principal::User(user) => {
+                let of_file =
+                    self.config.teams(user).chain(self.oidc_teams(user)).map(|name| self.known(name));
+                let made =
+                    self.handles(user).filter_map(|handle| self.grants().teams_of.get(handle)).flatten();
+                let made = made.filter_map(|team| self.grants().teams.get(team).cloned());
+                of_file.chain(made).collect()
+            }
+            Principal::Organization(_)
+            | Principal::AgentPool(_)
+            | Principal::Run(_)
+            | Principal::Task(..) => Vec::new(),
+        };
+        teams.into_iter().filter(|team| team.organization == organization).collect()
+    }
+
+    /// The teams of the config file that the user is in only through their groups.
+    pub fn oidc_teams<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
+        let groups = self.config.server.oidc.as_ref().and_then(|oidc| {
+            let sign_in = self.grants().sign_ins.get(self.config.users.get(user)?.email.as_ref()?)?;
+            (sign_in.issuer == oidc.issuer && Timestamp::now() < sign_in.expires_at)
+                .then_some(&sign_in.groups)
+        });
+        groups.into_iter().flat_map(|groups| self.teams_through(user, groups))
+    }
+
+    /// The teams of the config file that these groups add the user to.
+    pub fn teams_through<'a>(&'a self, user: &'a str, groups: &'a [String]) -> impl Iterator<Item = &'a str> {
+        self.config
+            .teams
+            .values()
+            .filter(|team| team.oidc_groups.iter().any(|group| groups.contains(group)))
+            .filter(move |team| team.members.iter().all(|member| member != user))
+            .map(|team| team.name.as_str())
+    }
+
+    /// Returns a user's handles: their name and email address.
+    pub(crate) fn handles<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
+        let address = self.config.users.get(user).and_then(|user| user.email.as_deref());
+        std::iter::once(user).chain(address)
+    }
+
+    /// Resolves a name or email address to a user name.
+    pub fn user_known_as(&self, handle: &str) -> Option<&str> {
+        let by_name = self.config.users.get(handle);
+        by_name.or_else(|| self.config.user_by_email(handle)).map(|user| user.name.as_str())
+    }
+
+    /// Returns all handles of the user that `handle` identifies.
+    pub fn handles_of(&self, handle: &str) -> Vec<String> {
+        let known = self.user_known_as(handle).unwrap_or(handle);
+        self.handles(known).map(str::to_owned).collect()
+    }
+
+    /// Returns the handles of the organization's members, including invitees without an account.
+    pub fn members(&self, organization: OrganizationId) -> Vec<String> {
+        let of_file = self.config.users.keys().filter(|_| organization == OrganizationId::OF_FILE).cloned();
+        let invited = self.grants().members.iter().filter(|(_, of)| of.contains(&organization));
+        let in_teams = self.grants().teams_of.iter().filter(|(_, teams)| {
+            teams
+                .iter()
+                .any(|team| self.grants().teams.get(team).is_some_and(|one| one.organization == organization))
+        });
+        let made = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
+        // List each member once, by user name if possible.
+        let named = made.map(|handle| self.user_known_as(handle).unwrap_or(handle).to_owned());
+        let all: BTreeSet<String> = of_file.chain(named).collect();
+        all.into_iter().collect()
+    }
+
+    /// Returns the handles of the team's members.
+    pub fn members_of(&self, team: &KnownTeam) -> Vec<String> {
+        if team.of_file {
+            let listed = self.config.teams.get(&team.name).into_iter().flat_map(|team| &team.members);
+            let mapped =
+                self.config.users.keys().filter(|user| self.oidc_teams(user).any(|name| name == team.name));
+            return listed.chain(mapped).cloned().collect();
+        }
+        let in_it = self.grants().teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
+        let mut members: Vec<String> =
+            in_it.map(|(handle, _)| self.user_known_as(handle).unwrap_or(handle).to_owned()).collect();
+        members.sort();
+        members.dedup();
+        members
+    }
+}
