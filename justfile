@@ -103,7 +103,7 @@ histories COUNT="1000" SEED="1" WORLD="":
 
 # Saves this release's data for upgrade tests. Run it once per release.
 keep-data:
-    cargo test -p signalbox --test blackbox -- --ignored keep_the_data_of_this_release
+    cargo test -p signalbox --test blackbox -- --ignored generate_release_fixture
 
 # Runs every Sentinel test case below DIR, a folder of repositories, and compares mocks with what is derived.
 sentinel-corpus DIR *OPTIONS:

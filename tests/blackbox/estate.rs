@@ -85,8 +85,7 @@ async fn renamed_workspace_keeps_state() {
 }
 
 #[tokio::test]
-async fn local_state_blocks_runs_until_pushed()
-{
+async fn local_state_blocks_runs_until_pushed() {
     let estate = state(5);
     for (file, main) in [
         ("terraform.tfstate", terraform::SIMPLE.to_owned()),

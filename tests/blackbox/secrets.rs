@@ -70,8 +70,7 @@ async fn get(world: &World, path: &str) -> String {
 }
 
 #[tokio::test]
-async fn masks_secrets_in_logs_plans_and_outputs()
- {
+async fn masks_secrets_in_logs_plans_and_outputs() {
     let world = world();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Applied").await;

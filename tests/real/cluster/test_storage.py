@@ -39,7 +39,7 @@ def test_the_store_suite(postgres, minio):
         "PROPTEST_RNG_SEED": "1",
     }
     output = execute(shutil.which("conformance"), "--ignored", env=env).stdout
-    assert "servers::runs::a_final_run_never_changes ... ok" in output
+    assert "servers::runs::final_run_rejects_all_events ... ok" in output
 
 
 def test_encryption_doctor_backup_and_restore(remote, second, postgres, minio, tmp_path):
