@@ -4,8 +4,10 @@ import itertools
 import random
 import shutil
 import signal
+import sys
 import threading
 import time
+import traceback
 from collections import Counter
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime
@@ -45,6 +47,9 @@ def check(cluster, name, ledger, acknowledged, disk_faults=()):
     assert len(rounds) == len(set(rounds)), "an apply was repeated"
     assert lines == expected_ledger(rounds), "a state was lost"
     failed = {run["id"] for run in runs(cluster, name) if fetch_met_disk_fault(cluster, run, disk_faults)}
+    for run in runs(cluster, name):
+        if run["attributes"]["status"] != "applied" and run["id"] not in failed:
+            Run(cluster, run["id"]).expect("Applied")
     assert {acknowledged[run] for run in acknowledged.keys() - failed} <= set(rounds), "a run was lost"
     assert Counter(statuses(cluster, name)) == Counter(applied=len(rounds), errored=len(failed))
     assert cluster.outputs(name) == {"round": str(rounds[-1])}
@@ -156,6 +161,8 @@ def test_random_faults_of_a_cluster_lose_and_repeat_nothing(request, tmp_path, s
             try:
                 inject_faults_and_check(cluster, postgres, minio, scratch)
             except BaseException:
+                # The cause comes first, because CI systems truncate long output.
+                traceback.print_exc(file=sys.stdout)
                 print(cluster.log()[-40_000:])
                 raise
 
