@@ -5,8 +5,8 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
 use serde_json::{Value, json};
 
+use crate::maintenance::{run_with_config, run_with_config_ok};
 use crate::support::{Setup, World, terraform};
-use crate::years::{done, of_daemon};
 
 fn file(world: &World, name: &str) -> String {
     world.path().join(name).to_str().unwrap().to_owned()
@@ -23,7 +23,7 @@ async fn missing_state_makes_backup_incomplete() {
     fs::remove_file(world.data_dir().join("blobs").join(&digest[..2]).join(&digest)).unwrap();
     let backup = file(&world, "backup.tar.gz");
     let fails = |world: &World, command: &str| {
-        let output = of_daemon(world, &[command, &backup, "--json"]);
+        let output = run_with_config(world, &[command, &backup, "--json"]);
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{said}");
         assert!(said.contains(&digest) && said.contains("workspace net) is missing"), "{said}");
@@ -45,7 +45,7 @@ async fn restore_reuses_directory_without_modifying_parent() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.auto_applies("net", "Applied").await;
     let backup = file(&world, "backup.tar.gz");
-    done(&world, &["backup", &backup]);
+    run_with_config_ok(&world, &["backup", &backup]);
     world.kill_daemon();
     fs::remove_dir_all(world.data_dir()).unwrap();
     let parent = world.path().join("var");
@@ -59,7 +59,7 @@ async fn restore_reuses_directory_without_modifying_parent() {
         (fs::metadata(&volume).unwrap().ino(), modified)
     };
     let before = identity();
-    done(&world, &["restore", &backup]);
+    run_with_config_ok(&world, &["restore", &backup]);
     assert_eq!(identity(), before);
     assert_eq!(fs::metadata(&volume).unwrap().mode() & 0o777, 0o700);
     fs::set_permissions(&parent, Permissions::from_mode(0o755)).unwrap();
@@ -70,12 +70,12 @@ async fn restore_reuses_directory_without_modifying_parent() {
 #[tokio::test]
 async fn doctor_accepts_tokens_and_detects_missing_database() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    world.makes("organizations/acme/authentication-token", json!({})).await;
-    assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
-    done(&world, &["backup", &file(&world, "backup.tar.gz")]);
+    world.create("organizations/acme/authentication-token", json!({})).await;
+    assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
+    run_with_config_ok(&world, &["backup", &file(&world, "backup.tar.gz")]);
     world.stop_daemon();
     fs::remove_file(world.data_dir().join("signalbox.db")).unwrap();
-    let output = of_daemon(&world, &["doctor"]);
+    let output = run_with_config(&world, &["doctor"]);
     assert!(!output.status.success() && String::from_utf8_lossy(&output.stdout).contains("no database"));
 }
 
@@ -88,16 +88,19 @@ async fn warns_about_plaintext_until_rotation() {
     let config = fs::read_to_string(world.config_file()).unwrap().replacen("server {\n", &setting, 1);
     fs::write(world.config_file(), config).unwrap();
     for (name, warns) in [("before.tar.gz", true), ("after.tar.gz", false)] {
-        for said in [done(&world, &["backup", &file(&world, name)]), done(&world, &["doctor"])] {
+        for said in [
+            run_with_config_ok(&world, &["backup", &file(&world, name)]),
+            run_with_config_ok(&world, &["doctor"]),
+        ] {
             assert_eq!(said.contains("unencrypted") && said.contains("encryption rotate"), warns, "{said}");
         }
-        done(&world, &["encryption", "rotate"]);
+        run_with_config_ok(&world, &["encryption", "rotate"]);
     }
 }
 
 #[tokio::test]
 async fn backs_up_unmigrated_data() {
-    let world = Setup::new().workspace("net", terraform::SIMPLE).at_rest();
+    let world = Setup::new().workspace("net", terraform::SIMPLE).build();
     let kept = file(&world, "kept.tar.gz");
     fs::write(&kept, include_bytes!("../kept/0.1.0.tar.gz")).unwrap();
     fs::create_dir_all(world.data_dir()).unwrap();
@@ -105,9 +108,9 @@ async fn backs_up_unmigrated_data() {
     assert!(
         tar.args(["-xzf", &kept, "--no-same-owner", "-C"]).arg(world.data_dir()).status().unwrap().success()
     );
-    assert!(done(&world, &["doctor", "--deep"]).contains("14 files"));
+    assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("14 files"));
     let backup = file(&world, "backup.tar.gz");
-    assert!(done(&world, &["backup", &backup]).contains("14 files"));
+    assert!(run_with_config_ok(&world, &["backup", &backup]).contains("14 files"));
     fs::remove_dir_all(world.data_dir()).unwrap();
-    done(&world, &["restore", &backup]);
+    run_with_config_ok(&world, &["restore", &backup]);
 }

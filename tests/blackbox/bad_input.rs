@@ -77,7 +77,7 @@ async fn rejects_escaping_symlinks_and_fifos() {
         let log = world.log(&run, Stage::Plan).await;
         assert!(log.contains(name), "{log}");
     }
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 /// Posts a raw body, and returns the response's status and JSON.

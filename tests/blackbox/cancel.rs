@@ -19,7 +19,7 @@ async fn cancel_kills_detached_provisioners_and_stores_state() {
     gate.reached().await;
     world.cancel(&run).await;
     world.reaches(&run, "Canceled").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
     let resources = world.resources("net").await;
     assert!(resources.contains(&"terraform_data.first".to_owned()), "{resources:?}");
 }
@@ -46,7 +46,7 @@ async fn force_cancel_kills_hung_terraform() {
     .await;
     let run = world.reaches(&run, "Canceled").await;
     assert!(run.status_timestamps.contains_key("force-canceled-at"));
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -65,7 +65,7 @@ async fn hung_terraform_is_killed_after_grace_period() {
     .await;
     world.cancel(&run).await;
     world.reaches(&run, "Canceled").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]

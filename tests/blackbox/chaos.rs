@@ -43,7 +43,7 @@ struct Chaos {
     /// The runs queued in this round.
     runs: Vec<Run>,
     /// Whether only the daemon was killed in this round.
-    gentle: bool,
+    only_daemon_killed: bool,
 }
 
 impl Chaos {
@@ -87,7 +87,7 @@ impl Chaos {
         let alive = processes::alive_below(self.world.path(), Some(daemon));
         match self.random.choice(alive.iter().filter(|process| of_a_run(process)).collect::<Vec<_>>()) {
             Some(process) => {
-                self.gentle = false;
+                self.only_daemon_killed = false;
                 // The process may already have exited.
                 let _ = std::process::Command::new("kill").args(["-9", &process.pid.to_string()]).output();
             }
@@ -120,21 +120,24 @@ impl Chaos {
             if run.state_name() == "Applied" {
                 assert_eq!(times, 1, "{} says that it was applied", run.id);
             }
-            if self.gentle {
+            if self.only_daemon_killed {
                 let name = run.state_name();
                 assert!(!name.ends_with("Errored"), "{} is {name}: {:?}", run.id, run.error());
             }
         }
-        self.world.assert_nothing_is_left();
+        self.world.assert_no_leaked_processes();
         for workspace in WORKSPACES {
             // A killed apply locks the workspace for review. Unlocking is safe in this test.
             let found = self.world.workspace(workspace).await;
             if found.locked {
-                assert!(!self.gentle, "{workspace} was locked, though nothing but daemons was killed");
+                assert!(
+                    !self.only_daemon_killed,
+                    "{workspace} was locked, though nothing but daemons was killed"
+                );
                 self.world.client("owner").force_unlock_workspace(&found.id).await.expect("it is unlocked");
             }
         }
-        self.gentle = true;
+        self.only_daemon_killed = true;
     }
 }
 
@@ -165,7 +168,7 @@ async fn random_kills_never_stall_or_repeat_applies() {
         setup = setup.workspace_with_script(workspace, CHANGING, &count);
     }
     let random = Rng::with_seed(seed);
-    let mut chaos = Chaos { random, world: setup.start(), runs: Vec::new(), gentle: true };
+    let mut chaos = Chaos { random, world: setup.start(), runs: Vec::new(), only_daemon_killed: true };
     for kill in 1..=kills {
         for _ in 0..chaos.random.usize(1..3) {
             chaos.queue().await;

@@ -4,7 +4,7 @@ use client::{NewRun, RunVariable, Stage};
 use serde_json::{Value, json};
 
 use crate::support::{Setup, auto_apply, terraform};
-use crate::terraform_cli::{Block, Desk};
+use crate::terraform_cli::{Block, TerraformClient};
 
 #[tokio::test]
 async fn var_files_have_correct_precedence() {
@@ -53,7 +53,7 @@ async fn terraform_workspace_is_independent_of_run_source() {
     let main = "output \"name\" { value = terraform.workspace }";
     for (setting, name) in [("", "default"), (r#"terraform_workspace = "prod""#, "prod")] {
         let world = Setup::new().workspace_with("net", main, |net| net.with(setting)).start();
-        let desk = Desk::at_net(&world, Block::Cloud, main).await;
+        let desk = TerraformClient::init_net(&world, Block::Cloud, main).await;
         assert!(desk.terraform(&["plan", "-no-color"]).await.exits(0).contains(&format!("name = {name:?}")));
         world.auto_applies("net", "Applied").await;
         assert_eq!(world.state("net").await.unwrap()["outputs"]["name"]["value"], name);
@@ -67,7 +67,7 @@ async fn terraform_cli_shows_missing_engine_error() {
         .block("engine \"terraform\" { install = false }")
         .workspace_with("net", terraform::SIMPLE, |net| net.with(r#"terraform_version = "1.2.3""#))
         .start();
-    let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, terraform::SIMPLE).await;
     let output = desk.terraform(&["plan"]).await.exits(1);
     assert!(output.contains("1.2.3 is not installed"), "{output}");
 }
@@ -80,7 +80,7 @@ async fn api_settings_round_trip_and_are_validated() {
         "backend-config": { "endpoints": { "s3": "x" } }, "sensitive-backend-config": { "token": "hunter2" },
         "terraform-workspace": "prod", "parallelism": 3, "lock-timeout": "30s",
     });
-    let path = format!("workspaces/{}", world.makes("organizations/acme/workspaces", given.clone()).await);
+    let path = format!("workspaces/{}", world.create("organizations/acme/workspaces", given.clone()).await);
     let patch = async |attributes: &Value| {
         world.api("owner", "PATCH", &path, json!({ "data": { "attributes": attributes } })).await
     };
@@ -119,7 +119,7 @@ async fn legacy_state_keeps_terraform_workspace_name() {
         if name == "default" {
             world.auto_applies("net", "Applied").await;
         } else {
-            Desk::at_net(&world, Block::Cloud, main)
+            TerraformClient::init_net(&world, Block::Cloud, main)
                 .await
                 .terraform(&["apply", "-auto-approve"])
                 .await
@@ -127,7 +127,7 @@ async fn legacy_state_keeps_terraform_workspace_name() {
         }
         assert_eq!(world.state("net").await.unwrap()["outputs"]["name"]["value"], name);
         world.restart_after_sql("UPDATE workspaces SET terraform_workspace = NULL").await;
-        Desk::at_net(&world, Block::Cloud, main)
+        TerraformClient::init_net(&world, Block::Cloud, main)
             .await
             .terraform(&["plan", "-detailed-exitcode"])
             .await

@@ -96,7 +96,7 @@ async fn rejected_reload_is_shown_only_to_owners() {
     }
     let (status, _, notes) = cli(&world, "owner", &["config", "diff"]);
     assert!(status == 2 && notes.contains(error) && !notes.contains("hunter2"), "{notes}");
-    let page = async |user| Visitor::signs_in(&world, user).await.sees("/app/acme/workspaces").await.1;
+    let page = async |user| Visitor::sign_in(&world, user).await.get("/app/acme/workspaces").await.1;
     let shown = page("owner").await;
     assert!(shown.contains("config reload was rejected") && shown.contains("`&#60;b&#62;`"), "{shown}");
     assert!(!page("operator").await.contains("rejected"));

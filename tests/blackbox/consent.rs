@@ -4,7 +4,7 @@ use client::{NewRun, Run, RunAction, RunVariable};
 use serde_json::json;
 
 use crate::support::{Setup, World, auto_apply, terraform, wait_for};
-use crate::terraform_cli::{Block, Desk, newest};
+use crate::terraform_cli::{Block, TerraformClient, newest};
 
 const CHANGED: &str = "resource \"terraform_data\" \"changed\" {}";
 
@@ -55,7 +55,7 @@ async fn trigger_auto_applies_unless_destroying_everything() {
 #[tokio::test]
 async fn rejected_upload_is_never_auto_applied() {
     let mut world = following(Setup::new(), None);
-    let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     desk.write("more.tf", CHANGED);
     let mut apply = desk.at_terminal(&["apply", "-no-color"]);
@@ -76,7 +76,7 @@ async fn rejected_upload_is_never_auto_applied() {
 async fn trigger_requires_fully_accepted_upload() {
     let world = following(Setup::new(), None);
     let always = "resource \"terraform_data\" \"always\" { input = timestamp() }";
-    let desk = Desk::at_net(&world, Block::Cloud, &format!("{always}\n{CHANGED}")).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, &format!("{always}\n{CHANGED}")).await;
     desk.terraform(&["apply", "-auto-approve", "-target=terraform_data.always"]).await.exits(0);
     let triggered = trigger(&world).await;
     assert_timeline(&world, &triggered, "Needs Confirmation", "has accepted").await;
@@ -115,7 +115,8 @@ async fn disabling_auto_apply_affects_queued_runs() {
 #[tokio::test]
 async fn undecodable_policy_set_fails_run() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let set = world.makes("organizations/acme/policy-sets", json!({ "name": "rules", "global": true })).await;
+    let set =
+        world.create("organizations/acme/policy-sets", json!({ "name": "rules", "global": true })).await;
     world.restart_after_sql(&format!("UPDATE objects SET data = '{{' WHERE id = '{set}'")).await;
     let run = world.auto_applies("net", "Plan Errored").await;
     assert!(run.error().unwrap().contains(&set), "{:?}", run.error());

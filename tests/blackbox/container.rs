@@ -27,7 +27,7 @@ impl Container {
     }
 
     /// Returns the host PID of the container's init process.
-    fn first(&self) -> u32 {
+    fn init_pid(&self) -> u32 {
         only_child(self.0.id()).expect("it has a first process")
     }
 }
@@ -59,7 +59,7 @@ async fn ready(directory: &Path, times: usize) -> String {
 async fn container_shutdown_waits_for_apply() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
-    let mut world = setup.workspace("net", &terraform::gated_apply(&gate)).at_rest();
+    let mut world = setup.workspace("net", &terraform::gated_apply(&gate)).build();
     let mut container = Container::start(world.path());
     let address = ready(world.path(), 1).await;
     let client = client::Client::new(&address, &crate::support::token("operator")).unwrap();
@@ -68,10 +68,10 @@ async fn container_shutdown_waits_for_apply() {
     gate.reached().await;
 
     // A killed daemon is restarted and reattaches to the apply.
-    processes::kill(only_child(container.first()).unwrap());
+    processes::kill(only_child(container.init_pid()).unwrap());
     ready(world.path(), 2).await;
 
-    let first = Pid::from_raw(container.first().cast_signed()).unwrap();
+    let first = Pid::from_raw(container.init_pid().cast_signed()).unwrap();
     kill_process(first, Signal::TERM).unwrap();
     wait_for("the daemon has stopped", async || {
         let log = std::fs::read_to_string(world.path().join("container.log")).unwrap();

@@ -21,7 +21,7 @@ async fn apply_survives_daemon_crash() {
     world.reaches(&run, "Applied").await;
     assert_eq!(gate.arrivals(), 1, "applied once");
     assert_eq!(world.resources("net").await, ["terraform_data.first", "terraform_data.second"]);
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -128,7 +128,7 @@ async fn policy_check_survives_daemon_crash() {
     );
     gate.open.store(true, Ordering::Relaxed);
     world.reaches(&run, "Policy Override").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn cancel_survives_daemon_crash() {
     world.start_daemon();
     world.reaches(&run, "Canceled").await;
     assert!(world.resources("net").await.contains(&"terraform_data.first".to_owned()));
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -158,7 +158,7 @@ async fn killed_executor_fails_run_and_stores_state() {
     processes::kill(world.executor(&run, Stage::Apply));
     let run = world.reaches(&run, "Apply Errored").await;
     assert!(run.error().is_some_and(|error| error.contains("ended without a result")), "{:?}", run.error());
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
     assert!(world.resources("net").await.contains(&"terraform_data.first".to_owned()));
 }
 
@@ -169,7 +169,7 @@ async fn killed_terraform_fails_run_and_stores_state() {
     processes::kill(terraform.first().expect("terraform runs").pid);
     let run = world.reaches(&run, "Apply Errored").await;
     assert!(run.error().is_some_and(|error| error.contains("signal 9")), "{:?}", run.error());
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
     assert!(world.resources("net").await.contains(&"terraform_data.first".to_owned()));
     // The workspace is usable after a manual unlock, because Terraform's lock file does not outlive the run.
     let id = world.workspace("net").await.resource.id;

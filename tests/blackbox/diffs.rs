@@ -4,7 +4,7 @@ use client::Stage;
 
 use crate::page::Visitor;
 use crate::support::{Setup, Terminal, World};
-use crate::terraform_cli::{Block, Desk, newest};
+use crate::terraform_cli::{Block, TerraformClient, newest};
 
 const SECRETS: &str = r#"
 locals {
@@ -65,7 +65,9 @@ fn diff_of(text: &str) -> Vec<&str> {
 async fn terraform_show_matches_plan_diff() {
     let world = Setup::new().workspace_without_source("net").start();
     let old = r#"resource "terraform_data" "old" { triggers_replace = sensitive("SECRET") }"#;
-    let desk = Desk::at_net(&world, Block::Cloud, &(SECRETS.replace("VERSION", "1") + old + "\n")).await;
+    let desk =
+        TerraformClient::init_net(&world, Block::Cloud, &(SECRETS.replace("VERSION", "1") + old + "\n"))
+            .await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     desk.write("main.tf", &(SECRETS.replace("VERSION", "2") + MOVED_AND_IMPORTED));
     desk.terraform(&["plan", "-out=saved"]).await.exits(0);
@@ -85,8 +87,8 @@ async fn terraform_show_matches_plan_diff() {
 }
 
 async fn run_page(world: &World, run: &client::Run) -> String {
-    let visitor = Visitor::signs_in(world, "reader").await;
-    let (status, page) = visitor.sees(&format!("/app/acme/workspaces/net/runs/{}", run.id)).await;
+    let visitor = Visitor::sign_in(world, "reader").await;
+    let (status, page) = visitor.get(&format!("/app/acme/workspaces/net/runs/{}", run.id)).await;
     assert!(status.is_success(), "{page}");
     // Exclude the log, which also shows changes.
     page.split("<section id=\"logs\">").next().unwrap().to_owned()
@@ -131,11 +133,11 @@ async fn large_diffs_are_not_truncated() {
         assert!(page.contains(expected), "{expected} is not in:\n{page}");
     }
     assert!(!page.contains("SECRET"), "{page}");
-    let visitor = Visitor::signs_in(&world, "operator").await;
+    let visitor = Visitor::sign_in(&world, "operator").await;
     let (_, output) =
-        visitor.sees(&format!("/app/acme/workspaces/net/runs/{}/changes/outputs/0", run.id)).await;
+        visitor.get(&format!("/app/acme/workspaces/net/runs/{}/changes/outputs/0", run.id)).await;
     assert!(output.contains("?a=2&#38;b"), "{output}");
-    let (_, state) = visitor.sees("/app/acme/workspaces/net/state").await;
+    let (_, state) = visitor.get("/app/acme/workspaces/net/state").await;
     assert!(state.contains("?a=1&#38;b=&#60;c&#62;") && state.contains("abcdeEND"), "{state}");
 
     let mut command = world.cli("operator");

@@ -32,7 +32,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// The files of the data directory that hold this text.
-fn in_clear(world: &World, text: &str) -> Vec<PathBuf> {
+fn files_containing(world: &World, text: &str) -> Vec<PathBuf> {
     let holds = |file: &PathBuf| {
         let bytes = std::fs::read(file).unwrap_or_default();
         memchr::memmem::find(&bytes, text.as_bytes()).is_some()
@@ -79,8 +79,9 @@ async fn encryption_leaves_no_plaintext() {
     let mut world = setup(&key_line(&key)).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Applied").await;
-    wait_for("the run is cleaned up", async || in_clear(&world, SECRET).is_empty().then_some(())).await;
-    assert_eq!(in_clear(&world, "hidden-in-settings"), Vec::<PathBuf>::new());
+    wait_for("the run is cleaned up", async || files_containing(&world, SECRET).is_empty().then_some(()))
+        .await;
+    assert_eq!(files_containing(&world, "hidden-in-settings"), Vec::<PathBuf>::new());
     readable(&world, &run).await;
 
     // A waiting run's working directory is plaintext, but its settings are encrypted.
@@ -97,7 +98,8 @@ async fn encryption_leaves_no_plaintext() {
     world.start_daemon();
     world.confirm(&waiting).await;
     world.reaches(&waiting, "Applied").await;
-    wait_for("all of it is cleaned up", async || in_clear(&world, SECRET).is_empty().then_some(())).await;
+    wait_for("all of it is cleaned up", async || files_containing(&world, SECRET).is_empty().then_some(()))
+        .await;
 }
 
 #[tokio::test]
@@ -107,7 +109,7 @@ async fn key_can_be_added_rotated_and_removed() {
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Applied").await;
     assert!(world.daemon().log().contains("stored unencrypted"));
-    assert!(!in_clear(&world, SECRET).is_empty());
+    assert!(!files_containing(&world, SECRET).is_empty());
     let previous = |key: &str| format!("  previous_encryption_keys = [{key:?}]");
     let steps = [
         (key_line(&first), false),
@@ -124,7 +126,7 @@ async fn key_can_be_added_rotated_and_removed() {
         world.start_daemon();
         let (status, said) = rotate(&world);
         assert_eq!(status, Some(0), "{said}");
-        assert_eq!(in_clear(&world, SECRET).is_empty(), !clear, "{said}");
+        assert_eq!(files_containing(&world, SECRET).is_empty(), !clear, "{said}");
         readable(&world, &run).await;
         // The previous keys are no longer needed.
         let alone: String = keys.lines().filter(|line| !line.contains("previous")).collect();
@@ -165,7 +167,7 @@ async fn startup_error_names_missing_key() {
 #[test]
 fn generated_key_is_one_valid_line() {
     let world = Setup::new().workspace("net", "").start();
-    let made = world.cli("admin").args(["encryption", "key"]).output().unwrap();
-    let text = String::from_utf8(made.stdout).unwrap();
+    let created = world.cli("admin").args(["encryption", "key"]).output().unwrap();
+    let text = String::from_utf8(created.stdout).unwrap();
     assert!(Key::parse(&text).is_ok() && text.ends_with('\n') && text.lines().count() == 1, "{text}");
 }

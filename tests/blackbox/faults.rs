@@ -8,7 +8,7 @@ use crate::support::{Gate, Setup, World, auto_apply, processes, terraform, wait_
 async fn run_actor_reattaches_after_panic() {
     let (world, run, gate) = Setup::new().applying().await;
     world.arm("run-actor", 2);
-    wait_for("the actor has panicked twice", async || world.has_struck("run-actor").then_some(())).await;
+    wait_for("the actor has panicked twice", async || world.fault_fired("run-actor").then_some(())).await;
     gate.open();
     world.reaches(&run, "Applied").await;
     assert_eq!(gate.arrivals(), 1, "applied once");
@@ -22,7 +22,7 @@ async fn run_survives_panic_at_launch_or_conclusion() {
         let run = world.queue_as("operator", "net", auto_apply()).await;
         let run = world.ends(&run).await;
         assert!(["Applied", "No Changes"].contains(&run.state_name()), "{point}: {}", run.state_name());
-        assert!(world.has_struck(point), "{point} was passed");
+        assert!(world.fault_fired(point), "{point} was passed");
     }
     assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
 }
@@ -36,7 +36,7 @@ async fn queue_survives_workspace_actor_panic() {
     let second = world.queue_as("operator", "net", auto_apply()).await;
     gate.reached().await;
     world.arm("workspace-actor", 2);
-    wait_for("the actor has panicked twice", async || world.has_struck("workspace-actor").then_some(()))
+    wait_for("the actor has panicked twice", async || world.fault_fired("workspace-actor").then_some(()))
         .await;
     gate.open();
     world.reaches(&first, "Applied").await;
@@ -45,7 +45,7 @@ async fn queue_survives_workspace_actor_panic() {
 }
 
 /// One more than the supervisor's restart limit.
-const TOO_OFTEN: u32 = 6;
+const OVER_RESTART_LIMIT: u32 = 6;
 
 #[tokio::test]
 async fn crash_loop_fails_plan_and_frees_workspace() {
@@ -58,11 +58,11 @@ async fn crash_loop_fails_plan_and_frees_workspace() {
         .start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     gate.reached().await;
-    world.arm("run-actor", TOO_OFTEN);
+    world.arm("run-actor", OVER_RESTART_LIMIT);
     let run = world.ends(&run).await;
     assert_eq!(run.state_name(), "Plan Errored");
     assert!(run.error().is_some_and(|error| error.contains("fault injected")), "{:?}", run.error());
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
     gate.open();
     let next = world.queue("net").await;
     world.reaches(&next, "Needs Confirmation").await;
@@ -73,8 +73,8 @@ async fn crash_loop_fails_plan_and_frees_workspace() {
 #[tokio::test]
 async fn crash_loop_does_not_kill_apply() {
     let (world, run, gate) = Setup::new().applying().await;
-    world.arm("run-actor", TOO_OFTEN);
-    wait_for("the actor has panicked too often", async || world.has_struck("run-actor").then_some(())).await;
+    world.arm("run-actor", OVER_RESTART_LIMIT);
+    wait_for("the actor has panicked too often", async || world.fault_fired("run-actor").then_some(())).await;
     assert!(!processes::with_command(world.path(), " apply ").is_empty(), "terraform runs on");
     gate.open();
     world.reaches(&run, "Applied").await;
@@ -96,11 +96,11 @@ async fn state_collection_is_idempotent() {
     let run =
         world.queue_as("operator", "net", NewRun { auto_apply: Some(false), ..NewRun::default() }).await;
     world.reaches(&run, "Needs Confirmation").await;
-    assert!(world.has_struck("run-actor-record"), "the end of the plan was recorded the second time");
+    assert!(world.fault_fired("run-actor-record"), "the end of the plan was recorded the second time");
     world.arm("run-actor-record", 1);
     world.confirm(&run).await;
     let run = world.reaches(&run, "Apply Errored").await;
-    assert!(world.has_struck("run-actor-record"), "the state was taken twice");
+    assert!(world.fault_fired("run-actor-record"), "the state was taken twice");
     assert_eq!(run.error(), Some("terraform apply exited with 1"));
     assert_eq!(world.state("net").await.unwrap()["serial"], 9);
     assert!(!world.workspace("net").await.locked);
@@ -108,7 +108,7 @@ async fn state_collection_is_idempotent() {
 
 /// Crashes the current run's actor until the supervisor stops restarting it.
 async fn give_up(world: &World) {
-    world.arm("run-actor", TOO_OFTEN);
+    world.arm("run-actor", OVER_RESTART_LIMIT);
     wait_for("the run is given up", async || world.daemon().log().contains("repeatedly").then_some(())).await;
 }
 
@@ -132,7 +132,7 @@ async fn cancel_works_after_crash_loop() {
         world.resources("net").await.contains(&"terraform_data.first".to_owned()),
         "one interrupt, and its state"
     );
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -153,11 +153,11 @@ async fn force_cancel_works_after_crash_loop() {
     })
     .await;
     world.reaches(&run, "Canceled").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 /// Returns a Terraform wrapper that runs the shell code `what` in the run's directory after `command`.
-fn meddling(command: &str, what: &str) -> String {
+fn tampering_script(command: &str, what: &str) -> String {
     format!(
         "case \" $* \" in *\" {command} \"*) terraform \"$@\"; code=$?; cd \"../../../runs/$TFC_RUN_ID\"; {what}; exit $code;; esac"
     )
@@ -185,14 +185,14 @@ async fn missing_or_replaced_run_files_fail_plan() {
     // Simulate a kernel without isolation support.
     let mut setup = Setup::new().server("isolation = \"off\"");
     for (name, command, what, _) in table {
-        setup = setup.workspace_with_script(name, terraform::SIMPLE, &meddling(command, what));
+        setup = setup.workspace_with_script(name, terraform::SIMPLE, &tampering_script(command, what));
     }
     let world = setup.start();
     for (name, .., why) in table {
         let run = world.queue(name).await;
         let run = world.reaches(&run, "Plan Errored").await;
         assert!(run.error().is_some_and(|error| error.contains(why)), "{name}: {:?}", run.error());
-        world.assert_nothing_is_left();
+        world.assert_no_leaked_processes();
     }
 }
 
@@ -203,12 +203,12 @@ async fn apply_finishes_despite_replaced_log() {
         .workspace_with_script(
             "pipe",
             terraform::SIMPLE,
-            &meddling("apply", "rm apply/log; mkfifo apply/log"),
+            &tampering_script("apply", "rm apply/log; mkfifo apply/log"),
         )
         .workspace_with_script(
             "link",
             terraform::SIMPLE,
-            &meddling("apply", "rm apply/log; ln -s / apply/log"),
+            &tampering_script("apply", "rm apply/log; ln -s / apply/log"),
         )
         .start();
     for name in ["pipe", "link"] {

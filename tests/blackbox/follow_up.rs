@@ -7,8 +7,8 @@ use std::sync::mpsc;
 use client::RunFilter;
 use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, Setup, World, auto_apply, terraform, wait_for};
-use crate::terraform_cli::{Block, Desk};
+use crate::support::{Setup, WAIT_TIMEOUT, World, auto_apply, terraform, wait_for};
+use crate::terraform_cli::{Block, TerraformClient};
 
 /// Starts a webhook server that responds with `statuses` in order, repeating the last. Returns its URL and a channel of
 /// request bodies and signatures.
@@ -49,7 +49,7 @@ pub fn receiver(statuses: &'static [u16]) -> (String, mpsc::Receiver<(Value, Str
 
 /// Waits for the next request that a [`receiver`] gets, without blocking the test's other futures.
 pub async fn next_request(received: mpsc::Receiver<(Value, String)>) -> (Value, String) {
-    tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap()
+    tokio::task::spawn_blocking(move || received.recv_timeout(WAIT_TIMEOUT).unwrap()).await.unwrap()
 }
 
 async fn runs(world: &World, workspace: &str) -> Vec<client::Run> {
@@ -101,8 +101,8 @@ async fn notification_is_verified_signed_and_retried() {
 
     // Accept the verification request, fail once, then accept the rest.
     let (address, received) = receiver(&[200, 503, 200]);
-    let notification = world.makes(&path, settings(&address)).await;
-    let next = || received.recv_timeout(PATIENCE).unwrap();
+    let notification = world.create(&path, settings(&address)).await;
+    let next = || received.recv_timeout(WAIT_TIMEOUT).unwrap();
     assert_eq!(next().0["notifications"][0]["trigger"], "verification");
     let run = world.queue("net").await;
     let (first, signature) = next();
@@ -136,10 +136,11 @@ async fn slack_includes_summary_and_honours_retry_after() {
         json!({ "name": name, "destination-type": "slack", "enabled": true, "url": url, "triggers": triggers })
     };
     let ((limited_url, limited), (other_url, other)) = (receiver(&[200, 429, 200]), receiver(&[200]));
-    let notification = world.makes(&path, settings("limited", &limited_url)).await;
-    world.makes(&path, settings("other", &other_url)).await;
-    let next =
-        |from: &mpsc::Receiver<(Value, String)>| from.recv_timeout(PATIENCE).unwrap().0["text"].to_string();
+    let notification = world.create(&path, settings("limited", &limited_url)).await;
+    world.create(&path, settings("other", &other_url)).await;
+    let next = |from: &mpsc::Receiver<(Value, String)>| {
+        from.recv_timeout(WAIT_TIMEOUT).unwrap().0["text"].to_string()
+    };
     assert!(next(&limited).contains("Verification") && next(&other).contains("Verification"));
 
     let run = world.queue_as("operator", "net", client::NewRun::default()).await;
@@ -195,15 +196,15 @@ async fn remote_state_requires_sharing() {
     std::fs::write(&main, reads("closed")).unwrap();
     let run = world.queue_as("operator", "app", auto_apply()).await;
     world.reaches(&run, "Plan Errored").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
 async fn ssh_key_exists_only_during_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let value = "-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2-key\n-----END OPENSSH PRIVATE KEY-----";
-    let key = world.makes("organizations/acme/ssh-keys", json!({ "name": "git", "value": value })).await;
-    let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
+    let key = world.create("organizations/acme/ssh-keys", json!({ "name": "git", "value": value })).await;
+    let workspace = world.create("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let chosen = json!({ "data": { "type": "workspaces", "attributes": { "id": key } } });
     let path = format!("workspaces/{workspace}/relationships/ssh-key");
     assert_eq!(world.api("owner", "PATCH", &path, chosen).await.0, 200);
@@ -214,7 +215,7 @@ resource "terraform_data" "key" {
   }
 }
 "#;
-    let desk = Desk::new(&world, "owner", Block::Cloud, "name = \"made\"", probe);
+    let desk = TerraformClient::new(&world, "owner", Block::Cloud, "name = \"made\"", probe);
     desk.terraform(&["init"]).await.exits(0);
     let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert!(words.contains("IdentitiesOnly=yes"), "{words}");

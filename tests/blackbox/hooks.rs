@@ -63,7 +63,7 @@ async fn hooks_run_in_order_with_masked_output() {
     for start in [Setup::start, Setup::start_as_nobody] {
         let world = start(with_hooks(Setup::new(), &every_hook()));
         runs_every_hook(&world).await;
-        world.assert_nothing_is_left();
+        world.assert_no_leaked_processes();
     }
 }
 
@@ -167,7 +167,7 @@ async fn hook_stops_on_cancel_or_timeout() {
         "{:?}",
         run.error()
     );
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -199,7 +199,7 @@ async fn disrupted_after_apply_hook_leaves_run_applied() {
         );
         assert_eq!(world.log(&run, Stage::Apply).await.matches("Apply complete").count(), 1);
         assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
-        world.assert_nothing_is_left();
+        world.assert_no_leaked_processes();
     }
 }
 

@@ -61,7 +61,7 @@ async fn identity_token_is_verifiable_and_masked() {
     assert_eq!(claims(&world, for_aws).await["aud"], "aws.workload.identity");
     let log = world.log(&run, Stage::Apply).await;
     assert!(log.contains("said ***") && !log.contains(token), "{log}");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 
     // The signing key survives a restart.
     world.kill_daemon();

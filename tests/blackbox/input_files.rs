@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use serde_json::json;
 
 use crate::support::{Setup, auto_apply, terraform, wait_for};
-use crate::terraform_cli::{Block, Desk};
+use crate::terraform_cli::{Block, TerraformClient};
 
 #[tokio::test]
 async fn secret_file_strips_bom_and_reloads() {
@@ -63,7 +63,7 @@ async fn rejects_oversized_environment_variable() {
     let checked = world.cli("owner").args(["config", "check"]).arg(&file).output().unwrap();
     assert!(String::from_utf8_lossy(&[checked.stdout, checked.stderr].concat()).contains("BIG is too large"));
 
-    let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
+    let workspace = world.create("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let variable =
         json!({ "data": { "attributes": { "key": "BIG", "category": "env", "value": largest + "x" } } });
     let (status, answer) =
@@ -78,7 +78,7 @@ async fn terraform_shows_upload_rejection_reason() {
     let mut random = fastrand::Rng::with_seed(1);
     let incompressible: String = std::iter::repeat_with(|| random.alphanumeric()).take(2 << 20).collect();
     for (block, content) in [(Block::Cloud, incompressible), (Block::Remote, "\0".repeat(2 << 20))] {
-        let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+        let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
         desk.write("large.bin", &content);
         let said = desk.terraform(&["apply", "-auto-approve"]).await.exits(1);
         assert!(said.contains("max_configuration_size"), "{said}");

@@ -6,7 +6,7 @@ use client::{NewRun, Run, RunVariable, Stage};
 use serde_json::json;
 
 use crate::support::{Setup, World, auto_apply};
-use crate::terraform_cli::{Block, Desk};
+use crate::terraform_cli::{Block, TerraformClient};
 
 async fn start(world: &World, arguments: &[&str]) -> Run {
     let mut command = world.cli("operator");
@@ -98,8 +98,8 @@ async fn expressions_override_workspace_but_not_priority_set() {
         .start();
     std::fs::write(world.source("net").join("x.tfvars"), "a = 0\nb = 0\nc = 0\n").unwrap();
     let set = json!({ "name": "all", "global": true, "priority": true });
-    let set = world.makes("organizations/acme/varsets", set).await;
-    world.makes(&format!("varsets/{set}/relationships/vars"), json!({ "key": "c", "value": "fixed" })).await;
+    let set = world.create("organizations/acme/varsets", set).await;
+    world.create(&format!("varsets/{set}/relationships/vars"), json!({ "key": "c", "value": "fixed" })).await;
     let variables =
         ["a", "b", "c", "d"].map(|key| RunVariable { key: key.into(), value: "1 + 1".into() }).into();
     world
@@ -143,7 +143,7 @@ async fn outputs_preserve_precision_and_special_characters() {
     let main = "variable \"n\" { type = number }\noutput \"text\" { value = \"a&b<c>\" }\n\
                 output \"list\" { value = [var.n, \"&\"] }";
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, Block::Cloud, main).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, main).await;
     desk.terraform(&["apply", "-auto-approve", "-var=n=12345678901234567890123"]).await.exits(0);
     let print = |arguments: &[&str]| {
         String::from_utf8(

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::support::{Setup, World, terraform};
 
-fn assert_kept(name: &str, released: &str, current: &BTreeSet<String>) {
+fn assert_stable(name: &str, released: &str, current: &BTreeSet<String>) {
     let released: BTreeSet<String> = released.lines().map(str::to_owned).collect();
     let removed: Vec<_> = released.difference(current).collect();
     assert!(removed.is_empty(), "these are released, and must keep working: {removed:#?}");
@@ -57,8 +57,8 @@ fn collect_flags(world: &World, command: &str, found: &mut BTreeSet<String>) {
 #[test]
 fn cli_commands_and_flags_are_stable() {
     let mut found = BTreeSet::new();
-    collect_flags(&Setup::new().at_rest(), "", &mut found);
-    assert_kept("cli.txt", include_str!("../interface/cli.txt"), &found);
+    collect_flags(&Setup::new().build(), "", &mut found);
+    assert_stable("cli.txt", include_str!("../interface/cli.txt"), &found);
 }
 
 fn collect_fields(path: &str, value: &Value, found: &mut BTreeSet<String>) {
@@ -123,7 +123,7 @@ async fn json_fields_are_stable() {
             collect_fields(&format!("{arguments}: "), &document.unwrap(), &mut found);
         }
     }
-    assert_kept("json.txt", include_str!("../interface/json.txt"), &found);
+    assert_stable("json.txt", include_str!("../interface/json.txt"), &found);
 }
 
 #[tokio::test]
@@ -133,5 +133,5 @@ async fn api_operations_are_stable() {
     let found = paths.flat_map(|(path, methods)| {
         methods.as_object().unwrap().keys().map(move |method| format!("{path} {}", method.to_uppercase()))
     });
-    assert_kept("api.txt", include_str!("../interface/api.txt"), &found.collect());
+    assert_stable("api.txt", include_str!("../interface/api.txt"), &found.collect());
 }

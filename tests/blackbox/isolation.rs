@@ -102,7 +102,7 @@ fn attempts(world: &World, other: &Run) -> Vec<(&'static str, String)> {
 }
 
 /// Starts the daemon with mounting denied, as in a container, so that only Landlock hides paths.
-fn start_where_nothing_can_be_mounted(setup: Setup) -> World {
+fn start_without_mounts(setup: Setup) -> World {
     std::thread::scope(|scope| {
         let starting = scope.spawn(|| {
             use landlock::{
@@ -119,7 +119,7 @@ fn start_where_nothing_can_be_mounted(setup: Setup) -> World {
 }
 
 /// Runs every escape attempt while another workspace's apply, which holds secrets, is blocked.
-async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
+async fn assert_no_escape(setup: Setup, start: impl FnOnce(Setup) -> World) {
     // Without mounts, steps cannot create files next to the data directory.
     let gates = setup.path().join("gates");
     std::fs::create_dir(&gates).unwrap();
@@ -191,21 +191,21 @@ async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
 
 #[tokio::test]
 async fn sandbox_blocks_escapes() {
-    Box::pin(nothing_is_reached(Setup::new(), Setup::start)).await;
+    Box::pin(assert_no_escape(Setup::new(), Setup::start)).await;
 }
 
 #[tokio::test]
 async fn sandbox_blocks_escapes_as_unprivileged_user() {
-    Box::pin(nothing_is_reached(Setup::new(), Setup::start_as_nobody)).await;
+    Box::pin(assert_no_escape(Setup::new(), Setup::start_as_nobody)).await;
 }
 
 #[tokio::test]
 async fn sandbox_blocks_escapes_without_mounts() {
-    Box::pin(nothing_is_reached(Setup::new(), start_where_nothing_can_be_mounted)).await;
+    Box::pin(assert_no_escape(Setup::new(), start_without_mounts)).await;
 }
 
 /// Returns a configuration that performs common provisioner operations.
-fn everyday(outside: &Path) -> String {
+fn common_operations(outside: &Path) -> String {
     format!(
         r#"
 resource "terraform_data" "everyday" {{
@@ -236,34 +236,35 @@ resource "terraform_data" "everyday" {{
     )
 }
 
-async fn everyday_things_work(setup: Setup, start: impl FnOnce(Setup) -> World) {
+async fn assert_common_operations_work(setup: Setup, start: impl FnOnce(Setup) -> World) {
     let outside = setup.path().join("outside");
     std::fs::create_dir(&outside).unwrap();
     // Without mounts, steps cannot create files next to the data directory.
     let temporary = format!("environment = {{ TMPDIR = {outside:?} }}");
-    let world =
-        start(setup.workspace_with("net", &everyday(&outside), |workspace| workspace.with(&temporary)));
+    let world = start(
+        setup.workspace_with("net", &common_operations(&outside), |workspace| workspace.with(&temporary)),
+    );
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Applied").await;
     let log = world.log(&run, Stage::Apply).await;
     assert!(log.contains("everything works"), "{log}");
     assert_eq!(std::fs::read_to_string(outside.join("written-by-the-run")).unwrap(), "out\n");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
 async fn sandbox_allows_common_operations() {
-    everyday_things_work(Setup::new(), Setup::start).await;
+    assert_common_operations_work(Setup::new(), Setup::start).await;
 }
 
 #[tokio::test]
 async fn sandbox_allows_common_operations_as_unprivileged_user() {
-    everyday_things_work(Setup::new(), Setup::start_as_nobody).await;
+    assert_common_operations_work(Setup::new(), Setup::start_as_nobody).await;
 }
 
 #[tokio::test]
 async fn sandbox_allows_common_operations_without_mounts() {
-    everyday_things_work(Setup::new(), start_where_nothing_can_be_mounted).await;
+    assert_common_operations_work(Setup::new(), start_without_mounts).await;
 }
 
 #[tokio::test]

@@ -32,7 +32,7 @@ fn state_with_resource(serial: u64, length: usize) -> Vec<u8> {
 
 /// Returns the daemon's peak RSS in bytes, excluding file-backed pages, which take 70 MB in a debug build and 20 MB in
 /// a release build.
-fn most_memory(world: &World) -> usize {
+fn peak_memory(world: &World) -> usize {
     let status = std::fs::read_to_string(format!("/proc/{}/status", world.daemon().pid())).unwrap();
     let kib = |name: &str| {
         let line = status.lines().find(|line| line.starts_with(name)).unwrap();
@@ -61,7 +61,7 @@ fn head(method: &str, path: &str, user: &str, length: usize) -> String {
     )
 }
 
-async fn answered(mut stream: TcpStream) -> String {
+async fn read_response(mut stream: TcpStream) -> String {
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).await.unwrap();
     String::from_utf8_lossy(&answer).into_owned()
@@ -72,11 +72,11 @@ async fn large_state_streams_with_bounded_memory() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let state = state_with_resource(1, 100 * MIB);
     push(&world, &state);
-    let before = most_memory(&world);
+    let before = peak_memory(&world);
     assert!(before < 40 * MIB, "{} MiB", before / MIB);
     let pulled = world.cli("admin").args(["state", "pull", "net"]).output().unwrap();
     assert!(pulled.stdout == state, "{}: {}", pulled.status, String::from_utf8_lossy(&pulled.stderr));
-    assert!(most_memory(&world) < 40 * MIB, "{} MiB", most_memory(&world) / MIB);
+    assert!(peak_memory(&world) < 40 * MIB, "{} MiB", peak_memory(&world) / MIB);
 
     let limited =
         Setup::new().server("max_state_size = \"1 MiB\"").workspace("net", terraform::SIMPLE).start();
@@ -119,7 +119,7 @@ async fn responses_and_uploads_share_memory_budget() {
             let path = format!("/api/v2/workspaces/{id}/state-versions");
             stream.write_all(head("POST", &path, "admin", body.len()).as_bytes()).await.unwrap();
             stream.write_all(body.as_bytes()).await.unwrap();
-            answered(stream).await
+            read_response(stream).await
         })
     };
     let uploads: Vec<_> = (0..8).map(|_| upload()).collect();
@@ -134,17 +134,17 @@ async fn responses_and_uploads_share_memory_budget() {
         assert!(["201", "503"].contains(&&*status), "{status}: {}", &answer[..answer.len().min(500)]);
     }
     for stream in deaf {
-        let answer = answered(stream).await;
+        let answer = read_response(stream).await;
         let whole = answer.starts_with("HTTP/1.1 200") && answer.len() > 40 * MIB;
         assert!(whole || answer.starts_with("HTTP/1.1 503"), "{}", &answer[..answer.len().min(500)]);
     }
     // A retry succeeds once the load is gone.
     let again = upload().await.unwrap();
     assert!(again.starts_with("HTTP/1.1 201"), "{}", &again[..again.len().min(500)]);
-    let most = most_memory(&world);
-    println!("under hostile load: {} MB", most / 1_000_000);
+    let max = peak_memory(&world);
+    println!("under hostile load: {} MB", max / 1_000_000);
     // This totals 200 MB with a release binary's file-backed pages.
-    assert!(most <= 180_000_000, "{most} bytes");
+    assert!(max <= 180_000_000, "{max} bytes");
 }
 
 #[tokio::test]
@@ -169,7 +169,7 @@ async fn connection_limit_is_per_address() {
     socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
     let mut other = socket.connect(address).await.unwrap();
     other.write_all(head("GET", "/api/v2/account/details", "admin", 0).as_bytes()).await.unwrap();
-    assert!(answered(other).await.starts_with("HTTP/1.1 200"));
+    assert!(read_response(other).await.starts_with("HTTP/1.1 200"));
     drop(idle);
     wait_for("there is place again", async || world.client("admin").workspace("net").await.ok()).await;
 }

@@ -18,7 +18,7 @@ fn http() -> reqwest::Client {
 }
 
 impl Visitor {
-    pub async fn signs_in(world: &World, user: &str) -> Self {
+    pub async fn sign_in(world: &World, user: &str) -> Self {
         let (http, address) = (http(), world.daemon().address.clone());
         let given = format!("token={}&next=/app/acme/workspaces", token(user));
         let answer = post(&http, &format!("{address}/app/sign-in"), "", given).await;
@@ -31,7 +31,7 @@ impl Visitor {
         Self { http, address, cookie: cookie.split(';').next().unwrap().to_owned() }
     }
 
-    pub async fn sees(&self, path: &str) -> (StatusCode, String) {
+    pub async fn get(&self, path: &str) -> (StatusCode, String) {
         let answer = self
             .http
             .get(format!("{}{path}", self.address))
@@ -42,7 +42,7 @@ impl Visitor {
         (answer.status(), answer.text().await.unwrap())
     }
 
-    pub async fn sends(&self, path: &str, form: &str) -> (StatusCode, String) {
+    pub async fn post(&self, path: &str, form: &str) -> (StatusCode, String) {
         let answer =
             post(&self.http, &format!("{}{path}", self.address), &self.cookie, form.to_owned()).await;
         (answer.status(), answer.text().await.unwrap())
@@ -65,12 +65,12 @@ async fn web_ui_requires_sign_in() {
     assert_eq!(refused.status(), 422);
     assert!(refused.text().await.unwrap().contains("not valid"));
 
-    let visitor = Visitor::signs_in(&world, "reader").await;
-    let (status, page) = visitor.sees("/app/acme/workspaces").await;
+    let visitor = Visitor::sign_in(&world, "reader").await;
+    let (status, page) = visitor.get("/app/acme/workspaces").await;
     assert!(status.is_success() && page.contains("/app/acme/workspaces/net\""), "{page}");
     // Signing out revokes the token as well as the cookie.
-    assert_eq!(visitor.sends("/app/sign-out", "").await.0, 303);
-    assert_eq!(visitor.sees("/app/acme/workspaces").await.0, 303);
+    assert_eq!(visitor.post("/app/sign-out", "").await.0, 303);
+    assert_eq!(visitor.get("/app/acme/workspaces").await.0, 303);
 }
 
 #[tokio::test]
@@ -79,22 +79,22 @@ async fn run_actions_require_write_access() {
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
     let path = format!("/app/acme/workspaces/net/runs/{}", run.id);
-    let reader = Visitor::signs_in(&world, "reader").await;
-    let (_, page) = reader.sees(&path).await;
+    let reader = Visitor::sign_in(&world, "reader").await;
+    let (_, page) = reader.get(&path).await;
     assert!(page.contains("waiting for a user with write access"), "{page}");
     assert!(!page.contains("/apply\"") && !page.contains("/discard\""), "{page}");
-    let (status, page) = reader.sends(&format!("{path}/apply"), "comment=").await;
+    let (status, page) = reader.post(&format!("{path}/apply"), "comment=").await;
     assert!(status == 404 && page.contains("it requires write access"), "{status}: {page}");
-    let stranger = Visitor::signs_in(&world, "stranger").await;
-    assert_eq!(stranger.sees(&path).await.0, 404);
+    let stranger = Visitor::sign_in(&world, "stranger").await;
+    assert_eq!(stranger.get(&path).await.0, 404);
     assert_eq!(world.run(&run).await.state_name(), "Needs Confirmation");
 
-    let operator = Visitor::signs_in(&world, "operator").await;
-    let (_, page) = operator.sees(&path).await;
+    let operator = Visitor::sign_in(&world, "operator").await;
+    let (_, page) = operator.get(&path).await;
     assert!(page.contains("/apply\"") && page.contains("1 to add"), "{page}");
-    assert_eq!(operator.sends(&format!("{path}/discard"), "comment=not+today").await.0, 303);
+    assert_eq!(operator.post(&format!("{path}/discard"), "comment=not+today").await.0, 303);
     // A conflicting action shows which user acted first.
-    let (status, page) = operator.sends(&format!("{path}/apply"), "comment=").await;
+    let (status, page) = operator.post(&format!("{path}/apply"), "comment=").await;
     assert!(
         status == 409 && page.contains("The action failed") && page.contains("Discarded"),
         "{status}: {page}"
@@ -111,7 +111,7 @@ async fn cli_sign_in_link_is_single_use() {
     let answer = http.get(&link).send().await.unwrap();
     let cookie = answer.headers()[SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
     let visitor = Visitor { http: http.clone(), address: world.daemon().address.clone(), cookie };
-    assert!(visitor.sees("/app/acme/workspaces").await.1.contains("operator"));
+    assert!(visitor.get("/app/acme/workspaces").await.1.contains("operator"));
     assert_eq!(http.get(&link).send().await.unwrap().status(), 404);
     let nobody = http.post(format!("{}/app/sign-in-link", visitor.address)).send().await.unwrap();
     assert!(!nobody.status().is_success());
@@ -122,7 +122,7 @@ async fn rejects_cross_site_requests() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
-    let visitor = Visitor::signs_in(&world, "operator").await;
+    let visitor = Visitor::sign_in(&world, "operator").await;
     let url = format!("{}/app/acme/workspaces/net/runs/{}/apply", visitor.address, run.id);
     for (name, value) in [("sec-fetch-site", "cross-site"), ("origin", "https://evil.example")] {
         let request = visitor.http.post(&url).header(COOKIE, &visitor.cookie).header(name, value);
@@ -132,8 +132,8 @@ async fn rejects_cross_site_requests() {
     // A link with an encoded form path is also rejected.
     let hidden =
         format!("/app/acme%2Fworkspaces%2Fnet%2Fruns%2F{}%2Fapply%3F/workspaces/net/runs/{}", run.id, run.id);
-    assert_eq!(visitor.sees(&hidden).await.0, 404);
-    assert_eq!(visitor.sees(&format!("/app/other/workspaces/net/runs/{}", run.id)).await.0, 404);
+    assert_eq!(visitor.get(&hidden).await.0, 404);
+    assert_eq!(visitor.get(&format!("/app/other/workspaces/net/runs/{}", run.id)).await.0, 404);
     // DNS rebinding is also rejected.
     let request = visitor.http.get(format!("{}/app", visitor.address)).header("host", "evil.example");
     assert_eq!(request.send().await.unwrap().status(), 421);
@@ -165,20 +165,20 @@ async fn untrusted_content_is_escaped() {
     };
     let run = world.queue_as("operator", "net", run).await;
     world.reaches(&run, "Applied").await;
-    let visitor = Visitor::signs_in(&world, "reader").await;
+    let visitor = Visitor::sign_in(&world, "reader").await;
     let of_run = format!("/app/acme/workspaces/net/runs/{}", run.id);
     for path in
         ["/app/acme/workspaces", "/app/acme/workspaces/net", "/app/acme/workspaces/net/state", &of_run]
     {
-        let (status, page) = visitor.sees(path).await;
+        let (status, page) = visitor.get(path).await;
         assert!(status.is_success() && !page.contains("<img src=x"), "{path}: {page}");
     }
-    let (_, page) = visitor.sees(&format!("{of_run}/logs/apply")).await;
+    let (_, page) = visitor.get(&format!("{of_run}/logs/apply")).await;
     assert!(page.contains("&lt;script&gt;alert(1)&lt;/script&gt;\u{241b}[2J"), "{page}");
     assert!(page.contains("<i class=\"c1\">red</i>"), "{page}");
-    let (_, found) = visitor.sees(&format!("{of_run}/logs/apply?find=ALERT")).await;
+    let (_, found) = visitor.get(&format!("{of_run}/logs/apply?find=ALERT")).await;
     assert!(found.contains("1 line with") || found.contains("2 lines with"), "{found}");
-    let raw = visitor.sees(&format!("{of_run}/logs/apply/raw")).await.1;
+    let raw = visitor.get(&format!("{of_run}/logs/apply/raw")).await.1;
     assert!(raw.contains("<script>alert(1)</script>\u{1b}[2J"), "{raw}");
 }
 
@@ -186,11 +186,11 @@ async fn untrusted_content_is_escaped() {
 async fn terraform_run_url_redirects_to_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
-    let visitor = Visitor::signs_in(&world, "operator").await;
+    let visitor = Visitor::sign_in(&world, "operator").await;
     let url = format!("{}/app/acme/net/runs/{}", visitor.address, run.id);
     let answer = visitor.http.get(url).header(COOKIE, &visitor.cookie).send().await.unwrap();
     assert_eq!(answer.headers()[LOCATION], format!("/app/acme/workspaces/net/runs/{}", run.id));
-    assert_eq!(visitor.sees("/app/acme/workspaces/net/runs/run-aaaaaaaaaaaaaaaa").await.0, 404);
+    assert_eq!(visitor.get("/app/acme/workspaces/net/runs/run-aaaaaaaaaaaaaaaa").await.0, 404);
 }
 
 #[tokio::test]
@@ -205,11 +205,11 @@ async fn state_form_rolls_back_version() {
     let versions = world.client("owner").state_versions(&id).await.unwrap().items;
     let earlier = versions.last().unwrap();
     let large = world.state("net").await.unwrap();
-    let reader = Visitor::signs_in(&world, "reader").await;
+    let reader = Visitor::sign_in(&world, "reader").await;
     let form = format!("to={}", earlier.id);
-    assert_eq!(reader.sends("/app/acme/workspaces/net/state", &form).await.0, 404);
-    let operator = Visitor::signs_in(&world, "operator").await;
-    let (status, page) = operator.sends("/app/acme/workspaces/net/state", &form).await;
+    assert_eq!(reader.post("/app/acme/workspaces/net/state", &form).await.0, 404);
+    let operator = Visitor::sign_in(&world, "operator").await;
+    let (status, page) = operator.post("/app/acme/workspaces/net/state", &form).await;
     assert_eq!(status, 303, "{page}");
     let now = world.state("net").await.unwrap();
     assert!(now["serial"].as_u64() > large["serial"].as_u64(), "{now}");
@@ -225,11 +225,11 @@ async fn state_form_rolls_back_version() {
 async fn run_form_requires_explicit_auto_apply() {
     let world =
         Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true")).start();
-    let visitor = Visitor::signs_in(&world, "operator").await;
-    assert!(visitor.sees("/app/acme/workspaces/net").await.1.contains("Plan and apply automatically"));
-    assert_eq!(visitor.sends("/app/acme/workspaces/net/runs", "kind=apply").await.0, 303);
+    let visitor = Visitor::sign_in(&world, "operator").await;
+    assert!(visitor.get("/app/acme/workspaces/net").await.1.contains("Plan and apply automatically"));
+    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=apply").await.0, 303);
     let run = world.reaches(&crate::terraform_cli::newest(&world).await, "Needs Confirmation").await;
     world.cancel(&run).await;
-    assert_eq!(visitor.sends("/app/acme/workspaces/net/runs", "kind=auto-apply").await.0, 303);
+    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=auto-apply").await.0, 303);
     world.reaches(&crate::terraform_cli::newest(&world).await, "Applied").await;
 }

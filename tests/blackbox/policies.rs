@@ -47,7 +47,7 @@ async fn policy_timeout_counts_as_failure() {
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Policy Override").await;
     assert!(world.log(&run, Stage::PolicyCheck).await.contains("time"));
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -117,9 +117,9 @@ async fn api_managed_policies_are_enforced() {
     let (net, free) = (world.workspace("net").await.resource.id, world.workspace("free").await.resource.id);
     // A set with no policies yet blocks nothing.
     let later = json!({ "name": "later", "kind": "opa", "global": true });
-    world.makes("organizations/acme/policy-sets", later).await;
+    world.create("organizations/acme/policy-sets", later).await;
     let policy = json!({ "name": "small", "kind": "sentinel", "enforcement-level": "soft-mandatory" });
-    let policy = world.makes("organizations/acme/policies", policy).await;
+    let policy = world.create("organizations/acme/policies", policy).await;
     let code = "import \"tfplan/v2\" as tfplan\nparam most\nmain = rule { length(tfplan.resource_changes) < most }\n";
     let upload = format!("{}/api/v2/policies/{policy}/upload", world.daemon().address);
     put(&upload, Some("owner"), code.into()).await;
@@ -134,7 +134,7 @@ async fn api_managed_policies_are_enforced() {
     assert_eq!(status, 201, "{set}");
     let set = set["data"]["id"].as_str().unwrap();
     let parameter = json!({ "key": "most", "value": "1", "category": "policy-set" });
-    let parameter = world.makes(&format!("policy-sets/{set}/parameters"), parameter).await;
+    let parameter = world.create(&format!("policy-sets/{set}/parameters"), parameter).await;
 
     let left_out = world.queue("free").await;
     world.reaches(&left_out, "Policy Checked").await;
@@ -182,11 +182,11 @@ async fn api_managed_policies_are_enforced() {
 async fn opa_override_requires_overridable_set() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let policy = json!({ "name": "never", "kind": "opa", "query": "data.rules.never", "enforcement-level": "mandatory" });
-    let policy = world.makes("organizations/acme/policies", policy).await;
+    let policy = world.create("organizations/acme/policies", policy).await;
     put(&format!("{}/api/v2/policies/{policy}/upload", world.daemon().address), Some("owner"), NEVER.into())
         .await;
     let set = world
-        .makes("organizations/acme/policy-sets", json!({ "name": "rules", "kind": "opa", "global": true }))
+        .create("organizations/acme/policy-sets", json!({ "name": "rules", "kind": "opa", "global": true }))
         .await;
     let policies = json!({ "data": [{ "type": "policies", "id": policy }] });
     world.api("owner", "POST", &format!("policy-sets/{set}/relationships/policies"), policies).await;
@@ -204,7 +204,7 @@ async fn opa_override_requires_overridable_set() {
 async fn mandatory_policy_without_code_fails_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let policy = json!({ "name": "small", "kind": "sentinel", "enforcement-level": "hard-mandatory" });
-    let policy = world.makes("organizations/acme/policies", policy).await;
+    let policy = world.create("organizations/acme/policies", policy).await;
     let set = json!({ "data": {
         "attributes": { "name": "basics", "kind": "sentinel", "global": true },
         "relationships": { "policies": { "data": [{ "type": "policies", "id": policy }] } },

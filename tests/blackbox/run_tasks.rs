@@ -5,8 +5,8 @@ use std::sync::mpsc;
 use serde_json::{Value, json};
 
 use crate::follow_up::{next_request, receiver};
-use crate::support::{PATIENCE, Setup, World, http, terraform, wait_for};
-use crate::terraform_cli::{Block, Desk};
+use crate::support::{Setup, WAIT_TIMEOUT, World, http, terraform, wait_for};
+use crate::terraform_cli::{Block, TerraformClient};
 
 const KEY: &str = "between-us";
 
@@ -14,8 +14,8 @@ const KEY: &str = "between-us";
 async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Value, String)> {
     let (url, received) = receiver(&[200]);
     let task = json!({ "name": name, "url": url, "category": "task", "hmac-key": KEY });
-    let task = world.makes("organizations/acme/tasks", task).await;
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap().0["stage"], "test");
+    let task = world.create("organizations/acme/tasks", task).await;
+    assert_eq!(received.recv_timeout(WAIT_TIMEOUT).unwrap().0["stage"], "test");
     let workspace = world.workspace("net").await.resource.id;
     let attached = json!({ "data": {
         "attributes": { "enforcement-level": "mandatory", "stages": stages },
@@ -28,7 +28,7 @@ async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Val
 }
 
 /// Calls the API with the access token from a run task's payload.
-async fn as_asked(question: &Value, method: &str, url: &Value, body: Value) -> (u16, Value) {
+async fn request_as_task(question: &Value, method: &str, url: &Value, body: Value) -> (u16, Value) {
     let client = http().build().unwrap();
     let request = client.request(method.parse().unwrap(), url.as_str().unwrap());
     let request = request.bearer_auth(question["access_token"].as_str().unwrap());
@@ -37,29 +37,30 @@ async fn as_asked(question: &Value, method: &str, url: &Value, body: Value) -> (
     (answer.status().as_u16(), serde_json::from_str(&answer.text().await.unwrap()).unwrap_or_default())
 }
 
-pub async fn answer(question: &Value, status: &str, message: &str) -> u16 {
+pub async fn send_result(question: &Value, status: &str, message: &str) -> u16 {
     let answer = json!({ "data": { "type": "task-results", "attributes": {
         "status": status, "message": message, "url": "https://costs.example/1",
     } } });
-    as_asked(question, "PATCH", &question["task_result_callback_url"], answer).await.0
+    request_as_task(question, "PATCH", &question["task_result_callback_url"], answer).await.0
 }
 
 #[tokio::test]
 async fn terraform_cli_shows_post_plan_task_result() {
     let world = Setup::new().workspace_without_source("net").start();
     let received = task(&world, "costs", &["post_plan"]).await;
-    let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, terraform::SIMPLE).await;
 
     let asked = async {
         let (question, signature, received) = tokio::task::spawn_blocking(move || {
-            let (question, signature) = received.recv_timeout(PATIENCE).unwrap();
+            let (question, signature) = received.recv_timeout(WAIT_TIMEOUT).unwrap();
             (question, signature, received)
         })
         .await
         .unwrap();
         assert_eq!(signature.len(), 128, "HMAC-SHA-512: {signature}");
         assert_eq!((&question["stage"], &question["workspace_name"]), (&json!("post_plan"), &json!("net")));
-        let (status, plan) = as_asked(&question, "GET", &question["plan_json_api_url"], Value::Null).await;
+        let (status, plan) =
+            request_as_task(&question, "GET", &question["plan_json_api_url"], Value::Null).await;
         assert!(status == 200 && plan["resource_changes"].is_array(), "{status} {plan}");
         // The task's token cannot read state or memberships.
         let base =
@@ -68,12 +69,12 @@ async fn terraform_cli_shows_post_plan_task_result() {
             "{base}/workspaces/{}/current-state-version",
             question["workspace_id"].as_str().unwrap()
         ));
-        assert_eq!(as_asked(&question, "GET", &state, Value::Null).await.0, 404);
+        assert_eq!(request_as_task(&question, "GET", &state, Value::Null).await.0, 404);
         let members =
             format!("{}/api/v2/organizations/acme/organization-memberships", world.daemon().address);
-        assert_eq!(as_asked(&question, "GET", &json!(members), Value::Null).await.0, 404);
-        assert_eq!(answer(&question, "running", "counting").await, 200);
-        assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 200);
+        assert_eq!(request_as_task(&question, "GET", &json!(members), Value::Null).await.0, 404);
+        assert_eq!(send_result(&question, "running", "counting").await, 200);
+        assert_eq!(send_result(&question, "failed", "it costs 40 a month").await, 200);
         received
     };
     let (done, received) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), asked);
@@ -83,7 +84,7 @@ async fn terraform_cli_shows_post_plan_task_result() {
 
     let agrees = async {
         let (question, _) = next_request(received).await;
-        assert_eq!(answer(&question, "passed", "it costs 3 a month").await, 200);
+        assert_eq!(send_result(&question, "passed", "it costs 3 a month").await, 200);
     };
     let (done, ()) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), agrees);
     let words = done.exits(0);
@@ -96,13 +97,15 @@ async fn result_is_final_and_token_is_revoked() {
     let received = task(&world, "costs", &["post_plan"]).await;
     let run = world.queue("net").await;
     let (question, _) = next_request(received).await;
-    assert_eq!(answer(&question, "passed", "it costs 3 a month").await, 200);
-    assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 409);
+    assert_eq!(send_result(&question, "passed", "it costs 3 a month").await, 200);
+    assert_eq!(send_result(&question, "failed", "it costs 40 a month").await, 409);
 
     let run = world.reaches(&run, "Needs Confirmation").await;
     world.cancel(&run).await;
-    wait_for("the token is revoked", async || (answer(&question, "failed", "").await == 401).then_some(()))
-        .await;
+    wait_for("the token is revoked", async || {
+        (send_result(&question, "failed", "").await == 401).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -117,9 +120,9 @@ async fn task_creation_rejects_failing_endpoint() {
 }
 
 /// Fails the next run task request, and returns its payload.
-async fn objects(received: mpsc::Receiver<(Value, String)>) -> Value {
+async fn fail_next_task(received: mpsc::Receiver<(Value, String)>) -> Value {
     let (question, _) = next_request(received).await;
-    assert_eq!(answer(&question, "failed", "it costs too much").await, 200);
+    assert_eq!(send_result(&question, "failed", "it costs too much").await, 200);
     question
 }
 
@@ -133,7 +136,7 @@ async fn workspace_cannot_override_global_task() {
     let path = format!("tasks/{}", tasks["data"][0]["id"].as_str().unwrap());
     assert_eq!(world.api("owner", "PATCH", &path, change).await.0, 200);
     let run = world.queue("net").await;
-    assert_eq!(objects(received).await["stage"], "post_plan");
+    assert_eq!(fail_next_task(received).await["stage"], "post_plan");
     world.reaches(&run, "Plan Errored").await;
 }
 
@@ -142,8 +145,9 @@ async fn remote_backend_logs_task_failure() {
     for stage in ["pre_plan", "pre_apply"] {
         let world = Setup::new().workspace_without_source("net").start();
         let received = task(&world, "costs", &[stage]).await;
-        let desk = Desk::at_net(&world, Block::Remote, terraform::SIMPLE).await;
-        let (done, question) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), objects(received));
+        let desk = TerraformClient::init_net(&world, Block::Remote, terraform::SIMPLE).await;
+        let (done, question) =
+            tokio::join!(desk.terraform(&["apply", "-auto-approve"]), fail_next_task(received));
         assert_eq!(question["workspace_working_directory"], "");
         let words = done.exits(1);
         assert!(words.contains("it costs too much"), "{stage}: {words}");
@@ -163,13 +167,15 @@ async fn pre_plan_task_reads_only_own_run() {
     let download =
         http().build().unwrap().get(question["configuration_version_download_url"].as_str().unwrap());
     let archive = download.bearer_auth(question["access_token"].as_str().unwrap()).send().await.unwrap();
-    let files =
-        crate::own_data::names_in(&world, &archive.error_for_status().unwrap().bytes().await.unwrap());
+    let files = crate::workspace_privacy::names_in(
+        &world,
+        &archive.error_for_status().unwrap().bytes().await.unwrap(),
+    );
     assert_eq!(files, ["main.tf"]);
 
     let (address, workspace) = (world.daemon().address.clone(), world.workspace("net").await.resource.id);
     let get = async |path: String| {
-        as_asked(&question, "GET", &json!(format!("{address}/api/v2/{path}")), Value::Null).await
+        request_as_task(&question, "GET", &json!(format!("{address}/api/v2/{path}")), Value::Null).await
     };
     assert_eq!(get(format!("runs/{}", run.id)).await.0, 200);
     let event = world.events(&earlier).await[0].id.clone();
@@ -192,7 +198,7 @@ async fn pre_plan_task_reads_only_own_run() {
     let callback =
         question["task_result_callback_url"].as_str().unwrap().replace(&address, &world.daemon().address);
     question["task_result_callback_url"] = callback.into();
-    assert_eq!(answer(&question, "passed", "").await, 200);
+    assert_eq!(send_result(&question, "passed", "").await, 200);
     world.reaches(&run, "Needs Confirmation").await;
 }
 

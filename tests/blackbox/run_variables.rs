@@ -120,11 +120,11 @@ output "password" { value = var.password }
 async fn sensitive_value_survives_api_round_trip() {
     let main = "variable \"password\" {}\noutput \"length\" { value = length(var.password) }";
     let world = Setup::new().workspace("net", main).start();
-    let set = world.makes("organizations/acme/varsets", json!({ "name": "all", "global": true })).await;
+    let set = world.create("organizations/acme/varsets", json!({ "name": "all", "global": true })).await;
     let path = format!("varsets/{set}/relationships/vars");
     let new =
         json!({ "category": "terraform", "key": "password", "value": "twelve bytes", "sensitive": true });
-    let path = format!("{path}/{}", world.makes(&path, new).await);
+    let path = format!("{path}/{}", world.create(&path, new).await);
     let (_, mut document) = world.api("owner", "GET", &path, Value::Null).await;
     assert_eq!(document["data"]["attributes"]["value"], Value::Null);
     document["data"]["attributes"]["description"] = "changed".into();

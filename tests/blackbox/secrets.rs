@@ -16,7 +16,7 @@ const TOKEN: &str = "t0ken-of-the-cloud";
 const PIN: &str = "73519284";
 
 /// A configuration that prints its variables in every possible form and declares none sensitive.
-const CARELESS: &str = r#"
+const LEAKY_CONFIG: &str = r#"
 variable "password" { type = string }
 variable "users" { type = string }
 variable "key" { type = string }
@@ -52,7 +52,7 @@ fn assert_hidden(what: &str, text: &str) {
 fn world() -> World {
     let key = serde_json::to_string(&serde_json::json!({ "user": INSIDE_JSON })).unwrap();
     Setup::new()
-        .workspace_with("net", CARELESS, |workspace| {
+        .workspace_with("net", LEAKY_CONFIG, |workspace| {
             workspace
                 .with(&format!(
                     "sensitive_variables = {{\n    password = {PASSWORD:?}\n    users = {:?}\n    key = {key:?}\n    pin = {PIN}\n  }}",
@@ -100,7 +100,7 @@ async fn masks_secrets_in_logs_plans_and_outputs() {
 }
 
 /// Canary secrets by source. Each may appear only where docs/security/secrets.md and docs/security/encryption.md allow.
-const PLANTED: [(&str, &str); 9] = [
+const CANARIES: [(&str, &str); 9] = [
     ("a sensitive variable", "planted-variable-8f1"),
     ("a sensitive variable from a file", "planted-file-77a"),
     ("a sensitive environment", "planted-environment-c3d"),
@@ -115,7 +115,7 @@ const PLANTED: [(&str, &str); 9] = [
 const CONFIGURATION: &str = "a configuration";
 const PUSHED: &str = "a state that is pushed";
 
-const PLANTS: &str = r#"
+const CANARY_CONFIG: &str = r#"
 variable "password" { type = string }
 variable "from_file" { type = string }
 
@@ -138,7 +138,7 @@ main = rule { token is not "" }
 "#;
 
 fn planted() -> impl Iterator<Item = &'static str> {
-    PLANTED.into_iter().map(|(_, secret)| secret)
+    CANARIES.into_iter().map(|(_, secret)| secret)
 }
 
 fn holds(bytes: &[u8], secret: &str) -> bool {
@@ -159,7 +159,7 @@ fn in_files(directory: &Path) -> BTreeSet<(&'static str, String)> {
                     let first = path.strip_prefix(directory).unwrap().iter().next().unwrap();
                     let place = first.to_string_lossy().into_owned();
                     found.extend(
-                        PLANTED
+                        CANARIES
                             .iter()
                             .filter(|(_, secret)| holds(&bytes, secret))
                             .map(|(what, _)| (*what, place.clone())),
@@ -179,14 +179,14 @@ fn in_processes(world: &World) -> BTreeSet<(&'static str, &'static str, String)>
         let read = |name: &str| std::fs::read(format!("/proc/{}/{name}", process.pid)).unwrap_or_default();
         let name = String::from_utf8_lossy(&read("comm")).trim().to_owned();
         for (how, bytes) in [("argument", read("cmdline")), ("environment", read("environ"))] {
-            let secrets = PLANTED.iter().filter(|(_, secret)| holds(&bytes, secret));
+            let secrets = CANARIES.iter().filter(|(_, secret)| holds(&bytes, secret));
             found.extend(secrets.map(|(what, _)| (*what, how, name.clone())));
         }
     }
     found
 }
 
-async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str) {
+async fn assert_no_leaks(keys: &str) {
     let git = TcpListener::bind("127.0.0.1:0").unwrap();
     let git_host = git.local_addr().unwrap();
     let setup = Setup::new().server(keys);
@@ -194,7 +194,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     let secret_file = setup.path().join("secret.txt");
     std::fs::write(&secret_file, "planted-file-77a\n").unwrap();
     let mut world = setup
-        .workspace_with("net", &PLANTS.replace("GATE", &gate.wait_command()), |workspace| {
+        .workspace_with("net", &CANARY_CONFIG.replace("GATE", &gate.wait_command()), |workspace| {
             workspace
                 .with("sensitive_variables = {\n    password = \"planted-variable-8f1\"\n    from_file = file(\"./secret.txt\")\n  }")
                 .with("sensitive_environment = { PLACE = \"planted-environment-c3d\" }")
@@ -253,7 +253,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     // At rest, no secret is readable with a key. Without one, only Terraform's own files in blobs contain secrets.
     let blobs = |what| (what, "blobs".to_owned());
     let kept = match keys {
-        "" => BTreeSet::from([PLANTED[0].0, PLANTED[1].0, CONFIGURATION, PUSHED].map(blobs)),
+        "" => BTreeSet::from([CANARIES[0].0, CANARIES[1].0, CONFIGURATION, PUSHED].map(blobs)),
         _ => BTreeSet::new(),
     };
     wait_for("both runs are cleaned up after", async || {
@@ -262,9 +262,9 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     .await;
     assert_eq!(in_files(&world.data_dir()), kept);
     let (backup, unpacked) = (world.path().join("backup.tar.gz"), world.path().join("unpacked"));
-    let made =
+    let created =
         world.cli("owner").arg("backup").arg(&backup).arg("--config").arg(world.config_file()).output();
-    assert!(made.unwrap().status.success());
+    assert!(created.unwrap().status.success());
     std::fs::create_dir(&unpacked).unwrap();
     assert!(
         std::process::Command::new("tar")
@@ -323,25 +323,25 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
 
 #[tokio::test]
 async fn secrets_do_not_leak_without_encryption() {
-    Box::pin(what_is_planted_everywhere_is_found_only_where_the_docs_say("")).await;
+    Box::pin(assert_no_leaks("")).await;
 }
 
 #[tokio::test]
 async fn secrets_do_not_leak_with_encryption() {
     let key = seal::Key::generate().unwrap();
     let setting = format!("encryption_key = {key:?}");
-    Box::pin(what_is_planted_everywhere_is_found_only_where_the_docs_say(&setting)).await;
+    Box::pin(assert_no_leaks(&setting)).await;
 }
 
 /// Stores a secret through each API, asserts that none is in the database, and returns a decompressed backup.
-async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
+async fn backup_with_api_secrets(server: &str) -> String {
     use serde_json::json;
     let main = "variable \"a\" { sensitive = true }\nvariable \"b\" {}\nvariable \"c\" {}\noutput \"b\" { value = var.b }";
     let world = Setup::new().server(server).workspace("net", main).start();
     let (hook, _requests) = crate::follow_up::receiver(&[200]);
     let variable = |category: &str, key: &str, value: &str| json!({ "category": category, "key": key, "value": value, "sensitive": true });
     let organization =
-        async |kind: &str, attributes| world.makes(&format!("organizations/acme/{kind}"), attributes).await;
+        async |kind: &str, attributes| world.create(&format!("organizations/acme/{kind}"), attributes).await;
     let backend = json!({ "name": "api", "sensitive-backend-config": { "password": "planted-backend" } });
     let workspace = organization("workspaces", backend).await;
     let set = organization("varsets", json!({ "name": "all", "global": true })).await;
@@ -363,7 +363,7 @@ async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
         (format!("varsets/{set}/relationships/vars"), variable("terraform", "c", "planted-set-variable")),
         (format!("policy-sets/{policies}/parameters"), variable("policy-set", "p", "planted-parameter")),
     ] {
-        world.makes(&path, attributes).await;
+        world.create(&path, attributes).await;
     }
     let mut start = world.cli("operator");
     start.args([
@@ -381,7 +381,7 @@ async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
     assert!(!world.database_contains("planted-"));
 
     let backup = world.path().join("backup.tar.gz");
-    let made = world
+    let created = world
         .cli("owner")
         .arg("backup")
         .arg(&backup)
@@ -389,15 +389,15 @@ async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
         .arg(world.config_file())
         .output()
         .unwrap();
-    assert!(made.status.success(), "{made:?}");
+    assert!(created.status.success(), "{created:?}");
     let unpacked = std::process::Command::new("gzip").arg("-dc").arg(backup).output().unwrap().stdout;
     String::from_utf8_lossy(&unpacked).into_owned()
 }
 
 #[tokio::test]
 async fn encryption_protects_api_secrets_in_backup() {
-    assert!(secrets_from_the_api_stay_out_of_the_database("").await.contains("planted-ssh"));
+    assert!(backup_with_api_secrets("").await.contains("planted-ssh"));
     let setting = format!("encryption_key = {:?}", seal::Key::generate().unwrap());
-    let backup = secrets_from_the_api_stay_out_of_the_database(&setting).await;
+    let backup = backup_with_api_secrets(&setting).await;
     assert!(backup.contains("SQLite format") && !backup.contains("planted-"));
 }

@@ -110,7 +110,7 @@ async fn enforcement_levels_determine_run_outcome() {
     let run = world.reaches(&run, "Policy Checked").await;
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn policy_timeout_counts_as_failure() {
     // The second message appears if a busy machine hits the outer time limit first.
     let said = ["ran longer than 0.2 seconds", "time limit of 200ms"];
     assert!(said.iter().any(|words| log.contains(words)), "{log}");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -402,5 +402,5 @@ async fn canceled_check_retains_partial_log() {
     let log = world.log(&run, Stage::PolicyCheck).await;
     assert!(log.contains("## Policy 1: first (advisory)\n\nResult: false\n"), "{log}");
     assert!(!log.contains("memory limit"), "{log}");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }

@@ -281,7 +281,7 @@ async fn state_rolls_back_by_serial() {
 }
 
 /// Starts an empty HTTP backend that rejects all writes, and returns its URL.
-async fn backend_that_takes_nothing() -> String {
+async fn failing_backend() -> String {
     let answer = async |method: Method| match method {
         Method::GET => StatusCode::NOT_FOUND,
         _ => StatusCode::INTERNAL_SERVER_ERROR,
@@ -294,7 +294,7 @@ async fn backend_that_takes_nothing() -> String {
 
 #[tokio::test]
 async fn backend_write_failure_retains_state_and_locks() {
-    let backend = backend_that_takes_nothing().await;
+    let backend = failing_backend().await;
     let main = format!(
         "terraform {{\n  backend \"http\" {{\n    address   = {backend:?}\n    retry_max = 0\n  }}\n}}\n{}",
         terraform::SIMPLE

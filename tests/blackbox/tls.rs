@@ -8,12 +8,13 @@ use crate::support::{Setup, World, command, http, terraform, token, wait_for};
 
 /// Writes a self-signed certificate and key for localhost.
 fn certificate(directory: &Path) -> Certificate {
-    let made = rcgen::generate_simple_self_signed(["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
+    let created =
+        rcgen::generate_simple_self_signed(["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
     // Include the byte order mark that Windows editors add.
-    std::fs::write(directory.join("box.key"), format!("\u{feff}{}", made.signing_key.serialize_pem()))
+    std::fs::write(directory.join("box.key"), format!("\u{feff}{}", created.signing_key.serialize_pem()))
         .unwrap();
-    std::fs::write(directory.join("box.crt"), made.cert.pem()).unwrap();
-    Certificate::from_pem(made.cert.pem().as_bytes()).unwrap()
+    std::fs::write(directory.join("box.crt"), created.cert.pem()).unwrap();
+    Certificate::from_pem(created.cert.pem().as_bytes()).unwrap()
 }
 
 fn encrypted() -> (World, Certificate, String) {
@@ -68,7 +69,7 @@ async fn invalid_certificate_fails_startup() {
     certificate(setup.path());
     std::fs::write(setup.path().join("box.key"), "no key").unwrap();
     let files = "tls {\n    cert = \"./box.crt\"\n    key  = \"./box.key\"\n  }";
-    let world = setup.server(files).workspace("net", terraform::SIMPLE).at_rest();
+    let world = setup.server(files).workspace("net", terraform::SIMPLE).build();
     let refused =
         command(&world.home()).args(["serve", "--config"]).arg(world.config_file()).output().unwrap();
     assert_eq!(refused.status.code(), Some(2));
@@ -86,14 +87,14 @@ impl Visitor {
     async fn of(host: &str, trusted: Certificate) -> Self {
         let nobody = Self { http: trusting(trusted), cookie: String::new() };
         let signed_in = nobody
-            .sends(&format!("https://{host}/app/sign-in"), &format!("token={}", token("operator")))
+            .post(&format!("https://{host}/app/sign-in"), &format!("token={}", token("operator")))
             .await;
         let cookie = signed_in.headers()["set-cookie"].to_str().unwrap();
         assert!(cookie.contains("; Secure"), "{cookie}");
         Self { cookie: cookie.split(';').next().unwrap().to_owned(), ..nobody }
     }
 
-    async fn sends(&self, url: &str, form: &str) -> reqwest::Response {
+    async fn post(&self, url: &str, form: &str) -> reqwest::Response {
         let request = self.http.post(url).header("cookie", &self.cookie);
         request
             .header("content-type", "application/x-www-form-urlencoded")
@@ -104,11 +105,11 @@ impl Visitor {
     }
 
     /// Submits the consent form at `url`, and returns the redirect location.
-    async fn agrees(&self, url: &str) -> String {
-        self.sends(url, "").await.headers()["location"].to_str().unwrap().to_owned()
+    async fn authorize(&self, url: &str) -> String {
+        self.post(url, "").await.headers()["location"].to_str().unwrap().to_owned()
     }
 
-    async fn whose(&self, host: &str, token: &str) -> serde_json::Value {
+    async fn token_owner(&self, host: &str, token: &str) -> serde_json::Value {
         let asked = self.http.get(format!("https://{host}/api/v2/account/details")).bearer_auth(token);
         let account: serde_json::Value =
             serde_json::from_str(&asked.send().await.unwrap().text().await.unwrap()).unwrap();
@@ -120,9 +121,9 @@ impl Visitor {
 async fn web_ui_creates_token() {
     let (_world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
-    let page = visitor.sends(&format!("https://{host}/app/settings/tokens"), "").await.text().await.unwrap();
-    let (_, made) = page.split_once("class=\"secret\">").unwrap();
-    assert_eq!(visitor.whose(&host, made.split_once("</code>").unwrap().0).await, "operator");
+    let page = visitor.post(&format!("https://{host}/app/settings/tokens"), "").await.text().await.unwrap();
+    let (_, created) = page.split_once("class=\"secret\">").unwrap();
+    assert_eq!(visitor.token_owner(&host, created.split_once("</code>").unwrap().0).await, "operator");
 }
 
 #[tokio::test]
@@ -138,20 +139,20 @@ async fn login_code_is_single_use_with_pkce() {
     for (right, wrong) in
         [(":10003", ":10003@evil.example"), (":10003", ":80"), ("S256", "plain"), ("terraform-cli", "x")]
     {
-        assert_eq!(visitor.sends(&page.replace(right, wrong), "").await.status(), 400, "{wrong}");
+        assert_eq!(visitor.post(&page.replace(right, wrong), "").await.status(), 400, "{wrong}");
     }
     let terraform = Visitor { http: visitor.http.clone(), cookie: String::new() };
-    assert!(terraform.agrees(&page).await.starts_with("/app/sign-in"));
+    assert!(terraform.authorize(&page).await.starts_with("/app/sign-in"));
     let brings = async |led_to: &str, verifier: &str, back: &str| {
         let code = led_to.split_once('?').unwrap().1;
         let form =
             format!("grant_type=authorization_code&{code}&code_verifier={verifier}&redirect_uri={back}");
-        terraform.sends(&format!("https://{host}/app/oauth/token"), &form).await.status()
+        terraform.post(&format!("https://{host}/app/oauth/token"), &form).await.status()
     };
     for (verifier, back, status) in
         [("guess", BACK, 400), ("secret", "elsewhere", 400), ("secret", BACK, 200)]
     {
-        let led_to = visitor.agrees(&page).await;
+        let led_to = visitor.authorize(&page).await;
         assert_eq!(brings(&led_to, verifier, back).await, status);
         assert_eq!(brings(&led_to, "secret", BACK).await, 400, "it is used");
     }
@@ -180,17 +181,20 @@ async fn terraform_login_stores_token() {
     let screen = terminal.screen();
     let page = screen.split_whitespace().find(|word| word.contains("/app/oauth/authorize")).unwrap();
     // Terraform may close its port before it responds.
-    let _ = visitor.http.get(visitor.agrees(page).await).send().await;
+    let _ = visitor.http.get(visitor.authorize(page).await).send().await;
     assert!(terminal.ends().await.success(), "{}", terminal.screen());
     let kept = std::fs::read_to_string(home.path().join(".terraform.d/credentials.tfrc.json")).unwrap();
     let kept: serde_json::Value = serde_json::from_str(&kept).unwrap();
-    assert_eq!(visitor.whose(&host, kept["credentials"][&host]["token"].as_str().unwrap()).await, "operator");
+    assert_eq!(
+        visitor.token_owner(&host, kept["credentials"][&host]["token"].as_str().unwrap()).await,
+        "operator"
+    );
 }
 
 #[tokio::test]
 async fn works_without_ca_certificates() {
     let none = [("SSL_CERT_FILE", "/dev/null"), ("SSL_CERT_DIR", "/nonexistent")];
-    let world = Setup::new().workspace("net", crate::support::terraform::SIMPLE).start_in(&none);
+    let world = Setup::new().workspace("net", crate::support::terraform::SIMPLE).start_with_env(&none);
     let run = world
         .cli("operator")
         .envs(none)

@@ -45,10 +45,10 @@ async fn finished_run_exports_span_per_state() {
     let (address, received) = collector();
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
-        .start_in(&[("OTEL_EXPORTER_OTLP_ENDPOINT", &address)]);
+        .start_with_env(&[("OTEL_EXPORTER_OTLP_ENDPOINT", &address)]);
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
-    let (request, body) = received.recv_timeout(crate::support::PATIENCE).unwrap();
+    let (request, body) = received.recv_timeout(crate::support::WAIT_TIMEOUT).unwrap();
     assert!(request.starts_with("POST /v1/traces "), "{request}");
     let has = |text: &str| body.windows(text.len()).any(|window| window == text.as_bytes());
     for text in ["signalbox", &run.id, "net", "operator", "Pending", "Planning", "Applying"] {

@@ -22,14 +22,14 @@ async fn t1_first_run_starts_and_next_waits() {
     let first = world.queue("net").await;
     world.reaches(&first, "Needs Confirmation").await;
     let second = world.queue("net").await;
-    queue_was_looked_at(&world).await;
+    wait_for_queue_pass(&world).await;
     assert_eq!(world.run(&second).await.state_name(), "Pending");
     world.act("operator", &first, RunAction::Discard).await.unwrap();
     world.reaches(&second, "Needs Confirmation").await;
 }
 
 /// Waits until the queue has been evaluated, by completing a plan-only run that bypasses it.
-async fn queue_was_looked_at(world: &World) {
+async fn wait_for_queue_pass(world: &World) {
     let plan_only =
         world.queue_as("operator", "net", NewRun { plan_only: Some(true), ..NewRun::default() }).await;
     world.reaches(&plan_only, "Planned and Finished").await;
@@ -42,7 +42,7 @@ async fn t1_locked_workspace_blocks_runs() {
     let client = world.client("operator");
     client.lock_workspace(&workspace.id, "maintenance").await.unwrap();
     let run = world.queue("net").await;
-    queue_was_looked_at(&world).await;
+    wait_for_queue_pass(&world).await;
     assert_eq!(world.run(&run).await.state_name(), "Pending");
     client.unlock_workspace(&workspace.id).await.unwrap();
     world.reaches(&run, "Needs Confirmation").await;
@@ -93,7 +93,7 @@ async fn t3_failed_plan_reports_error() {
         "{error}"
     );
     assert!(world.log(&run, Stage::Plan).await.contains("one is not two"));
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -119,7 +119,7 @@ async fn t4_canceled_plan_leaves_no_processes() {
     world.cancel(&run).await;
     let run = world.reaches(&run, "Canceled").await;
     assert!(run.force_cancel_available_at.is_some());
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -208,8 +208,8 @@ async fn t8_destroy_ignores_workspace_auto_apply() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
-    let made = world.queue("net").await;
-    world.reaches(&made, "Applied").await;
+    let created = world.queue("net").await;
+    world.reaches(&created, "Applied").await;
     let run = world.queue_as("operator", "net", NewRun { is_destroy: true, ..NewRun::default() }).await;
     let run = world.reaches(&run, "Needs Confirmation").await;
     world.confirm(&run).await;
@@ -220,8 +220,8 @@ async fn t8_destroy_ignores_workspace_auto_apply() {
 #[tokio::test]
 async fn t7_destroy_honours_run_auto_apply() {
     let world = simple();
-    let made = world.queue_as("operator", "net", auto_apply()).await;
-    world.reaches(&made, "Applied").await;
+    let created = world.queue_as("operator", "net", auto_apply()).await;
+    world.reaches(&created, "Applied").await;
     let destroy = NewRun { is_destroy: true, ..auto_apply() };
     // Auto-apply is ignored for users without apply permission.
     let waiting = world.queue_as("planner", "net", destroy.clone()).await;
@@ -356,7 +356,7 @@ async fn t18_successful_apply_stores_state() {
     let run = world.reaches(&run, "Applied").await;
     assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
     assert!(world.log(&run, Stage::Apply).await.contains("Apply complete!"));
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -368,7 +368,7 @@ async fn t19_failed_apply_stores_partial_state() {
     assert!(error.starts_with("terraform apply exited with 1: local-exec provisioner error"), "{error}");
     let resources = world.resources("net").await;
     assert!(resources.contains(&"terraform_data.first".to_owned()), "{resources:?}");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test]
@@ -379,5 +379,5 @@ async fn t20_canceled_apply_stores_partial_state() {
     let resources = world.resources("net").await;
     assert!(resources.contains(&"terraform_data.first".to_owned()), "{resources:?}");
     assert_eq!(gate.arrivals(), 1, "it was applied once");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }

@@ -5,8 +5,8 @@ use std::process::Command;
 use client::{Run, RunFilter, Stage};
 use serde_json::Value;
 
+use crate::maintenance::run_with_config_ok;
 use crate::support::{Setup, World, auto_apply, terraform};
-use crate::years::done;
 
 /// A data directory written by the format 1 binary, without its lock, reserve and log key.
 ///
@@ -23,7 +23,7 @@ output "n" { value = var.n }
 
 fn stopped_world() -> World {
     let setup = Setup::new().workspace("net", CONFIGURATION).workspace("waiting", CONFIGURATION);
-    setup.workspace("locked", CONFIGURATION).at_rest()
+    setup.workspace("locked", CONFIGURATION).build()
 }
 
 fn with_format_1() -> World {
@@ -52,7 +52,7 @@ async fn assert_history_is_intact(world: &World) {
     assert!(world.workspace("locked").await.locked);
     let run = world.queue("net").await;
     world.reaches(&run, "No Changes").await;
-    assert!(done(world, &["doctor", "--deep"]).contains("all intact"));
+    assert!(run_with_config_ok(world, &["doctor", "--deep"]).contains("all intact"));
 }
 
 #[tokio::test]
@@ -68,9 +68,9 @@ async fn format_1_upgrade_preserves_history() {
 async fn restores_format_1_backup() {
     let old = with_format_1();
     let backup = old.path().join("backup.tar.gz");
-    done(&old, &["backup", backup.to_str().unwrap()]);
+    run_with_config_ok(&old, &["backup", backup.to_str().unwrap()]);
     let mut world = stopped_world();
-    done(&world, &["restore", backup.to_str().unwrap()]);
+    run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
     assert_history_is_intact(&world).await;
 }
@@ -98,10 +98,10 @@ const MIGRATION_16: &[u8] = include_bytes!("../kept/migration-16.tar.gz");
 
 #[tokio::test]
 async fn old_backup_preserves_tokens_and_team_access() {
-    let mut world = Setup::new().at_rest();
+    let mut world = Setup::new().build();
     let backup = world.path().join("backup.tar.gz");
     std::fs::write(&backup, MIGRATION_16).unwrap();
-    done(&world, &["restore", backup.to_str().unwrap()]);
+    run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
     let read = async |user: &str, name: &str| {
         let (status, body) =
@@ -124,7 +124,7 @@ async fn old_backup_preserves_tokens_and_team_access() {
     let revoked = world.api("owner", "DELETE", "organizations/acme/authentication-token", Value::Null).await;
     assert_eq!((revoked.0, read("kept-organization", "hidden").await.0), (204, 401));
     assert_eq!(read("kept-team", "direct").await.0, 200);
-    assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
+    assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
 }
 
 #[tokio::test]
@@ -134,7 +134,7 @@ async fn format_2_upgrades_live_and_rejects_downgrade() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let mut world =
-        setup.workspace("net", CONFIGURATION).workspace("slow", &terraform::gated_apply(&gate)).at_rest();
+        setup.workspace("net", CONFIGURATION).workspace("slow", &terraform::gated_apply(&gate)).build();
     world.start_daemon_of(&old);
     let applied = world.auto_applies("net", "Applied").await;
     let variables = vec![client::RunVariable { key: "n".into(), value: "\"three\"".into() }];
@@ -154,7 +154,7 @@ async fn format_2_upgrades_live_and_rejects_downgrade() {
     assert_eq!(world.state("net").await.unwrap()["outputs"]["n"]["value"], "three");
     world.reaches(&pending, "Needs Confirmation").await;
     assert!(world.log(&applied, Stage::Apply).await.contains("1 added"));
-    assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
+    assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
 
     world.stop_daemon();
     let refused = Command::new(old).args(["serve", "--config"]).arg(world.config_file()).output().unwrap();

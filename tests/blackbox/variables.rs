@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::support::{Setup, World, terraform};
-use crate::terraform_cli::{Block, Desk};
+use crate::terraform_cli::{Block, TerraformClient};
 
 const MAIN: &str = r#"
 variable "size" {
@@ -39,21 +39,21 @@ async fn output(world: &World) -> Value {
 #[tokio::test]
 async fn run_receives_workspace_and_set_variables() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
+    let workspace = world.create("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let variables = format!("workspaces/{workspace}/vars");
     let zones = json!({ "key": "zones", "value": "[\"a\", \"b\"]", "hcl": true });
-    world.makes(&variables, zones).await;
+    world.create(&variables, zones).await;
     let secret = json!({ "key": "secret", "value": "hunter2-of-the-api", "sensitive": true });
-    world.makes(&variables, secret).await;
+    world.create(&variables, secret).await;
     let of_environment = json!({ "key": "TF_VAR_from_environment", "value": "here", "category": "env" });
-    world.makes(&variables, of_environment).await;
+    world.create(&variables, of_environment).await;
     let everywhere =
-        world.makes("organizations/acme/varsets", json!({ "name": "all", "global": true })).await;
+        world.create("organizations/acme/varsets", json!({ "name": "all", "global": true })).await;
     let in_set = format!("varsets/{everywhere}/relationships/vars");
-    world.makes(&in_set, json!({ "key": "size", "value": "of the set" })).await;
-    world.makes(&in_set, json!({ "key": "zones", "value": "[]", "hcl": true })).await;
+    world.create(&in_set, json!({ "key": "size", "value": "of the set" })).await;
+    world.create(&in_set, json!({ "key": "zones", "value": "[]", "hcl": true })).await;
 
-    let desk = Desk::new(&world, "owner", Block::Cloud, "name = \"made\"", MAIN);
+    let desk = TerraformClient::new(&world, "owner", Block::Cloud, "name = \"made\"", MAIN);
     desk.terraform(&["init"]).await.exits(0);
     let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert!(!words.contains("hunter2"), "{words}");
@@ -72,16 +72,16 @@ async fn run_receives_workspace_and_set_variables() {
 #[tokio::test]
 async fn sensitive_value_persists_outside_database() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
+    let workspace = world.create("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let secret = json!({ "key": "secret", "value": "hunter2-of-the-api", "sensitive": true });
-    world.makes(&format!("workspaces/{workspace}/vars"), secret).await;
+    world.create(&format!("workspaces/{workspace}/vars"), secret).await;
     world.kill_daemon();
     for file in ["signalbox.db", "signalbox.db-wal"] {
         let bytes = std::fs::read(world.data_dir().join(file)).unwrap_or_default();
         assert!(memchr::memmem::find(&bytes, b"hunter2").is_none(), "{file}");
     }
     world.start_daemon();
-    let desk = Desk::new(&world, "owner", Block::Cloud, "name = \"made\"", MAIN);
+    let desk = TerraformClient::new(&world, "owner", Block::Cloud, "name = \"made\"", MAIN);
     desk.terraform(&["init"]).await.exits(0);
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert_eq!(output(&world).await[4], "hunter2-of-the-api");

@@ -45,7 +45,7 @@ fn key(below: &Path) -> PathBuf {
     key
 }
 
-fn words(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     String::from_utf8_lossy(&[output.stdout.as_slice(), &output.stderr].concat()).into_owned()
 }
 
@@ -61,7 +61,7 @@ fn demo_installs_missing_terraform() {
         command.args(line.split_whitespace()).stdin(Stdio::null()).output().unwrap()
     };
     let demo = signalbox("demo --yes");
-    let said = words(&demo);
+    let said = combined_output(&demo);
     assert!(demo.status.success(), "{said}");
     assert!(said.contains(
         "Terraform is not installed on this machine: downloading the newest version from 127.0.0.1"
@@ -71,21 +71,25 @@ fn demo_installs_missing_terraform() {
         "{said}"
     );
 
-    let archives = || mirror.asked().iter().filter(|path| path.contains(".zip")).count();
+    let archives = || mirror.requests().iter().filter(|path| path.contains(".zip")).count();
     let program =
         home.path().join(".local/share/signalbox/toolchain/terraform").join(&version).join("terraform");
     let installed = signalbox(&format!("terraform install {version}"));
-    assert_eq!(words(&installed), format!("{}\n", program.display()));
+    assert_eq!(combined_output(&installed), format!("{}\n", program.display()));
     assert_eq!(archives(), 1);
-    let listed = words(&signalbox("terraform list"));
+    let listed = combined_output(&signalbox("terraform list"));
     assert_eq!(
         listed.split_whitespace().collect::<Vec<_>>(),
         ["terraform", &version, program.to_str().unwrap()]
     );
-    assert_eq!(words(&signalbox("terraform list --available")), format!("{version}\n"));
+    assert_eq!(combined_output(&signalbox("terraform list --available")), format!("{version}\n"));
     assert!(signalbox(&format!("terraform uninstall {version}")).status.success() && !program.exists());
     let again = signalbox(&format!("terraform uninstall {version}"));
-    assert!(!again.status.success() && words(&again).contains("is not installed"), "{}", words(&again));
+    assert!(
+        !again.status.success() && combined_output(&again).contains("is not installed"),
+        "{}",
+        combined_output(&again)
+    );
 }
 
 /// Starts a daemon without Terraform in `PATH`. Its `engine` block has the mirror, the key and `settings`.
@@ -94,7 +98,7 @@ fn start(setup: Setup, mirror: &Mirror, settings: &str) -> World {
     let setup = setup.block(&format!(
         "engine \"terraform\" {{\n  mirror = \"{url}\"\n  key = file({key:?})\n  {settings}\n}}"
     ));
-    setup.start_in(&[("PATH", path.to_str().unwrap())])
+    setup.start_with_env(&[("PATH", path.to_str().unwrap())])
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -116,7 +120,7 @@ async fn run_installs_required_version() {
         log.contains(&format!("Terraform {version} is not installed yet: downloading it from 127.0.0.1"))
     );
     assert_eq!(
-        mirror.asked().iter().filter(|path| path.contains(".zip")).count(),
+        mirror.requests().iter().filter(|path| path.contains(".zip")).count(),
         1,
         "one download for both"
     );
@@ -135,7 +139,7 @@ async fn run_installs_required_version() {
     let run = world.ends(&run).await;
     let why = run.error().unwrap_or_default();
     assert!(why.contains("there is no release of terraform ~> 9.1"), "{why}");
-    world.assert_nothing_is_left();
+    world.assert_no_leaked_processes();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -192,6 +196,6 @@ fn installs_without_cross_directory_renames() {
         install.output().unwrap()
     });
     let output = restricted.join().unwrap();
-    assert!(output.status.success(), "{}", words(&output));
+    assert!(output.status.success(), "{}", combined_output(&output));
     assert!(Path::new(String::from_utf8(output.stdout).unwrap().trim()).is_file());
 }

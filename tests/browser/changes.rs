@@ -78,7 +78,7 @@ async fn bulk_confirm_highlights_and_skips_replacement() {
     cli(&world, "change show latest --follow", 4);
 
     for (looks, name) in [(PHONE, "phone"), (DESKTOP, "wide")] {
-        let browser = Browser::of(&world, "owner", looks).await;
+        let browser = Browser::signed_in(&world, "owner", looks).await;
         for page in ["workspaces", "changes"] {
             browser.goes_to(&format!("/app/acme/{page}")).await;
             audit(&browser, looks, &format!("many-{page}-{name}")).await;
@@ -89,7 +89,7 @@ async fn bulk_confirm_highlights_and_skips_replacement() {
             .await;
         let fits = "const page = document.documentElement; return page.scrollWidth === page.clientWidth \
             && document.querySelector('.destructive .members').getBoundingClientRect().bottom < innerHeight";
-        assert_eq!(browser.asks(fits).await, true);
+        assert_eq!(browser.eval(fits).await, true);
         audit(&browser, looks, &format!("change-{name}")).await;
         browser.clicks("#confirm summary").await;
         audit(&browser, looks, &format!("change-confirm-{name}")).await;
@@ -110,7 +110,7 @@ async fn graph_updates_live_but_selection_is_fixed() {
         .workspace_with("app", terraform::SIMPLE, |app| app.with(r#"depends_on = ["network"]"#))
         .start();
     cli(&world, "run start * --follow", 4);
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     browser.goes_to("/app/acme/changes").await;
     browser.clicks("#changes a").await;
     browser.clicks("input[aria-label='Select app']").await;

@@ -11,7 +11,7 @@ use fantoccini::{Client, ClientBuilder, Locator};
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, World, http, token, wait_for};
+use crate::support::{WAIT_TIMEOUT, World, http, token, wait_for};
 
 /// A browser session with its own profile.
 pub struct Browser {
@@ -33,14 +33,14 @@ impl Drop for Browser {
 
 /// The browser's window size and JavaScript setting.
 #[derive(Debug, Clone, Copy)]
-pub struct Looks {
+pub struct BrowserOptions {
     pub width: u32,
     pub height: u32,
     pub script: bool,
 }
 
-pub const DESKTOP: Looks = Looks { width: 1280, height: 900, script: true };
-pub const PHONE: Looks = Looks { width: 390, height: 800, script: true };
+pub const DESKTOP: BrowserOptions = BrowserOptions { width: 1280, height: 900, script: true };
+pub const PHONE: BrowserOptions = BrowserOptions { width: 390, height: 800, script: true };
 
 /// Starts chromedriver and returns its port.
 ///
@@ -73,7 +73,7 @@ fn start_chromedriver() -> (Child, u16) {
 
 impl Browser {
     /// Opens a blank window.
-    pub async fn open(world: &World, looks: Looks) -> Self {
+    pub async fn open(world: &World, looks: BrowserOptions) -> Self {
         let (process, port) = start_chromedriver();
         let size = format!("--window-size={},{}", looks.width, looks.height);
         let arguments = [
@@ -103,7 +103,7 @@ impl Browser {
     }
 
     /// Opens a window and signs in as `user`.
-    pub async fn of(world: &World, user: &str, looks: Looks) -> Self {
+    pub async fn signed_in(world: &World, user: &str, looks: BrowserOptions) -> Self {
         let browser = Self::open(world, looks).await;
         browser.goes_to("/app").await;
         browser.types("#token", &token(user)).await;
@@ -176,7 +176,7 @@ impl Browser {
             if read.contains(text) {
                 return;
             }
-            assert!(started.elapsed() < PATIENCE, "{css} does not show {text:?}, but:\n{read}");
+            assert!(started.elapsed() < WAIT_TIMEOUT, "{css} does not show {text:?}, but:\n{read}");
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     }
@@ -187,12 +187,12 @@ impl Browser {
     }
 
     /// Executes `script` and returns its result.
-    pub async fn asks(&self, script: &str) -> Value {
+    pub async fn eval(&self, script: &str) -> Value {
         self.driver.execute(script, Vec::new()).await.expect("it runs")
     }
 
     /// Emulates the `prefers-color-scheme` media feature.
-    pub async fn is_dark(&self, dark: bool) {
+    pub async fn set_dark_mode(&self, dark: bool) {
         let scheme = if dark { "dark" } else { "light" };
         let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
         self.devtools("Emulation.setEmulatedMedia", features).await;
@@ -208,8 +208,8 @@ impl Browser {
     }
 
     /// Takes a full-page screenshot, up to 3,000 pixels tall.
-    pub async fn picture(&self, looks: Looks) -> Vec<u8> {
-        let height = self.asks("return document.documentElement.scrollHeight").await.as_u64().unwrap();
+    pub async fn screenshot(&self, looks: BrowserOptions) -> Vec<u8> {
+        let height = self.eval("return document.documentElement.scrollHeight").await.as_u64().unwrap();
         let size = |height: u64| {
             let is_phone = looks.width < 600;
             json!({ "width": looks.width, "height": height, "deviceScaleFactor": 1, "mobile": is_phone })
@@ -222,7 +222,7 @@ impl Browser {
     }
 
     /// Runs axe-core, and returns each serious or critical violation with its elements.
-    pub async fn faults(&self, axe: &str) -> Vec<String> {
+    pub async fn accessibility_violations(&self, axe: &str) -> Vec<String> {
         self.driver.execute(axe, Vec::new()).await.expect("it is loaded");
         let run = "const done = arguments[0]; axe.run().then((found) => done(found.violations \
             .filter((one) => ['serious', 'critical'].includes(one.impact)) \

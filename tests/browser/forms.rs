@@ -2,11 +2,11 @@
 
 use serde_json::json;
 
-use crate::driver::{Browser, DESKTOP, Looks};
+use crate::driver::{Browser, BrowserOptions, DESKTOP};
 use crate::support::{Setup, World, terraform};
 
 const APP: &str = "/app/acme/workspaces/app";
-const WITHOUT_SCRIPT: Looks = Looks { script: false, ..DESKTOP };
+const WITHOUT_SCRIPT: BrowserOptions = BrowserOptions { script: false, ..DESKTOP };
 
 /// Runs a command as the owner, and returns the ID in its output.
 fn cli(world: &World, arguments: &str) -> String {
@@ -17,7 +17,7 @@ fn cli(world: &World, arguments: &str) -> String {
 
 /// Creates one object of each kind. Returns a name and a path for each distinct page that shows or edits them.
 pub async fn pages(world: &World) -> Vec<(&'static str, String)> {
-    world.makes("organizations/acme/projects", json!({ "name": "Online shop" })).await;
+    world.create("organizations/acme/projects", json!({ "name": "Online shop" })).await;
     cli(
         world,
         "workspace create app --tag frontend --tag environment=production --tag cost-centre=platform-engineering",
@@ -61,7 +61,7 @@ async fn deletes(browser: &Browser, css: &str, expected: &str) {
 #[tokio::test]
 async fn workspace_forms_work_without_javascript() {
     let world = Setup::new().start();
-    let browser = Browser::of(&world, "owner", WITHOUT_SCRIPT).await;
+    let browser = Browser::signed_in(&world, "owner", WITHOUT_SCRIPT).await;
     opens(&browser, "new-workspace", "New workspace").await;
     browser.types("#name", "app").await;
     browser.types("#description", "<b>\"shop\"</b>").await;
@@ -120,7 +120,7 @@ async fn variable_forms_work_only_with_permission() {
     let world = Setup::new().start();
     cli(&world, "workspace create app");
     cli(&world, "team-access set app readers read");
-    let browser = Browser::of(&world, "owner", WITHOUT_SCRIPT).await;
+    let browser = Browser::signed_in(&world, "owner", WITHOUT_SCRIPT).await;
     browser.goes_to(&format!("{APP}/variables/new")).await;
     browser.types("#key", "a b").await;
     browser.types("#value", "\nfirst\nsecond").await;
@@ -176,14 +176,14 @@ async fn live_updates_work_with_20_windows() {
     let run = world.queue("net").await;
     world.cancel(&run).await;
     world.ends(&run).await;
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     // Windows, unlike background tabs, all stay visible and compete for the six connections.
     for _ in 1..20 {
         browser.opens_window("/app/acme/workspaces/net").await;
     }
     browser.types("#user", "nobody\u{e007}").await;
     browser.shows("#runs", "None match").await;
-    browser.goes_to(&crate::of_run(&run)).await;
+    browser.goes_to(&crate::run_path(&run)).await;
     browser.clicks("#retry summary").await;
     browser.clicks("#retry button").await;
     browser.shows("#head", "Retry of").await;

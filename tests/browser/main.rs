@@ -16,7 +16,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use client::{NewRun, Stage};
 use fantoccini::key::Key;
 
-use self::driver::{Browser, DESKTOP, Looks, PHONE};
+use self::driver::{Browser, BrowserOptions, DESKTOP, PHONE};
 use crate::support::{Setup, World, auto_apply, terraform, wait_for};
 
 /// Resolves a file in the Node modules that `just test-browser` installs.
@@ -26,14 +26,14 @@ fn node_module(file: &str) -> PathBuf {
     PathBuf::from(modules).join(file)
 }
 
-fn of_run(run: &client::Run) -> String {
+fn run_path(run: &client::Run) -> String {
     format!("/app/acme/workspaces/net/runs/{}", run.id)
 }
 
 #[tokio::test]
 async fn updates_live_and_confirms_by_mouse() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("app", terraform::SIMPLE).start();
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     browser.shows("#workspaces", "No runs yet").await;
     let run = world.queue("net").await;
     browser.shows("#workspaces tbody tr:first-child", "Needs Confirmation").await;
@@ -46,13 +46,13 @@ async fn updates_live_and_confirms_by_mouse() {
     browser.shows("#head", "Applied").await;
     browser.shows("#moments", "looks right").await;
     browser.shows("#log", "Apply complete!").await;
-    assert_eq!(browser.path().await, of_run(&run));
+    assert_eq!(browser.path().await, run_path(&run));
 }
 
 #[tokio::test]
 async fn starts_and_confirms_run_by_keyboard() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     browser.goes_to("/app/acme/workspaces/net").await;
     browser.types("summary.primary", "\u{e007}").await;
     browser.types("#message", "by hand\u{e007}").await;
@@ -67,12 +67,12 @@ async fn starts_and_confirms_run_by_keyboard() {
 }
 
 /// A test OIDC provider that accepts any email address.
-struct AccountProvider(
+struct OidcProvider(
     Child,
     #[expect(dead_code, reason = "it ends when nobody reads")] Lines<BufReader<ChildStdout>>,
 );
 
-impl Drop for AccountProvider {
+impl Drop for OidcProvider {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -80,7 +80,7 @@ impl Drop for AccountProvider {
 }
 
 /// Starts an OIDC provider with `daemon` as its client, and returns the issuer URL.
-fn account_provider(daemon: &str) -> (AccountProvider, String) {
+fn oidc_provider(daemon: &str) -> (OidcProvider, String) {
     let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/browser/account_provider.mjs");
     let mut provider = Command::new("node")
         .arg(program)
@@ -92,14 +92,14 @@ fn account_provider(daemon: &str) -> (AccountProvider, String) {
         .expect("node is there");
     let mut output = BufReader::new(provider.stdout.take().unwrap()).lines();
     let issuer = output.by_ref().map_while(Result::ok).find(|line| line.starts_with("http://"));
-    (AccountProvider(provider, output), issuer.expect("it says where it listens"))
+    (OidcProvider(provider, output), issuer.expect("it says where it listens"))
 }
 
 #[tokio::test]
 async fn oidc_sign_in_requires_known_verified_email() {
     let users = "user \"ada\" {\n  email = \"ada@example.com\"\n}\nuser \"grace\" {\n  email = \"grace@example.com\"\n}\n\nteam \"sailors\" {\n  members = [\"ada\"]\n}";
     let world = Setup::new().block(users).workspace("net", terraform::SIMPLE).start();
-    let (_provider, issuer) = account_provider(&world.daemon().address);
+    let (_provider, issuer) = oidc_provider(&world.daemon().address);
     let accounts = format!(
         "server {{\n  oidc {{\n    issuer = {issuer:?}\n    client_id = \"signalbox\"\n    client_secret = \"of-the-daemon\"\n  }}"
     );
@@ -167,8 +167,8 @@ async fn terraform_login_redirects_to_local_port() {
 #[tokio::test]
 async fn streams_log_and_cancels_apply() {
     let (world, run, gate) = Setup::new().applying().await;
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
-    browser.goes_to(&of_run(&run)).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
+    browser.goes_to(&run_path(&run)).await;
     browser.shows("#log", "terraform_data.second: Creating...").await;
     browser.clicks("#decide summary").await;
     browser.clicks("#decide form[action$=cancel] button").await;
@@ -189,26 +189,26 @@ resource "terraform_data" "talkative" {
     let world = Setup::new().workspace("net", talkative).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
-    browser.goes_to(&format!("{}/logs/apply", of_run(&run))).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
+    browser.goes_to(&format!("{}/logs/apply", run_path(&run))).await;
     browser.shows("#log", "Apply complete!").await;
     // Request the earlier lines again while the first response is still arriving.
     let impatient = "const text = Response.prototype.text; Response.prototype.text = function () { \
         if (this.url.includes('/part?')) { \
             Response.prototype.text = text; document.querySelector('#log .older').click(); } \
         return text.call(this); }";
-    browser.asks(impatient).await;
+    browser.eval(impatient).await;
     // Scroll up until the last lines are unloaded.
     let up = "const log = document.getElementById('log'); log.scrollTop = 100; log.scrollTop = 0; \
         return !!log.querySelector('.newer')";
-    wait_for("its end is a link", async || browser.asks(up).await.as_bool().filter(|is| *is)).await;
+    wait_for("its end is a link", async || browser.eval(up).await.as_bool().filter(|is| *is)).await;
     // One script, because a pending response would move the link.
     let read = "const lines = [...document.querySelectorAll('#log p')] \
         .flatMap((line) => line.textContent.match(/(?<=: line )\\d+/) ?? []).map(Number); \
         const count = document.getElementById('log').childElementCount; \
         return [count, lines, document.querySelector('#log .newer').getAttribute('href')]";
     let (count, lines, later): (u32, Vec<u32>, String) =
-        serde_json::from_value(browser.asks(read).await).unwrap();
+        serde_json::from_value(browser.eval(read).await).unwrap();
     assert!(count <= 10_000, "{count}");
     assert_eq!(lines.windows(2).find(|pair| pair[0] + 1 != pair[1]), None);
 
@@ -219,7 +219,7 @@ resource "terraform_data" "talkative" {
         const top = line.getBoundingClientRect().top - log.getBoundingClientRect().top; \
         return line.previousElementSibling.matches('p') && [line.textContent, top / log.clientHeight]";
     let (text, position): (String, f64) =
-        wait_for("the earlier lines", async || serde_json::from_value(browser.asks(linked).await).ok()).await;
+        wait_for("the earlier lines", async || serde_json::from_value(browser.eval(linked).await).ok()).await;
     assert!(text.ends_with(&format!("line {}", lines.last().unwrap() + 1)), "{text}");
     assert!((0.0..1.0).contains(&position), "{position}");
 }
@@ -232,8 +232,8 @@ async fn shows_and_overrides_failed_policies() {
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", soft, rego).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Policy Override").await;
-    let browser = Browser::of(&world, "owner", DESKTOP).await;
-    browser.goes_to(&of_run(&run)).await;
+    let browser = Browser::signed_in(&world, "owner", DESKTOP).await;
+    browser.goes_to(&run_path(&run)).await;
     browser.shows("#plan", "nothing is good enough").await;
     browser.clicks("#decide summary.primary").await;
     browser.types("#why-override", "known").await;
@@ -245,14 +245,14 @@ async fn shows_and_overrides_failed_policies() {
 async fn reconnects_after_daemon_restart() {
     let mut world =
         Setup::new().server("listen = \"127.0.0.1:18099\"").workspace("net", terraform::SIMPLE).start();
-    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     world.kill_daemon();
     browser.shows("#connection", "No connection").await;
     world.start_daemon();
     world.queue("net").await;
     browser.shows("#workspaces", "Needs Confirmation").await;
     let is_hidden =
-        async || browser.asks("return document.getElementById('connection').hidden").await.as_bool();
+        async || browser.eval("return document.getElementById('connection').hidden").await.as_bool();
     wait_for("the page has its connection", async || is_hidden().await.filter(|hidden| *hidden)).await;
 }
 
@@ -263,8 +263,8 @@ async fn renders_plan_with_5000_changes() {
     let world = Setup::new().workspace("net", many).start();
     let run = world.queue_as("operator", "net", NewRun { plan_only: Some(true), ..NewRun::default() }).await;
     world.ends(&run).await;
-    let browser = Browser::of(&world, "reader", DESKTOP).await;
-    browser.goes_to(&format!("{}?changes=all", of_run(&run))).await;
+    let browser = Browser::signed_in(&world, "reader", DESKTOP).await;
+    browser.goes_to(&format!("{}?changes=all", run_path(&run))).await;
     assert_eq!(browser.count(".changes > details").await, 5000);
     browser.clicks("#changes-30 summary").await;
     browser.shows("#changes-30 .values", "\"thing 30\"").await;
@@ -297,7 +297,7 @@ output "berths" {
 "#;
 
 /// Starts a world with sample data for every page, and returns the pages' names and paths.
-async fn estate() -> (World, Vec<(&'static str, String)>) {
+async fn populated_world() -> (World, Vec<(&'static str, String)>) {
     let level = |level: &str| {
         format!(
             "policy \"few-berths\" {{\n  query = \"data.p.deny\"\n  enforcement_level = \"{level}\"\n}}\n"
@@ -345,9 +345,9 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
 /// Saves screenshots of all pages to the directory in `SIGNALBOX_PICTURES`.
 #[tokio::test]
 async fn pages_have_no_serious_accessibility_violations() {
-    let (world, pages) = Box::pin(estate()).await;
+    let (world, pages) = Box::pin(populated_world()).await;
     for (looks, name) in [(DESKTOP, "wide"), (PHONE, "phone")] {
-        let browser = Browser::of(&world, "owner", looks).await;
+        let browser = Browser::signed_in(&world, "owner", looks).await;
         for (page, path) in &pages {
             browser.goes_to(path).await;
             audit(&browser, looks, &format!("{page}-{name}")).await;
@@ -356,14 +356,14 @@ async fn pages_have_no_serious_accessibility_violations() {
 }
 
 /// Checks the open page in both color schemes.
-async fn audit(browser: &Browser, looks: Looks, name: &str) {
+async fn audit(browser: &Browser, looks: BrowserOptions, name: &str) {
     let axe = std::fs::read_to_string(node_module("axe-core/axe.min.js")).unwrap();
     for (dark, scheme) in [(true, "dark"), (false, "light")] {
-        browser.is_dark(dark).await;
-        assert_eq!(browser.faults(&axe).await, Vec::<String>::new(), "{name}, {scheme}");
+        browser.set_dark_mode(dark).await;
+        assert_eq!(browser.accessibility_violations(&axe).await, Vec::<String>::new(), "{name}, {scheme}");
         if let Some(pictures) = std::env::var_os("SIGNALBOX_PICTURES").map(PathBuf::from) {
             std::fs::create_dir_all(&pictures).unwrap();
-            std::fs::write(pictures.join(format!("{name}-{scheme}.png")), browser.picture(looks).await)
+            std::fs::write(pictures.join(format!("{name}-{scheme}.png")), browser.screenshot(looks).await)
                 .unwrap();
         }
     }
@@ -375,13 +375,13 @@ async fn pages_fit_phone_width() {
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
     let managed = forms::pages(&world).await.into_iter().map(|(_, path)| path);
-    let browser = Browser::of(&world, "owner", PHONE).await;
+    let browser = Browser::signed_in(&world, "owner", PHONE).await;
     let pages = ["", "/state", "/state/diff", "/variables", "/settings"]
         .map(|page| format!("/app/acme/workspaces/net{page}"));
-    for path in pages.into_iter().chain(managed).chain(["/app/acme/workspaces".to_owned(), of_run(&run)]) {
+    for path in pages.into_iter().chain(managed).chain(["/app/acme/workspaces".to_owned(), run_path(&run)]) {
         browser.goes_to(&path).await;
         let wide = browser
-            .asks("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
+            .eval("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
             .await;
         assert_eq!(wide, 0, "{path}");
     }
@@ -390,20 +390,20 @@ async fn pages_fit_phone_width() {
 #[tokio::test]
 async fn run_workflow_works_without_javascript() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let browser = Browser::of(&world, "operator", Looks { script: false, ..DESKTOP }).await;
+    let browser = Browser::signed_in(&world, "operator", BrowserOptions { script: false, ..DESKTOP }).await;
     browser.goes_to("/app/acme/workspaces/net").await;
     browser.clicks("summary.primary").await;
     browser.types("#message", "no script").await;
     browser.clicks("form[action$=runs] button").await;
     let run = wait_for("a run is there", async || world.workspace("net").await.current_run).await;
     world.reaches(&run, "Needs Confirmation").await;
-    browser.goes_to(&of_run(&run)).await;
+    browser.goes_to(&run_path(&run)).await;
     browser.shows("#plan", "terraform_data.thing").await;
     browser.shows("#log", "Plan: 1 to add").await;
     browser.clicks("#decide summary.primary").await;
     browser.clicks("#decide form[action$=apply] button").await;
     world.reaches(&run, "Applied").await;
-    browser.goes_to(&of_run(&run)).await;
+    browser.goes_to(&run_path(&run)).await;
     browser.shows("#head", "Applied").await;
     assert!(world.log(&run, Stage::Apply).await.contains("Apply complete!"));
 }

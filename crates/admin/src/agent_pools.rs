@@ -38,7 +38,7 @@ impl Admin {
             );
             return Err(Refusal::Invalid { pointer: "", detail });
         }
-        self.discard::<AgentPool>(pool.id).await
+        self.delete_object::<AgentPool>(pool.id).await
     }
 
     /// Replaces a pool's allowed workspaces, allowed projects or excluded workspaces.

@@ -24,6 +24,7 @@ impl Admin {
             return Err(Refusal::Invalid { pointer: BODY, detail: "a comment must not be empty".to_owned() });
         }
         let comment = Comment { by: caller.name(), body, waiver: None };
-        self.keep(Object::new(workspace.organization, run.id, None, comment, self.engine.now())).await
+        self.create_object(Object::new(workspace.organization, run.id, None, comment, self.engine.now()))
+            .await
     }
 }

@@ -26,7 +26,7 @@ impl Admin {
     }
 
     /// Refuses a change after which a workspace would lack one of the file's tags. Tag names have empty values.
-    pub(crate) fn keep_file_tags(
+    pub(crate) fn protect_file_tags(
         &self,
         owner: &str,
         kind: TagKind,
@@ -49,12 +49,12 @@ impl Admin {
     }
 
     /// Refuses to remove tag names from all workspaces if the file sets one of them.
-    pub(crate) fn keep_file_tag_names(
+    pub(crate) fn protect_file_tag_names(
         &self,
         organization: OrganizationId,
         names: &[String],
     ) -> Result<(), Refusal> {
-        if organization != OrganizationId::OF_FILE {
+        if organization != OrganizationId::CONFIG_FILE {
             return Ok(());
         }
         for (labels, place) in self.port().file_managed().labels.values() {
@@ -66,7 +66,7 @@ impl Admin {
     }
 
     /// Refuses to move a workspace out of the project that the file gives it.
-    pub(crate) fn keep_file_project(&self, workspace: &Workspace, to: ProjectId) -> Result<(), Refusal> {
+    pub(crate) fn protect_file_project(&self, workspace: &Workspace, to: ProjectId) -> Result<(), Refusal> {
         match self.port().file_managed().labels.get(&workspace.id.to_string()) {
             Some((labels, place)) if labels.project.is_some_and(|own| own != to) => {
                 Err(read_only(format_args!("the project of the workspace {}", workspace.name), place))

@@ -25,39 +25,39 @@ mod workspaces;
 
 use authz::Principal;
 use engine::{AdminPort, Engine, Refusal};
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{OrganizationId, ProjectId};
 use store::{AuditEvent, Object, Project, Store};
 
-pub use notifications::{NotificationChange, ShownNotification};
+pub use notifications::{NotificationChange, NotificationView};
 pub use oauth_clients::OAuthClientChange;
 pub use policies::{MAX_POLICY, enforcement_level};
-pub use run_tasks::{RunTaskChange, ShownRunTask, TaskAnswer};
+pub use run_tasks::{RunTaskCallback, RunTaskChange, RunTaskView};
 pub use teams::membership_id;
 pub use tokens::TokenRequest;
-pub use variables::{ShownVariable, VariableChange};
+pub use variables::{VariableChange, VariableView};
 pub use workspaces::WorkspaceRequest;
 
 /// Whether a workspace, an organization or a project may have this name.
 ///
 /// # Errors
 /// [`Refusal::Invalid`] if it is empty, too long, or has invalid characters.
-pub fn check_name(name: &str, most: usize) -> Result<(), Refusal> {
+pub fn check_name(name: &str, max: usize) -> Result<(), Refusal> {
     let is_fit = |char: char| char.is_ascii_alphanumeric() || char == '-' || char == '_';
     let detail = if name.is_empty() {
         "a name is required".to_owned()
     } else if !name.chars().all(is_fit) {
         format!("{name:?} is not a name: it may have letters, digits, - and _")
-    } else if name.len() > most {
-        format!("the name has {} characters, and the limit is {most}", name.len())
+    } else if name.len() > max {
+        format!("the name has {} characters, and the limit is {max}", name.len())
     } else {
         return Ok(());
     };
     Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
 }
 
-fn taken(error: store::Error, what: &str) -> Refusal {
+fn map_name_conflict(error: store::Error, what: &str) -> Refusal {
     match error {
         store::Error::Exists(_) => {
             let detail = format!("Name has already been taken: there is another {what} of that name");
@@ -69,7 +69,7 @@ fn taken(error: store::Error, what: &str) -> Refusal {
 }
 
 /// Maps the store's not-found error to [`Refusal::NotFound`].
-fn found<T>(found: Result<T, store::Error>, what: impl FnOnce() -> String) -> Result<T, Refusal> {
+fn or_not_found<T>(found: Result<T, store::Error>, what: impl FnOnce() -> String) -> Result<T, Refusal> {
     match found {
         Err(store::Error::NotFound(_)) => Err(Refusal::not_found(what())),
         found => Ok(found?),
@@ -110,15 +110,15 @@ impl Admin {
         &self,
         caller: Principal<'_>,
         organization: OrganizationId,
-        needs: OrganizationRights,
+        needs: OrganizationPermissionSet,
     ) -> Result<(), Refusal> {
-        let directory = self.engine.directory();
-        let rights = directory.organization_rights(caller, organization);
-        let place = format!("organization {}", directory.organization_name(organization));
-        if rights.contains(needs) {
+        let authorizer = self.engine.authorizer();
+        let permissions = authorizer.organization_permissions(caller, organization);
+        let place = format!("organization {}", authorizer.organization_name(organization));
+        if permissions.contains(needs) {
             Ok(())
-        } else if rights.contains(OrganizationRights::SEE) {
-            Err(Refusal::Forbidden { place, takes: needs.words() })
+        } else if permissions.contains(OrganizationPermissionSet::SEE) {
+            Err(Refusal::Forbidden { scope: place, requires: needs.describe_required_access() })
         } else {
             Err(Refusal::not_found(place))
         }
@@ -132,15 +132,15 @@ impl Admin {
         &self,
         caller: Principal<'_>,
         id: ProjectId,
-        needs: ProjectRights,
+        needs: ProjectPermissionSet,
     ) -> Result<Object<Project>, Refusal> {
-        let project: Object<Project> = found(self.store().object(id).await, || id.described())?;
-        let rights = self.engine.directory().project_rights(caller, project.organization, id);
-        if rights.contains(needs) {
+        let project: Object<Project> = or_not_found(self.store().object(id).await, || id.described())?;
+        let permissions = self.engine.authorizer().project_permissions(caller, project.organization, id);
+        if permissions.contains(needs) {
             Ok(project)
-        } else if rights.contains(ProjectRights::READ) {
+        } else if permissions.contains(ProjectPermissionSet::READ) {
             let place = format!("project {}", project.name());
-            Err(Refusal::Forbidden { place, takes: needs.words().to_owned() })
+            Err(Refusal::Forbidden { scope: place, requires: needs.describe_required_access().to_owned() })
         } else {
             Err(Refusal::not_found(id.described()))
         }

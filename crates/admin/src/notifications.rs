@@ -27,7 +27,7 @@ pub struct NotificationChange {
 
 /// A notification configuration with its URL.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ShownNotification {
+pub struct NotificationView {
     /// The stored configuration.
     pub notification: Object<Notification>,
     /// The webhook URL, reduced to its origin for config file notifications.
@@ -40,16 +40,16 @@ fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
 
 impl Admin {
     /// Loads a notification configuration's URL for display.
-    pub async fn shown_notification(
+    pub async fn notification_view(
         &self,
         notification: Object<Notification>,
-    ) -> Result<ShownNotification, store::Error> {
+    ) -> Result<NotificationView, store::Error> {
         let mut url = self.store().blobs().read_secret(notification.data.url).await?;
         if self.defined_at(notification.id).is_some() {
             // The path may be the operator's secret, which workspace admins must not see.
             url = url.parse::<Url>().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
         }
-        Ok(ShownNotification { notification, url })
+        Ok(NotificationView { notification, url })
     }
 
     /// Creates a notification configuration in a workspace or project, verifying it first if it is enabled.
@@ -76,9 +76,9 @@ impl Admin {
         };
         let new = Object::new(organization, parent.to_string(), Some(name), data, self.engine.now());
         if new.data.enabled {
-            self.try_address(new.id, &new.data).await?;
+            self.verify_notification(new.id, &new.data).await?;
         }
-        self.keep(new).await
+        self.create_object(new).await
     }
 
     /// Updates a notification configuration, verifying it first if it is enabled.
@@ -111,13 +111,13 @@ impl Admin {
             data.triggers = check_triggers(triggers)?;
         }
         if data.enabled {
-            self.try_address(notification.id, &data).await?;
+            self.verify_notification(notification.id, &data).await?;
         }
         let change = move |object: &mut Object<Notification>| {
             (object.name, object.data) = (Some(name), data);
             Ok(())
         };
-        self.alter(notification.id, change).await
+        self.update_object(notification.id, change).await
     }
 
     async fn token(&self, token: Option<&str>) -> Result<Option<store::Digest>, Refusal> {
@@ -131,7 +131,7 @@ impl Admin {
     ///
     /// # Errors
     /// [`Refusal::Undeliverable`] unless the endpoint accepts it.
-    pub async fn try_address(&self, id: NotificationId, data: &Notification) -> Result<(), Refusal> {
+    pub async fn verify_notification(&self, id: NotificationId, data: &Notification) -> Result<(), Refusal> {
         let (body, answer) = self.port().send_test_notification(id, data).await?;
         let (successful, code, words) = (answer.successful, answer.code, answer.body.clone());
         let delivery = Delivery {
@@ -140,9 +140,9 @@ impl Admin {
             body,
             attempts: 1,
             due_at: None,
-            answer: serde_json::to_value(answer).ok(),
+            response: serde_json::to_value(answer).ok(),
         };
-        self.store().delivered(delivery).await?;
+        self.store().record_delivery(delivery).await?;
         let what = match code {
             _ if successful => return Ok(()),
             Some(code) => format!("it responded with the status {code}"),

@@ -60,7 +60,7 @@ impl Admin {
         for (url, pointer) in urls.into_iter().zip(["/data/attributes/http-url", "/data/attributes/api-url"])
         {
             let url = Site::parse_url(url).map_err(|why| invalid(pointer, why))?;
-            self.port().reach().check(&url).await.map_err(|why| invalid(pointer, why))?;
+            self.port().egress_policy().check(&url).await.map_err(|why| invalid(pointer, why))?;
         }
         let name = checked_name(change.name.as_deref().unwrap_or_default())?;
         let [http_url, api_url] = urls.map(str::to_owned);
@@ -69,11 +69,12 @@ impl Admin {
             kind,
             http_url,
             api_url,
-            token: self.hide_secret(TOKEN, change.token.as_deref().unwrap_or_default()).await?,
-            webhook_secret: self.hide_webhook_secret(change).await?,
+            token: self.store_client_secret(TOKEN, change.token.as_deref().unwrap_or_default()).await?,
+            webhook_secret: self.store_webhook_secret(change).await?,
         };
-        let created =
-            self.keep(Object::new(organization, organization, name, data, self.engine.now())).await?;
+        let created = self
+            .create_object(Object::new(organization, organization, name, data, self.engine.now()))
+            .await?;
         self.port().invalidate_automation();
         Ok(created)
     }
@@ -89,18 +90,18 @@ impl Admin {
     ) -> Result<Object<OAuthClient>, Refusal> {
         let name = change.name.as_deref().map(checked_name).transpose()?;
         let token = match &change.token {
-            Some(token) => Some(self.hide_secret(TOKEN, token).await?),
+            Some(token) => Some(self.store_client_secret(TOKEN, token).await?),
             None => None,
         };
         let webhook_secret =
-            change.webhook_secret.is_some().then_some(self.hide_webhook_secret(change).await?);
+            change.webhook_secret.is_some().then_some(self.store_webhook_secret(change).await?);
         let apply = move |client: &mut Object<OAuthClient>| {
             client.name = name.unwrap_or(client.name.take());
             client.data.token = token.unwrap_or(client.data.token);
             client.data.webhook_secret = webhook_secret.unwrap_or(client.data.webhook_secret);
             Ok(())
         };
-        let changed = self.alter(client.id, apply).await?;
+        let changed = self.update_object(client.id, apply).await?;
         self.port().invalidate_automation();
         Ok(changed)
     }
@@ -122,22 +123,24 @@ impl Admin {
             };
             store.change_workspace(workspace.id, None, self.engine.now(), disconnect).await?;
         }
-        self.discard::<OAuthClient>(id).await?;
+        self.delete_object::<OAuthClient>(id).await?;
         self.port().invalidate_automation();
         Ok(())
     }
 
-    async fn hide_secret(&self, pointer: &'static str, text: &str) -> Result<Digest, Refusal> {
+    async fn store_client_secret(&self, pointer: &'static str, text: &str) -> Result<Digest, Refusal> {
         let secret = Secret::new(text).filter(|_| text.len() <= 4096);
         let required = "a secret of one line and at most 4096 bytes is required";
         let secret = secret.ok_or_else(|| invalid(pointer, required))?;
         Ok(self.store().blobs().put_secret(secret.expose()).await?)
     }
 
-    async fn hide_webhook_secret(&self, change: &OAuthClientChange) -> Result<Option<Digest>, Refusal> {
+    async fn store_webhook_secret(&self, change: &OAuthClientChange) -> Result<Option<Digest>, Refusal> {
         match change.webhook_secret.as_deref() {
             None | Some("") => Ok(None),
-            Some(secret) => self.hide_secret("/data/attributes/webhook-secret", secret).await.map(Some),
+            Some(secret) => {
+                self.store_client_secret("/data/attributes/webhook-secret", secret).await.map(Some)
+            }
         }
     }
 }

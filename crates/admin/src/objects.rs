@@ -4,25 +4,25 @@ use engine::Refusal;
 use lifecycle::id::{Id, Kind, OrganizationId, ProjectId, VariableSetId, WorkspaceId};
 use store::{Link, Object, ObjectData, Project, Relink, Token};
 
-use crate::{Admin, found, taken};
+use crate::{Admin, map_name_conflict, or_not_found};
 
 impl Admin {
     /// Keeps a new object.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if the name is taken.
-    pub async fn keep<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Refusal> {
+    pub async fn create_object<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Refusal> {
         let kind = D::Kind::NAME;
-        let made = self.store().create(new).await.map_err(|error| taken(error, kind))?;
-        self.granted::<D>(made.id).await?;
-        Ok(made)
+        let created = self.store().create(new).await.map_err(|error| map_name_conflict(error, kind))?;
+        self.refresh_caches::<D>(created.id).await?;
+        Ok(created)
     }
 
     /// Updates an object.
     ///
     /// # Errors
     /// Any error from `change`, or [`Refusal::Invalid`] if the name is taken.
-    pub async fn alter<D: ObjectData>(
+    pub async fn update_object<D: ObjectData>(
         &self,
         id: Id<D::Kind>,
         change: impl FnOnce(&mut Object<D>) -> Result<(), Refusal> + Send + 'static,
@@ -31,10 +31,10 @@ impl Admin {
         let kind = D::Kind::NAME;
         let changed = self.store().change(id, self.engine.now(), change).await;
         let changed = changed.map_err(|refusal: Refusal| match refusal {
-            Refusal::Failed(error) => taken(error, kind),
+            Refusal::Failed(error) => map_name_conflict(error, kind),
             other => other,
         })?;
-        self.granted::<D>(id).await?;
+        self.refresh_caches::<D>(id).await?;
         if D::KIND == Project::KIND {
             // its workspaces may inherit another execution mode, and local ones follow no repository
             self.port().invalidate_automation();
@@ -43,14 +43,14 @@ impl Admin {
     }
 
     /// Deletes an object and its children.
-    pub async fn discard<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
+    pub async fn delete_object<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         self.refuse_file_managed(id)?;
         self.store().remove(id).await?;
-        self.granted::<D>(id).await
+        self.refresh_caches::<D>(id).await
     }
 
     /// Refreshes the authorizer and other caches after an object was written or deleted.
-    async fn granted<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
+    async fn refresh_caches<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         if D::KIND == Token::KIND {
             self.port().authz().reload_token(id.sibling()).await?;
         } else if D::KIND == store::RunTrigger::KIND {
@@ -72,11 +72,11 @@ impl Admin {
     ) -> Result<ProjectId, Refusal> {
         let what = || format!("workspace or project {id:.64}");
         let (within, project) = if let Ok(workspace) = id.parse::<WorkspaceId>() {
-            let workspace = found(self.store().workspace(workspace).await, what)?;
+            let workspace = or_not_found(self.store().workspace(workspace).await, what)?;
             (workspace.organization, workspace.project)
         } else {
             let project: ProjectId = id.parse().map_err(|_| Refusal::not_found(what()))?;
-            let found: Object<Project> = found(self.store().object(project).await, what)?;
+            let found: Object<Project> = or_not_found(self.store().object(project).await, what)?;
             (found.organization, project)
         };
         if within == organization { Ok(project) } else { Err(Refusal::not_found(what())) }

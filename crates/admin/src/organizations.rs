@@ -3,12 +3,12 @@
 use authz::Principal;
 use config::OWNERS;
 use engine::Refusal;
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{OrganizationId, ProjectId};
 use store::{Object, Organization, Project, Team};
 
-use crate::{Admin, check_name, taken};
+use crate::{Admin, check_name, map_name_conflict};
 
 /// The name of each organization's default project.
 const DEFAULT_PROJECT: &str = "Default Project";
@@ -25,10 +25,10 @@ impl Admin {
         data: Organization,
     ) -> Result<OrganizationId, Refusal> {
         check_name(name, 60)?;
-        self.authorize_in_organization(caller, OrganizationId::OF_FILE, OrganizationRights::OWN)?;
-        let directory = self.engine.directory();
-        if directory.organization_named(name).is_some() {
-            return Err(taken(store::Error::Exists(name.to_owned()), "organization"));
+        self.authorize_in_organization(caller, OrganizationId::CONFIG_FILE, OrganizationPermissionSet::OWN)?;
+        let authorizer = self.engine.authorizer();
+        if authorizer.organization_named(name).is_some() {
+            return Err(map_name_conflict(store::Error::Exists(name.to_owned()), "organization"));
         }
         let (id, now, store) = (OrganizationId::generate(), self.engine.now(), self.store());
         let new = Object { id, ..Object::new(id, "", Some(name.to_owned()), data, now) };
@@ -36,7 +36,7 @@ impl Admin {
         let project = Object { id: id.default_project(), ..project };
         let owners = Object::new(id, id, Some(OWNERS.to_owned()), Team::default(), now);
         let made = store.create_organization(new, project, owners, caller.name()).await;
-        made.map_err(|error| taken(error, "organization"))?;
+        made.map_err(|error| map_name_conflict(error, "organization"))?;
         self.port().authz().reload().await?;
         tracing::info!(target: "engine::manage::organizations", organization = name, by = caller.name(), "made");
         Ok(id)
@@ -52,16 +52,16 @@ impl Admin {
         id: OrganizationId,
         change: impl FnOnce(&mut Object<Organization>) -> Result<(), Refusal> + Send + 'static,
     ) -> Result<(), Refusal> {
-        self.authorize_in_organization(caller, id, OrganizationRights::OWN)?;
-        self.not_of_file(id)?;
-        let (before, directory) =
-            (self.engine.directory().organization_name(id).to_owned(), self.engine.directory());
+        self.authorize_in_organization(caller, id, OrganizationPermissionSet::OWN)?;
+        self.check_organization_api_managed(id)?;
+        let (before, authorizer) =
+            (self.engine.authorizer().organization_name(id).to_owned(), self.engine.authorizer());
         let changed = self.store().change(id, self.engine.now(), move |organization| {
             change(organization)?;
             let name = organization.name();
             check_name(name, 60)?;
-            if name != before && directory.organization_named(name).is_some() {
-                return Err(taken(store::Error::Exists(name.to_owned()), "organization"));
+            if name != before && authorizer.organization_named(name).is_some() {
+                return Err(map_name_conflict(store::Error::Exists(name.to_owned()), "organization"));
             }
             Ok(())
         });
@@ -78,17 +78,20 @@ impl Admin {
         caller: Principal<'_>,
         id: OrganizationId,
     ) -> Result<(), Refusal> {
-        self.authorize_in_organization(caller, id, OrganizationRights::OWN)?;
-        self.not_of_file(id)?;
+        self.authorize_in_organization(caller, id, OrganizationPermissionSet::OWN)?;
+        self.check_organization_api_managed(id)?;
         let mut workspaces = self.store().workspaces().await?;
         workspaces.retain(|workspace| workspace.organization == id && workspace.removed_at.is_none());
         self.port().delete_workspaces(&workspaces).await?;
-        self.store().remove_organization(id).await.map_err(|error| taken(error, "organization"))?;
+        self.store()
+            .remove_organization(id)
+            .await
+            .map_err(|error| map_name_conflict(error, "organization"))?;
         Ok(self.port().authz().reload().await?)
     }
 
-    fn not_of_file(&self, id: OrganizationId) -> Result<(), Refusal> {
-        if id != OrganizationId::OF_FILE {
+    fn check_organization_api_managed(&self, id: OrganizationId) -> Result<(), Refusal> {
+        if id != OrganizationId::CONFIG_FILE {
             return Ok(());
         }
         let config = self.engine.config();
@@ -105,7 +108,7 @@ impl Admin {
     /// # Errors
     /// [`Refusal`]: no right, workspaces that are left, or the default project.
     pub async fn delete_project(&self, caller: Principal<'_>, id: ProjectId) -> Result<(), Refusal> {
-        let project = self.project_for(caller, id, ProjectRights::DELETE).await?;
+        let project = self.project_for(caller, id, ProjectPermissionSet::DELETE).await?;
         self.refuse_file_managed(id)?;
         let refused = |detail: String| Refusal::Invalid { pointer: "", detail };
         if id == project.organization.default_project() {

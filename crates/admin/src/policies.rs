@@ -2,11 +2,11 @@
 
 use authz::Principal;
 use engine::Refusal;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::PolicySetId;
 use store::{Blob, Link, Object, Policy, PolicyKind, PolicySet, PolicySetVersion, Relink};
 
-use crate::{Admin, found};
+use crate::{Admin, or_not_found};
 
 /// The maximum size of a policy, in bytes.
 pub const MAX_POLICY: u64 = 10 << 20;
@@ -25,7 +25,7 @@ impl Admin {
             object.data.code = Some(digest);
             Ok(())
         };
-        self.alter(policy.id, change).await.map(drop)
+        self.update_object(policy.id, change).await.map(drop)
     }
 
     /// Updates the policies in a set.
@@ -42,7 +42,7 @@ impl Admin {
             for id in &policies {
                 let what = || format!("policy {id:.64}");
                 let parsed = id.parse().map_err(|_| Refusal::not_found(what()))?;
-                let policy: Object<Policy> = found(self.store().object(parsed).await, what)?;
+                let policy: Object<Policy> = or_not_found(self.store().object(parsed).await, what)?;
                 if policy.organization != set.organization {
                     return Err(Refusal::not_found(what()));
                 }
@@ -89,10 +89,10 @@ impl Admin {
         archive: Blob,
     ) -> Result<(), Refusal> {
         let by = Principal::parse(&version.data.announced_by);
-        self.authorize_in_organization(by, version.organization, OrganizationRights::MANAGE_POLICIES)?;
+        self.authorize_in_organization(by, version.organization, OrganizationPermissionSet::MANAGE_POLICIES)?;
         let limits = self.port().configuration_limits();
         let examined = tokio::task::spawn_blocking(move || {
-            let found = source::examine(archive.reader(), limits).map_err(|error| error.to_string());
+            let found = source::validate_archive(archive.reader(), limits).map_err(|error| error.to_string());
             (archive, found)
         });
         let (archive, examined) = examined.await.map_err(|error| Refusal::Conflict(error.to_string()))?;
@@ -105,7 +105,7 @@ impl Admin {
                 Err(Refusal::Conflict("this version was already uploaded; create another".to_owned()))
             }
         };
-        self.alter(version.id, fill).await?;
+        self.update_object(version.id, fill).await?;
         let set: PolicySetId =
             version.parent.parse().map_err(|_| Refusal::not_found(version.id.described()))?;
         let id = version.id;
@@ -113,7 +113,7 @@ impl Admin {
             object.data.version = Some(id);
             Ok(())
         };
-        self.alter(set, change).await.map(drop)
+        self.update_object(set, change).await.map(drop)
     }
 }
 

@@ -5,7 +5,7 @@ use lifecycle::id::{OrganizationId, RunTaskId};
 use store::{Object, ObjectFilter, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace, WorkspaceTask};
 
 use crate::notifications::check_url;
-use crate::{Admin, check_name, found};
+use crate::{Admin, check_name, or_not_found};
 
 /// The attributes to set on a run task. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Default)]
@@ -21,12 +21,12 @@ pub struct RunTaskChange {
     /// The HMAC key that signs requests. Empty disables signing.
     pub hmac_key: Option<String>,
     /// The global configuration, and whether it is enabled.
-    pub everywhere: Option<Option<(TaskTerms, bool)>>,
+    pub global_configuration: Option<Option<(TaskTerms, bool)>>,
 }
 
 /// A run task with its URL and attachments.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ShownRunTask {
+pub struct RunTaskView {
     /// The stored task.
     pub task: Object<RunTask>,
     /// The endpoint's URL.
@@ -37,7 +37,7 @@ pub struct ShownRunTask {
 
 /// The body of a run task's callback.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TaskAnswer {
+pub struct RunTaskCallback {
     /// Whether the task is running, has passed or has failed.
     pub status: TaskStatus,
     /// The message to show to users.
@@ -56,11 +56,11 @@ fn by_state(global: Option<(TaskTerms, bool)>) -> (Option<TaskTerms>, Option<Tas
 
 impl Admin {
     /// Loads a run task's URL and attachments for display.
-    pub async fn shown_run_task(&self, task: Object<RunTask>) -> Result<ShownRunTask, store::Error> {
+    pub async fn run_task_view(&self, task: Object<RunTask>) -> Result<RunTaskView, store::Error> {
         let url = self.store().blobs().read_secret(task.data.url).await?;
         let named = ObjectFilter { names: Some(vec![task.id.to_string()]), ..ObjectFilter::default() };
         let attached: Vec<Object<WorkspaceTask>> = self.store().all_matching(&named).await?;
-        Ok(ShownRunTask { task, url, workspace_tasks: attached.into_iter().map(|one| one.id).collect() })
+        Ok(RunTaskView { task, url, workspace_tasks: attached.into_iter().map(|one| one.id).collect() })
     }
 
     /// Creates a run task, verifying its endpoint first if it is enabled.
@@ -75,7 +75,7 @@ impl Admin {
         let name = change.name.clone().unwrap_or_default();
         check_name(&name, 90)?;
         let url = check_url(change.url.as_deref().unwrap_or_default())?.to_owned();
-        let (everywhere, disabled_terms) = by_state(change.everywhere.clone().flatten());
+        let (everywhere, disabled_terms) = by_state(change.global_configuration.clone().flatten());
         let data = RunTask {
             description: change.description.clone().unwrap_or_default(),
             enabled: change.enabled.unwrap_or(true),
@@ -87,7 +87,7 @@ impl Admin {
         if data.enabled {
             self.port().verify_run_task(&url, change.hmac_key.as_deref().unwrap_or_default()).await?;
         }
-        self.keep(Object::new(organization, organization, Some(name), data, self.engine.now())).await
+        self.create_object(Object::new(organization, organization, Some(name), data, self.engine.now())).await
     }
 
     /// Updates a run task, without affecting existing runs. An enabled task is verified again if the request sets its
@@ -113,7 +113,7 @@ impl Admin {
         }
         data.description = change.description.unwrap_or(data.description);
         data.enabled = change.enabled.unwrap_or(data.enabled);
-        if let Some(global) = change.everywhere {
+        if let Some(global) = change.global_configuration {
             (data.everywhere, data.disabled_terms) = by_state(global);
         }
         if data.enabled && is_asked_anew {
@@ -128,7 +128,7 @@ impl Admin {
             (object.name, object.data) = (Some(name), data);
             Ok(())
         };
-        self.alter(task.id, change).await
+        self.update_object(task.id, change).await
     }
 
     async fn hmac_key(&self, key: Option<&str>) -> Result<Option<store::Digest>, Refusal> {
@@ -143,9 +143,9 @@ impl Admin {
         self.refuse_file_managed(id)?;
         let named = ObjectFilter { names: Some(vec![id.to_string()]), ..ObjectFilter::default() };
         for attached in self.store().all_matching::<WorkspaceTask>(&named).await? {
-            self.discard::<WorkspaceTask>(attached.id).await?;
+            self.delete_object::<WorkspaceTask>(attached.id).await?;
         }
-        self.discard::<RunTask>(id).await
+        self.delete_object::<RunTask>(id).await
     }
 
     /// Attaches a run task to a workspace.
@@ -158,14 +158,15 @@ impl Admin {
         task: RunTaskId,
         terms: TaskTerms,
     ) -> Result<Object<WorkspaceTask>, Refusal> {
-        let known: Object<RunTask> = found(self.store().object(task).await, || task.described())?;
+        let known: Object<RunTask> = or_not_found(self.store().object(task).await, || task.described())?;
         if known.organization != workspace.organization {
             return Err(Refusal::not_found(task.described()));
         }
         self.refuse_file_managed(task)?;
         let data = WorkspaceTask { task, terms };
         let name = Some(task.to_string());
-        self.keep(Object::new(workspace.organization, workspace.id, name, data, self.engine.now())).await
+        self.create_object(Object::new(workspace.organization, workspace.id, name, data, self.engine.now()))
+            .await
     }
 
     /// Returns the endpoint URL of a task result.
@@ -177,10 +178,10 @@ impl Admin {
     ///
     /// # Errors
     /// [`Refusal::Conflict`] if the task has already finished or timed out.
-    pub async fn answer_task(
+    pub async fn record_task_callback(
         &self,
         result: &Object<TaskResult>,
-        answer: TaskAnswer,
+        answer: RunTaskCallback,
     ) -> Result<Object<TaskResult>, Refusal> {
         let now = self.engine.now();
         let change = move |object: &mut Object<TaskResult>| {
@@ -197,6 +198,6 @@ impl Admin {
             result.asked_at.get_or_insert(now);
             Ok(())
         };
-        self.alter(result.id, change).await
+        self.update_object(result.id, change).await
     }
 }

@@ -8,10 +8,10 @@ use lifecycle::access::Action;
 use lifecycle::id::WorkspaceId;
 use store::{Object, ObjectFilter, RunTrigger, Workspace};
 
-use crate::{Admin, taken};
+use crate::{Admin, map_name_conflict};
 
 /// The maximum number of source workspaces per workspace.
-const MOST: usize = 20;
+const MAX_SOURCES: usize = 20;
 
 const SOURCEABLE: &str = "/data/relationships/sourceable";
 
@@ -40,14 +40,16 @@ impl Admin {
         }
         let known: Vec<Object<RunTrigger>> =
             self.store().all_matching(&ObjectFilter::within(workspace.id)).await?;
-        if known.len() >= MOST {
-            return Err(invalid(format!("the workspace has reached the limit of {MOST} run triggers")));
+        if known.len() >= MAX_SOURCES {
+            return Err(invalid(format!(
+                "the workspace has reached the limit of {MAX_SOURCES} run triggers"
+            )));
         }
         let (name, data) = (Some(source.id.to_string()), RunTrigger { source: source.id });
         let new = Object::new(workspace.organization, workspace.id, name, data, self.engine.now());
         let created = self.store().create(new).await;
         self.port().invalidate_automation();
-        created.map_err(|error| match taken(error, "run trigger") {
+        created.map_err(|error| match map_name_conflict(error, "run trigger") {
             Refusal::Invalid { .. } => {
                 invalid(format!("runs of {} trigger this workspace already", source.name))
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use authz::team_of_file;
+use authz::config_team_id;
 use engine::Refusal;
 use lifecycle::id::OrganizationId;
 use store::{AuditEvent, AuditResource, Object, ObjectFilter, SignIn, Token};
@@ -20,12 +20,12 @@ impl Admin {
 
     /// Builds the audit event, with the teams joined or left as attributes and the resulting teams as resources.
     fn teams_event(&self, user: &str, sign_in: &SignIn) -> AuditEvent {
-        let directory = self.engine.directory();
-        let before: BTreeSet<&str> = directory.oidc_teams(user).collect();
-        let after: BTreeSet<&str> = directory.teams_through(user, &sign_in.groups).collect();
+        let authorizer = self.engine.authorizer();
+        let before: BTreeSet<&str> = authorizer.oidc_teams(user).collect();
+        let after: BTreeSet<&str> = authorizer.teams_through(user, &sign_in.groups).collect();
         let team = |name: &&str| AuditResource {
             name: Some((*name).to_owned()),
-            ..AuditResource::new(team_of_file(name))
+            ..AuditResource::new(config_team_id(name))
         };
         AuditEvent {
             actor: user.to_owned(),
@@ -47,13 +47,13 @@ impl Admin {
                     object.data = sign_in;
                     Ok(())
                 };
-                self.alter(earlier.id, replace).await.map(drop)
+                self.update_object(earlier.id, replace).await.map(drop)
             }
             None if sign_in.groups.is_empty() => Ok(()),
             None => {
                 let name = Some(email.to_owned());
-                self.keep(Object::new(
-                    OrganizationId::OF_FILE,
+                self.create_object(Object::new(
+                    OrganizationId::CONFIG_FILE,
                     Token::USERS,
                     name,
                     sign_in,

@@ -22,7 +22,7 @@ fn checked_name(name: &str) -> Result<String, Refusal> {
 
 /// Detects common mistakes in a private key. Other values are accepted, because client test suites use placeholders,
 /// and ssh reports an unusable key during the run.
-fn mistaken(value: &str) -> Option<&'static str> {
+fn private_key_error(value: &str) -> Option<&'static str> {
     let value = value.trim();
     let is_public = ["ssh-", "ecdsa-sha2-", "sk-", "-----BEGIN PUBLIC", "---- BEGIN SSH2 PUBLIC"];
     if value.is_empty() {
@@ -50,11 +50,11 @@ impl Admin {
         value: &str,
     ) -> Result<Object<SshKey>, Refusal> {
         let name = checked_name(name)?;
-        if let Some(why) = mistaken(value) {
+        if let Some(why) = private_key_error(value) {
             return Err(invalid("/data/attributes/value", why));
         }
         let data = SshKey { value: self.store().blobs().put_secret(value).await? };
-        self.keep(Object::new(organization, organization, Some(name), data, self.engine.now())).await
+        self.create_object(Object::new(organization, organization, Some(name), data, self.engine.now())).await
     }
 
     /// Renames a key.
@@ -67,7 +67,7 @@ impl Admin {
             object.name = Some(name);
             Ok(())
         };
-        self.alter(key.id, change).await
+        self.update_object(key.id, change).await
     }
 
     /// Removes a key that no workspace uses.
@@ -77,7 +77,7 @@ impl Admin {
     pub async fn delete_ssh_key(&self, key: &Object<SshKey>) -> Result<(), Refusal> {
         let users = self.store().workspaces_with_ssh_key(key.id).await?;
         if users.is_empty() {
-            return self.discard::<SshKey>(key.id).await;
+            return self.delete_object::<SshKey>(key.id).await;
         }
         let names = text::listed(&users, "and");
         Err(Refusal::Conflict(format!("the key is used by {names}; unassign it first")))
@@ -96,10 +96,10 @@ mod tests {
             ("~/.ssh/id_ed25519", "path"),
             ("-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n", "passphrase"),
         ] {
-            assert!(mistaken(value).is_some_and(|words| words.contains(why)), "{value}");
+            assert!(private_key_error(value).is_some_and(|words| words.contains(why)), "{value}");
         }
         assert_eq!(
-            mistaken("-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----"),
+            private_key_error("-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----"),
             None
         );
     }

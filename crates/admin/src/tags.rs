@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use engine::Refusal;
 use lifecycle::id::{OrganizationId, ProjectId, ReservedTagKeyId, WorkspaceId};
-use lifecycle::names::{LONGEST_TAG, check_overrides, is_tag_key};
+use lifecycle::names::{MAX_TAG_BYTES, check_overrides, is_tag_key};
 use store::{Object, ObjectFilter, Relink, ReservedTagKey, TagKind, Workspace};
 
 use crate::Admin;
@@ -24,7 +24,7 @@ impl Admin {
         if let Ok(project) = owner.parse::<ProjectId>() {
             self.refuse_file_managed(project)?;
         }
-        self.keep_file_tags(&owner, TagKind::Binding, &tags, how)?;
+        self.protect_file_tags(&owner, TagKind::Binding, &tags, how)?;
         if how != Relink::Remove
             && let Ok(workspace) = owner.parse::<WorkspaceId>()
         {
@@ -44,7 +44,7 @@ impl Admin {
         names: &BTreeSet<String>,
         how: Relink,
     ) -> Result<(), Refusal> {
-        self.keep_file_tags(&workspace.id.to_string(), TagKind::Name, &without_values(names), how)?;
+        self.protect_file_tags(&workspace.id.to_string(), TagKind::Name, &without_values(names), how)?;
         if how != Relink::Remove {
             self.check_tag_names(workspace.organization, workspace.project, names).await?;
         }
@@ -63,7 +63,7 @@ impl Admin {
 
     /// Removes tag names from every workspace in an organization.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Refusal> {
-        self.keep_file_tag_names(organization, &keys)?;
+        self.protect_file_tag_names(organization, &keys)?;
         Ok(self.store().remove_tags(organization, keys).await?)
     }
 
@@ -105,7 +105,7 @@ impl Admin {
         let key = reservable(key)?;
         let data = ReservedTagKey { disable_overrides };
         let new = Object::new(organization, organization, Some(key), data, self.engine.now());
-        self.keep(new).await.map_err(of_key)
+        self.create_object(new).await.map_err(map_key_conflict)
     }
 
     /// Changes a key that is reserved.
@@ -124,7 +124,7 @@ impl Admin {
             reserved.data = ReservedTagKey { disable_overrides };
             Ok(())
         };
-        self.alter(id, change).await.map_err(of_key)
+        self.update_object(id, change).await.map_err(map_key_conflict)
     }
 }
 
@@ -140,13 +140,13 @@ fn reservable(key: &str) -> Result<String, Refusal> {
         return Ok(key.to_owned());
     }
     let detail = format!(
-        "Key is invalid: a reserved key has 1 to {LONGEST_TAG} characters, and no comma, space or slash among them"
+        "Key is invalid: a reserved key has 1 to {MAX_TAG_BYTES} characters, and no comma, space or slash among them"
     );
     Err(Refusal::Invalid { pointer: KEY, detail })
 }
 
 /// Maps a duplicate-name error to the `key` attribute.
-fn of_key(refusal: Refusal) -> Refusal {
+fn map_key_conflict(refusal: Refusal) -> Refusal {
     match refusal {
         Refusal::Invalid { pointer: "/data/attributes/name", .. } => {
             let detail = "Key has already been taken: it is reserved already".to_owned();

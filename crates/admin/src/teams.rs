@@ -3,13 +3,13 @@
 //! To change a team's organization permissions or members, the caller must hold all of those permissions. As in
 //! Terraform Enterprise, the caller need not hold the team's workspace access.
 
-use authz::{KnownTeam, Principal, organization_rights_of};
+use authz::{KnownTeam, Principal, organization_permissions_of};
 use engine::Refusal;
 use lifecycle::id::{MembershipId, OrganizationId, TeamId};
-use lifecycle::{OrganizationRights, WorkspaceRights};
+use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{Digest, Link, Membership, Object, Relink, Team};
 
-use crate::{Admin, check_name, taken};
+use crate::{Admin, check_name, map_name_conflict};
 
 /// Validates a team name, which may contain inner spaces.
 fn check_team_name(name: &str) -> Result<(), Refusal> {
@@ -25,35 +25,36 @@ impl Admin {
         &self,
         caller: Principal<'_>,
         id: TeamId,
-        needs: OrganizationRights,
+        needs: OrganizationPermissionSet,
     ) -> Result<KnownTeam, Refusal> {
-        let directory = self.engine.directory();
-        let team = directory.team(id).filter(|team| directory.sees_team(caller, team));
+        let authorizer = self.engine.authorizer();
+        let team = authorizer.team(id).filter(|team| authorizer.sees_team(caller, team));
         let team = team.ok_or_else(|| Refusal::not_found(id.described()))?;
         self.authorize_in_organization(caller, team.organization, needs)?;
         Ok(team)
     }
 
     /// Checks that the caller holds all the organization permissions in `given`.
-    fn has_all(
+    fn check_holds_permissions(
         &self,
         caller: Principal<'_>,
         organization: OrganizationId,
-        given: OrganizationRights,
+        given: OrganizationPermissionSet,
     ) -> Result<(), Refusal> {
-        let directory = self.engine.directory();
-        if directory.organization_rights(caller, organization).contains(given) {
+        let authorizer = self.engine.authorizer();
+        if authorizer.organization_permissions(caller, organization).contains(given) {
             return Ok(());
         }
-        let place = format!("organization {}", directory.organization_name(organization));
+        let place = format!("organization {}", authorizer.organization_name(organization));
         Err(Refusal::Forbidden {
-            place,
-            takes: "every permission of the team: users can grant only permissions that they hold".to_owned(),
+            scope: place,
+            requires: "every permission of the team: users can grant only permissions that they hold"
+                .to_owned(),
         })
     }
 
-    fn team_not_in_file(&self, team: &KnownTeam) -> Result<(), Refusal> {
-        if !team.of_file {
+    fn check_team_api_managed(&self, team: &KnownTeam) -> Result<(), Refusal> {
+        if !team.in_config_file {
             return Ok(());
         }
         let config = self.engine.config();
@@ -76,15 +77,15 @@ impl Admin {
     ) -> Result<Object<Team>, Refusal> {
         check_team_name(&name)?;
         self.team_name_is_free(organization, &name)?;
-        self.has_all(caller, organization, organization_rights_of(&name, &data))?;
-        self.keep(Object::new(organization, organization, Some(name), data, self.engine.now())).await
+        self.check_holds_permissions(caller, organization, organization_permissions_of(&name, &data))?;
+        self.create_object(Object::new(organization, organization, Some(name), data, self.engine.now())).await
     }
 
     /// Rejects the name of a config file team.
     fn team_name_is_free(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
         let of_file =
-            organization == OrganizationId::OF_FILE && self.engine.config().teams.contains_key(name);
-        if of_file { Err(taken(store::Error::Exists(name.to_owned()), "team")) } else { Ok(()) }
+            organization == OrganizationId::CONFIG_FILE && self.engine.config().teams.contains_key(name);
+        if of_file { Err(map_name_conflict(store::Error::Exists(name.to_owned()), "team")) } else { Ok(()) }
     }
 
     /// Updates a team.
@@ -98,7 +99,7 @@ impl Admin {
         name: String,
         data: Team,
     ) -> Result<(), Refusal> {
-        self.team_not_in_file(team)?;
+        self.check_team_api_managed(team)?;
         let is_owners = team.name == config::OWNERS;
         if is_owners && name != team.name {
             let detail = "the owners team can't be renamed".to_owned();
@@ -108,12 +109,16 @@ impl Admin {
         if name != team.name {
             self.team_name_is_free(team.organization, &name)?;
         }
-        self.has_all(caller, team.organization, team.rights | organization_rights_of(&name, &data))?;
+        self.check_holds_permissions(
+            caller,
+            team.organization,
+            team.permissions | organization_permissions_of(&name, &data),
+        )?;
         let change = move |object: &mut Object<Team>| {
             (object.name, object.data) = (Some(name), data);
             Ok(())
         };
-        self.alter::<Team>(team.id, change).await.map(drop)
+        self.update_object::<Team>(team.id, change).await.map(drop)
     }
 
     /// Deletes a team, with its access grants and tokens.
@@ -121,12 +126,12 @@ impl Admin {
     /// # Errors
     /// [`Refusal`]: the owners, or a team of the config file.
     pub async fn delete_team(&self, caller: Principal<'_>, team: &KnownTeam) -> Result<(), Refusal> {
-        self.team_not_in_file(team)?;
+        self.check_team_api_managed(team)?;
         if team.name == config::OWNERS {
             return Err(Refusal::Conflict("the owners team can't be deleted".to_owned()));
         }
-        self.has_all(caller, team.organization, team.rights)?;
-        self.discard::<Team>(team.id).await
+        self.check_holds_permissions(caller, team.organization, team.permissions)?;
+        self.delete_object::<Team>(team.id).await
     }
 
     /// Updates a team's members. Each handle is a user name or an invited email address.
@@ -140,28 +145,28 @@ impl Admin {
         handles: Vec<String>,
         how: Relink,
     ) -> Result<(), Refusal> {
-        self.team_not_in_file(team)?;
-        self.has_all(caller, team.organization, team.rights)?;
-        let directory = self.engine.directory();
+        self.check_team_api_managed(team)?;
+        self.check_holds_permissions(caller, team.organization, team.permissions)?;
+        let authorizer = self.engine.authorizer();
         if how == Relink::Remove {
             let left =
-                directory.members_of(team).into_iter().filter(|member| !handles.contains(member)).count();
+                authorizer.members_of(team).into_iter().filter(|member| !handles.contains(member)).count();
             if team.name == config::OWNERS && left == 0 {
                 return Err(Refusal::Conflict(
                     "the organization needs an owner; add another one first".to_owned(),
                 ));
             }
         } else {
-            let members = directory.members(team.organization);
+            let members = authorizer.members(team.organization);
             let is_known =
-                |handle: &&String| directory.user_known_as(handle).is_some() || members.contains(handle);
+                |handle: &&String| authorizer.resolve_user(handle).is_some() || members.contains(handle);
             if let Some(unknown) = handles.iter().find(|handle| !is_known(handle)) {
                 let detail = format!("there is no user {unknown:.64?}: users are in the config file");
                 return Err(Refusal::Invalid { pointer: "/data", detail });
             }
         }
         // Remove a user under both their name and their email address.
-        let both = |handle: String| directory.handles_of(&handle);
+        let both = |handle: String| authorizer.handles_of(&handle);
         let handles =
             if how == Relink::Remove { handles.into_iter().flat_map(both).collect() } else { handles };
         self.relink(Link::Member, team.id, handles, how).await
@@ -173,19 +178,19 @@ impl Admin {
     /// [`Refusal`] for an existing member or an invalid address.
     pub async fn invite(&self, organization: OrganizationId, handle: &str) -> Result<(), Refusal> {
         let handle = handle.trim().to_lowercase();
-        let directory = self.engine.directory();
-        let name = directory.user_known_as(&handle).unwrap_or(&handle).to_owned();
+        let authorizer = self.engine.authorizer();
+        let name = authorizer.resolve_user(&handle).unwrap_or(&handle).to_owned();
         let invalid = |detail: &str| {
             Err(Refusal::Invalid { pointer: "/data/attributes/email", detail: detail.to_owned() })
         };
-        if directory.members(organization).contains(&name) {
+        if authorizer.members(organization).contains(&name) {
             return invalid("Email has already been taken: the user belongs to the organization");
         }
         if name == handle && !handle.contains('@') {
             return invalid("this is neither an email address nor a user name");
         }
         let new = Object::new(organization, organization, Some(handle), Membership {}, self.engine.now());
-        self.keep(new).await.map(drop)
+        self.create_object(new).await.map(drop)
     }
 
     /// Removes a member from the organization and its teams.
@@ -198,19 +203,19 @@ impl Admin {
         organization: OrganizationId,
         handle: &str,
     ) -> Result<(), Refusal> {
-        let directory = self.engine.directory();
-        if organization == OrganizationId::OF_FILE && self.engine.config().users.contains_key(handle) {
+        let authorizer = self.engine.authorizer();
+        if organization == OrganizationId::CONFIG_FILE && self.engine.config().users.contains_key(handle) {
             let file = self.engine.config().file.display().to_string();
             let detail =
                 format!("the user {handle} is defined in the config file; remove them there, at {file}");
             return Err(Refusal::Invalid { pointer: "", detail });
         }
-        for team in directory.teams_in(organization) {
-            if !team.of_file && directory.members_of(&team).iter().any(|member| member == handle) {
+        for team in authorizer.teams_in(organization) {
+            if !team.in_config_file && authorizer.members_of(&team).iter().any(|member| member == handle) {
                 self.change_members(caller, &team, vec![handle.to_owned()], Relink::Remove).await?;
             }
         }
-        let handles = directory.handles_of(handle);
+        let handles = authorizer.handles_of(handle);
         self.store().remove_memberships(organization, handles).await?;
         Ok(self.port().authz().reload().await?)
     }
@@ -219,14 +224,19 @@ impl Admin {
     ///
     /// # Errors
     /// [`Refusal::Forbidden`] if `given` exceeds `own`.
-    pub fn may_give(&self, own: WorkspaceRights, given: WorkspaceRights, place: &str) -> Result<(), Refusal> {
+    pub fn check_grantable(
+        &self,
+        own: WorkspacePermissionSet,
+        given: WorkspacePermissionSet,
+        place: &str,
+    ) -> Result<(), Refusal> {
         if own.contains(given) {
             return Ok(());
         }
         let takes =
             "every permission that the team would get: users can grant only permissions that they hold"
                 .to_owned();
-        Err(Refusal::Forbidden { place: place.to_owned(), takes })
+        Err(Refusal::Forbidden { scope: place.to_owned(), requires: takes })
     }
 }
 

@@ -4,11 +4,11 @@ use authz::{Principal, new_token};
 use engine::Refusal;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{OrganizationId, TokenId};
 use store::{AgentPool, Digest, Object, Token};
 
-use crate::{Admin, found};
+use crate::{Admin, or_not_found};
 
 /// The default token lifetime, as in HCP Terraform. Config file tokens do not expire.
 const TOKEN_YEARS: i64 = 2;
@@ -21,10 +21,10 @@ pub struct TokenRequest {
     /// The expiry time. Defaults to two years from now.
     pub expires_at: Option<Timestamp>,
     /// Whether to revoke the principal's other tokens.
-    pub alone: bool,
+    pub replace_existing: bool,
 }
 
-fn years_after(now: Timestamp) -> Timestamp {
+fn default_expiry(now: Timestamp) -> Timestamp {
     let end = now.to_zoned(TimeZone::UTC).checked_add(TOKEN_YEARS.years());
     end.map_or(Timestamp::MAX, |end| end.timestamp())
 }
@@ -37,7 +37,7 @@ impl Admin {
     pub async fn create_token(
         &self,
         caller: Principal<'_>,
-        whose: Principal<'_>,
+        owner: Principal<'_>,
         request: TokenRequest,
     ) -> Result<(Object<Token>, String), Refusal> {
         let now = self.engine.now();
@@ -45,18 +45,22 @@ impl Admin {
             let detail = "this time is in the past, so the token would never be valid".to_owned();
             return Err(Refusal::Invalid { pointer: "/data/attributes/expired-at", detail });
         }
-        let (organization, parent) = match whose {
+        let (organization, parent) = match owner {
             Principal::Team(team) => {
-                let known =
-                    self.engine.directory().team(team).ok_or_else(|| Refusal::not_found(team.described()))?;
+                let known = self
+                    .engine
+                    .authorizer()
+                    .team(team)
+                    .ok_or_else(|| Refusal::not_found(team.described()))?;
                 (known.organization, team.to_string())
             }
             Principal::Organization(organization) => (organization, organization.to_string()),
             Principal::AgentPool(pool) => {
-                let pool: Object<AgentPool> = found(self.store().object(pool).await, || pool.described())?;
+                let pool: Object<AgentPool> =
+                    or_not_found(self.store().object(pool).await, || pool.described())?;
                 (pool.organization, pool.id.to_string())
             }
-            Principal::User(_) => (OrganizationId::OF_FILE, Token::USERS.to_owned()),
+            Principal::User(_) => (OrganizationId::CONFIG_FILE, Token::USERS.to_owned()),
             Principal::Run(_) | Principal::Task(..) => {
                 return Err(Refusal::not_found("an account that can have tokens".to_owned()));
             }
@@ -64,15 +68,16 @@ impl Admin {
         let secret = new_token().map_err(Refusal::Conflict)?;
         let token = Token {
             digest: Digest::of(secret.as_bytes()),
-            who: whose.name(),
+            who: owner.name(),
             description: request.description,
             created_by: caller.name(),
-            expires_at: Some(request.expires_at.unwrap_or_else(|| years_after(now))),
+            expires_at: Some(request.expires_at.unwrap_or_else(|| default_expiry(now))),
         };
-        let before = if request.alone { self.engine.directory().tokens_of(whose) } else { Vec::new() };
-        let made = self.keep(Object::new(organization, parent, None, token, now)).await?;
+        let before =
+            if request.replace_existing { self.engine.authorizer().tokens_of(owner) } else { Vec::new() };
+        let made = self.create_object(Object::new(organization, parent, None, token, now)).await?;
         for old in before {
-            self.discard::<Token>(old.id).await?;
+            self.delete_object::<Token>(old.id).await?;
         }
         tracing::info!(target: "engine::manage::tokens", of = %made.data.who, by = caller.name(), "a token was created");
         Ok((made, secret))
@@ -84,15 +89,15 @@ impl Admin {
     /// # Errors
     /// [`Refusal::NotFound`].
     pub async fn token_for(&self, caller: Principal<'_>, id: TokenId) -> Result<Object<Token>, Refusal> {
-        let token: Object<Token> = found(self.store().object(id).await, || id.described())?;
-        let (directory, whose) = (self.engine.directory(), Principal::parse(&token.data.who));
+        let token: Object<Token> = or_not_found(self.store().object(id).await, || id.described())?;
+        let (authorizer, owner) = (self.engine.authorizer(), Principal::parse(&token.data.who));
         let manages_pools = || {
-            directory
-                .organization_rights(caller, token.organization)
-                .contains(OrganizationRights::MANAGE_AGENT_POOLS)
+            authorizer
+                .organization_permissions(caller, token.organization)
+                .contains(OrganizationPermissionSet::MANAGE_AGENT_POOLS)
         };
-        if directory.may_manage_tokens_of(caller, whose)
-            || matches!(whose, Principal::AgentPool(_)) && manages_pools()
+        if authorizer.may_manage_tokens_of(caller, owner)
+            || matches!(owner, Principal::AgentPool(_)) && manages_pools()
         {
             Ok(token)
         } else {

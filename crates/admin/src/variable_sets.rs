@@ -2,12 +2,12 @@
 
 use authz::Principal;
 use engine::Refusal;
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{OrganizationId, ProjectId, VariableSetId};
 use store::{Link, Object, Relink, VariableSet};
 
-use crate::{Admin, found};
+use crate::{Admin, or_not_found};
 
 impl Admin {
     /// The variable set, if they may do this with it.
@@ -18,24 +18,24 @@ impl Admin {
         &self,
         caller: Principal<'_>,
         id: VariableSetId,
-        needs: OrganizationRights,
+        needs: OrganizationPermissionSet,
     ) -> Result<Object<VariableSet>, Refusal> {
-        let set: Object<VariableSet> = found(self.store().object(id).await, || id.described())?;
-        let rights = self.engine.directory().variable_set_rights(caller, &set);
-        if rights.contains(needs) {
+        let set: Object<VariableSet> = or_not_found(self.store().object(id).await, || id.described())?;
+        let permissions = self.engine.authorizer().variable_set_permissions(caller, &set);
+        if permissions.contains(needs) {
             Ok(set)
-        } else if rights.contains(OrganizationRights::SEE) {
+        } else if permissions.contains(OrganizationPermissionSet::SEE) {
             // Do not reveal the set's name to a caller who may not read it.
             let place =
-                format!("organization {}", self.engine.directory().organization_name(set.organization));
-            Err(Refusal::Forbidden { place, takes: needs.words() })
+                format!("organization {}", self.engine.authorizer().organization_name(set.organization));
+            Err(Refusal::Forbidden { scope: place, requires: needs.describe_required_access() })
         } else {
             Err(Refusal::not_found(id.described()))
         }
     }
 
     /// Checks that the caller may create variable sets in `project`, or in the organization if that is `None`.
-    pub async fn may_make_variable_set(
+    pub async fn authorize_create_variable_set(
         &self,
         caller: Principal<'_>,
         organization: OrganizationId,
@@ -45,10 +45,10 @@ impl Admin {
             return self.authorize_in_organization(
                 caller,
                 organization,
-                OrganizationRights::MANAGE_VARIABLE_SETS,
+                OrganizationPermissionSet::MANAGE_VARIABLE_SETS,
             );
         };
-        let found = self.project_for(caller, project, ProjectRights::MANAGE_VARIABLE_SETS).await?;
+        let found = self.project_for(caller, project, ProjectPermissionSet::MANAGE_VARIABLE_SETS).await?;
         if found.organization == organization { Ok(()) } else { Err(Refusal::not_found(project.described())) }
     }
 

@@ -30,7 +30,7 @@ pub struct VariableChange {
 
 /// A variable with its sensitive value withheld.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ShownVariable {
+pub struct VariableView {
     /// The variable's ID.
     pub id: VariableId,
     /// The variable's name.
@@ -47,7 +47,7 @@ pub struct ShownVariable {
     pub updated_at: Option<jiff::Timestamp>,
 }
 
-impl From<&Object<Variable>> for ShownVariable {
+impl From<&Object<Variable>> for VariableView {
     fn from(variable: &Object<Variable>) -> Self {
         let Variable { key, category, description, hcl, value } = variable.data.clone();
         let value = match value {
@@ -105,7 +105,7 @@ fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
     }
 }
 
-fn taken(error: Refusal) -> Refusal {
+fn map_key_conflict(error: Refusal) -> Refusal {
     match error {
         Refusal::Invalid { pointer: "/data/attributes/name", .. }
         | Refusal::Failed(store::Error::Exists(_)) => {
@@ -117,16 +117,16 @@ fn taken(error: Refusal) -> Refusal {
 
 impl Admin {
     /// Returns the workspace's own variables, from the API or the config file, sorted by name.
-    pub async fn variables_of(&self, workspace: &Workspace) -> Result<Vec<ShownVariable>, store::Error> {
+    pub async fn variables_of(&self, workspace: &Workspace) -> Result<Vec<VariableView>, store::Error> {
         if workspace.origin == Origin::Api {
             let own: Vec<Object<Variable>> =
                 self.store().all_matching(&ObjectFilter::within(workspace.id)).await?;
-            return Ok(own.iter().map(ShownVariable::from).collect());
+            return Ok(own.iter().map(VariableView::from).collect());
         }
         let config = self.engine.config();
         let Some(of_file) = config.workspaces.get(&workspace.name) else { return Ok(Vec::new()) };
-        let shown = |category, key: &String, hcl, value| ShownVariable {
-            id: of_file_id(workspace, category, key),
+        let shown = |category, key: &String, hcl, value| VariableView {
+            id: config_variable_id(workspace, category, key),
             key: key.clone(),
             category,
             description: String::new(),
@@ -158,7 +158,7 @@ impl Admin {
     pub async fn inherited_variables(
         &self,
         workspace: &Workspace,
-    ) -> Result<Vec<(VariableSetId, ShownVariable)>, store::Error> {
+    ) -> Result<Vec<(VariableSetId, VariableView)>, store::Error> {
         let own = self.variables_of(workspace).await?;
         let own: HashSet<_> = own.into_iter().map(|one| (one.category, one.key)).collect();
         let sets = self.store().variable_sets_of(workspace).await?;
@@ -189,9 +189,11 @@ impl Admin {
         if let Ok(set) = parent.parse::<VariableSetId>() {
             self.refuse_file_managed(set)?;
         }
-        let new = self.changed(None, change).await?;
+        let new = self.apply_variable_change(None, change).await?;
         let name = Some(new.object_name());
-        self.keep(Object::new(organization, parent, name, new, self.engine.now())).await.map_err(taken)
+        self.create_object(Object::new(organization, parent, name, new, self.engine.now()))
+            .await
+            .map_err(map_key_conflict)
     }
 
     /// Updates a variable.
@@ -204,7 +206,7 @@ impl Admin {
         change: VariableChange,
     ) -> Result<Object<Variable>, Refusal> {
         let before = variable.data.clone();
-        let changed = self.changed(Some(&before), change).await?;
+        let changed = self.apply_variable_change(Some(&before), change).await?;
         let change = move |object: &mut Object<Variable>| {
             if object.data != before {
                 return Err(Refusal::Conflict("another request changed the variable; try again".to_owned()));
@@ -212,11 +214,15 @@ impl Admin {
             (object.name, object.data) = (Some(changed.object_name()), changed);
             Ok(())
         };
-        self.alter(variable.id, change).await.map_err(taken)
+        self.update_object(variable.id, change).await.map_err(map_key_conflict)
     }
 
     /// Applies and validates `change`, storing a sensitive value as a blob.
-    async fn changed(&self, before: Option<&Variable>, change: VariableChange) -> Result<Variable, Refusal> {
+    async fn apply_variable_change(
+        &self,
+        before: Option<&Variable>,
+        change: VariableChange,
+    ) -> Result<Variable, Refusal> {
         let known = match before {
             Some(before) => self.store().blobs().variable_value(before).await?,
             None => String::new(),
@@ -253,7 +259,7 @@ impl Admin {
 }
 
 /// Derives a stable ID for a config file variable.
-fn of_file_id(workspace: &Workspace, category: VariableCategory, key: &str) -> VariableId {
+fn config_variable_id(workspace: &Workspace, category: VariableCategory, key: &str) -> VariableId {
     let digest = Digest::of(format!("variable/{}/{}/{key}", workspace.id, category.as_str()).as_bytes());
     VariableId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
 }

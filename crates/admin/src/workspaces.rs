@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use authz::Principal;
 use engine::Refusal;
-use lifecycle::OrganizationRights;
-use lifecycle::access::{Action, ProjectRights};
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::{Action, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
-use store::{NewWorkspace, Origin, Settings, StateKeeper, Workspace};
+use store::{NewWorkspace, Origin, Settings, StateStorage, Workspace};
 
-use crate::{Admin, check_name, taken};
+use crate::{Admin, check_name, map_name_conflict};
 
 /// The attributes of a new workspace.
 #[derive(Debug, Clone, Default)]
@@ -31,7 +31,7 @@ pub struct WorkspaceRequest {
 fn name_refusal(error: store::Error) -> Refusal {
     match error {
         store::Error::Refused(detail) => Refusal::Invalid { pointer: "/data/attributes/name", detail },
-        other => taken(other, "workspace"),
+        other => map_name_conflict(other, "workspace"),
     }
 }
 
@@ -47,15 +47,15 @@ impl Admin {
         request: WorkspaceRequest,
     ) -> Result<Workspace, Refusal> {
         let project = request.project.unwrap_or_else(|| organization.default_project());
-        self.authorize_in_organization(caller, organization, OrganizationRights::SEE)?;
-        let project = self.project_for(caller, project, ProjectRights::CREATE_WORKSPACES).await?;
+        self.authorize_in_organization(caller, organization, OrganizationPermissionSet::SEE)?;
+        let project = self.project_for(caller, project, ProjectPermissionSet::CREATE_WORKSPACES).await?;
         if project.organization != organization {
             return Err(Refusal::not_found(project.id.described()));
         }
         self.check_tags(organization, project.id, &request.tags).await?;
         self.check_tag_names(organization, project.id, &request.tag_names).await?;
         check_name(&request.name, 90)?;
-        self.not_a_name_of_file(organization, &request.name)?;
+        self.check_name_not_in_config(organization, &request.name)?;
         let new = NewWorkspace {
             organization,
             project: project.id,
@@ -66,7 +66,7 @@ impl Admin {
         };
         let made = self.store().create_workspace(new).await.map_err(name_refusal)?;
         self.port().invalidate_automation();
-        if self.engine.directory().knows_projects() {
+        if self.engine.authorizer().has_project_state_sharing() {
             self.port().authz().reload().await?;
         }
         tracing::info!(target: "engine::manage::workspaces", workspace = %made.name, by = caller.name(), "made");
@@ -87,7 +87,7 @@ impl Admin {
         change: impl FnOnce(&mut Workspace, &mut Settings) -> Result<(), Refusal> + Send + 'static,
     ) -> Result<Workspace, Refusal> {
         let workspace = self.engine.workspace_for(caller, id, Action::Manage).await?;
-        self.not_in_file(&workspace)?;
+        self.check_api_managed(&workspace)?;
         let project = match project.filter(|project| *project != workspace.project) {
             Some(project) => self.project_to_move_to(caller, &workspace, project).await?,
             None => workspace.project,
@@ -105,7 +105,7 @@ impl Admin {
                 if workspace.name == before {
                     Ok(())
                 } else {
-                    admin.not_a_name_of_file(workspace.organization, &workspace.name)
+                    admin.check_name_not_in_config(workspace.organization, &workspace.name)
                 }
             });
         let changed = changed.await.map_err(|refusal| match refusal {
@@ -125,9 +125,9 @@ impl Admin {
     }
 
     /// Rejects the name of a config file workspace, which may not be in the store yet.
-    fn not_a_name_of_file(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
-        if organization == OrganizationId::OF_FILE && self.engine.config().workspaces.contains_key(name) {
-            return Err(taken(store::Error::Exists(name.to_owned()), "workspace"));
+    fn check_name_not_in_config(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
+        if organization == OrganizationId::CONFIG_FILE && self.engine.config().workspaces.contains_key(name) {
+            return Err(map_name_conflict(store::Error::Exists(name.to_owned()), "workspace"));
         }
         Ok(())
     }
@@ -136,7 +136,7 @@ impl Admin {
     ///
     /// # Errors
     /// [`Refusal::Invalid`], naming its location in the config file.
-    pub fn not_in_file(&self, workspace: &Workspace) -> Result<(), Refusal> {
+    pub fn check_api_managed(&self, workspace: &Workspace) -> Result<(), Refusal> {
         if workspace.origin == Origin::Api {
             return Ok(());
         }
@@ -167,9 +167,9 @@ impl Admin {
     ) -> Result<(), Refusal> {
         let workspace = self.engine.workspace_for(caller, id, Action::Delete).await?;
         if !workspace.is_deletable() {
-            self.not_in_file(&workspace)?;
+            self.check_api_managed(&workspace)?;
         }
-        if safely || !self.engine.directory().may_force_delete(caller, &workspace) {
+        if safely || !self.engine.authorizer().may_force_delete(caller, &workspace) {
             self.refuse_unless_empty(&workspace).await?;
         }
         self.port().delete_workspaces(std::slice::from_ref(&workspace)).await?;
@@ -184,7 +184,7 @@ impl Admin {
         if workspace.lock.is_some() || !store.queue(workspace.id).await?.is_empty() {
             return Err(Refusal::Conflict("the workspace is locked, or has an unfinished run".to_owned()));
         }
-        if let Some(StateKeeper::Backend(kind)) = &workspace.state_keeper {
+        if let Some(StateStorage::Backend(kind)) = &workspace.state_storage {
             return Err(Refusal::Conflict(format!(
                 "it is not safe to delete the workspace: its backend {kind:?} stores its state, so Signalbox cannot \
                  tell whether it still manages resources"
@@ -220,11 +220,11 @@ impl Admin {
         for id in &workspaces {
             let workspace = self.engine.workspace_for(caller, *id, Action::Move).await?;
             self.project_to_move_to(caller, &workspace, project).await?;
-            self.keep_file_project(&workspace, project)?;
+            self.protect_file_project(&workspace, project)?;
         }
         self.store().move_workspaces(workspaces, project).await?;
         self.port().invalidate_automation();
-        if self.engine.directory().knows_projects() {
+        if self.engine.authorizer().has_project_state_sharing() {
             self.port().authz().reload().await?;
         }
         Ok(())
@@ -237,7 +237,7 @@ impl Admin {
         workspace: &Workspace,
         project: ProjectId,
     ) -> Result<ProjectId, Refusal> {
-        let found = self.project_for(caller, project, ProjectRights::CREATE_WORKSPACES).await?;
+        let found = self.project_for(caller, project, ProjectPermissionSet::CREATE_WORKSPACES).await?;
         if found.organization == workspace.organization {
             Ok(project)
         } else {

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use executor::BoxFuture;
-use runner::protocol::{Grant, News, Poll, Receipt, Report, Ticket};
+use runner::protocol::{Grant, Poll, PollResponse, Receipt, Report, Ticket};
 use runner::transfer::Outgoing;
 
 /// The pending reply to a request.
@@ -13,7 +13,7 @@ pub type Reply<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 /// The agent protocol (docs/internals/agents.md).
 pub trait Daemon: Send + Sync {
     /// Renews leases, and waits for a job or an order.
-    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, News>;
+    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, PollResponse>;
     /// Starts a claimed job.
     fn start(&self, ticket: Ticket) -> Reply<'_, Grant>;
     /// Asks for permission to launch the job, which only one `execution` gets.
@@ -66,12 +66,12 @@ impl Failure {
 }
 
 /// The pause after this many consecutive failures. It stays well below a lease.
-pub(crate) fn pause_after(failures: u32) -> Duration {
+pub(crate) fn backoff(failures: u32) -> Duration {
     Duration::from_millis(100 << failures.min(5))
 }
 
 /// Repeats a request until it succeeds or fails permanently.
-pub(crate) async fn persist<T, F: Future<Output = Result<T, Failure>>>(
+pub(crate) async fn retry_transient<T, F: Future<Output = Result<T, Failure>>>(
     mut request: impl FnMut() -> F,
 ) -> Result<T, Failure> {
     let mut failures = 0;
@@ -83,7 +83,7 @@ pub(crate) async fn persist<T, F: Future<Output = Result<T, Failure>>>(
             Err(error) if error.is_transient() => {}
             done => return done,
         }
-        tokio::time::sleep(pause_after(failures)).await;
+        tokio::time::sleep(backoff(failures)).await;
         failures += 1;
     }
 }

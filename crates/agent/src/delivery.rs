@@ -9,7 +9,7 @@ use runner::transfer::{Executed, JobResult, Outgoing};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::daemon::{Failure, pause_after};
+use crate::daemon::{Failure, backoff};
 use crate::log_sender::LogSender;
 use crate::owner::Shared;
 use crate::status::Activity;
@@ -62,7 +62,7 @@ impl Delivery<'_> {
         };
         let (mut failures, mut retries) = (0, RetryState::default());
         let is_acknowledged = loop {
-            let mut pause = pause_after(failures);
+            let mut pause = backoff(failures);
             match self.send(&mut package).await {
                 Ok(Receipt::Stored) => {
                     tracing::info!("the daemon has stored the result");
@@ -119,7 +119,7 @@ impl Delivery<'_> {
                 return Package::failed(format!("the agent {why}"));
             }
             self.failed(&why, failures).await;
-            sleep(pause_after(failures)).await;
+            sleep(backoff(failures)).await;
             failures += 1;
         }
     }
@@ -161,7 +161,7 @@ impl Delivery<'_> {
         self.shared.status.failed(self.ticket, Activity::Request, &why);
         if self.ticket.stage == Stage::Apply {
             // After a force-cancel, the workspace's next run needs the working directory.
-            self.shared.runner.leave_place(self.ticket.run).await;
+            self.shared.runner.release_workdir(self.ticket.run).await;
         }
     }
 }

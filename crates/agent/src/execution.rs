@@ -10,9 +10,9 @@ use runner::supervisor::{Caller, Request, RetryState, Supervisor, Turn};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use crate::daemon::persist;
+use crate::daemon::retry_transient;
 use crate::execution_id::ExecutionId;
-use crate::owner::{ForJob, Shared};
+use crate::owner::{JobOwner, Shared};
 use crate::status::Activity;
 
 /// The grace period for an apply whose grant is no longer available.
@@ -97,9 +97,9 @@ impl Caller for AgentStage<'_> {
     async fn prepare(&mut self) -> Result<Option<Spec>, StageError> {
         let Self { shared, ticket, grant, .. } = *self;
         let grant =
-            grant.ok_or_else(|| StageError::Impossible("the daemon has withdrawn the job".to_owned()))?;
+            grant.ok_or_else(|| StageError::Permanent("the daemon has withdrawn the job".to_owned()))?;
         if shared.status.is_running(ticket) {
-            return Err(StageError::Impossible(VANISHED.to_owned()));
+            return Err(StageError::Permanent(VANISHED.to_owned()));
         }
         let execution = &mut *self.execution;
         let prepare = async {
@@ -107,7 +107,7 @@ impl Caller for AgentStage<'_> {
             data_dir
                 .remove_earlier(ticket)
                 .map_err(|error| StageError::file("remove earlier claims from", &data_dir.path, &error))?;
-            let spec = shared.runner.prepare(&grant.spec, &ForJob { shared, ticket }).await?;
+            let spec = shared.runner.prepare(&grant.spec, &JobOwner { shared, ticket }).await?;
             // Do this last: after a reboot between here and the launch, the agent cannot prove that nothing ran.
             let execution = &execution
                 .get_or_create()
@@ -115,9 +115,9 @@ impl Caller for AgentStage<'_> {
             let launch = || async {
                 shared.status.track(ticket, Activity::Request, shared.daemon.launch(ticket, execution).await)
             };
-            persist(launch).await.map_err(|failure| {
+            retry_transient(launch).await.map_err(|failure| {
         tracing::warn!("the daemon refused the launch: the run was canceled, or another process with this agent's key has the job");
-        StageError::Impossible(failure.to_string())
+        StageError::Permanent(failure.to_string())
     })?;
             Ok(Some(spec))
         };

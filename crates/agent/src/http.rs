@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderMap, HeaderValue};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
-use runner::protocol::{self, Grant, News, Poll, Receipt, Report, Ticket};
+use runner::protocol::{self, Grant, Poll, PollResponse, Receipt, Report, Ticket};
 use runner::transfer::Outgoing;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
@@ -79,12 +79,12 @@ impl HttpDaemon {
         self.http.request(method, format!("{}{name}", self.base)).timeout(MESSAGE_TIME_LIMIT)
     }
 
-    fn about(&self, ticket: Ticket, method: Method, name: &str) -> RequestBuilder {
+    fn job_request(&self, ticket: Ticket, method: Method, name: &str) -> RequestBuilder {
         self.request(method, name).query(&[("job", ticket.to_string())])
     }
 
     async fn put(&self, ticket: Ticket, name: &str, content: &Outgoing) -> Result<(), Failure> {
-        let request = || self.about(ticket, Method::PUT, name).timeout(FILE_TIME_LIMIT);
+        let request = || self.job_request(ticket, Method::PUT, name).timeout(FILE_TIME_LIMIT);
         stall::retry(|limit| async move { try_upload(request(), content, limit).await.transpose() })
             .await
             .map(drop)
@@ -92,20 +92,18 @@ impl HttpDaemon {
 }
 
 impl Daemon for HttpDaemon {
-    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, News> {
-        Box::pin(json(
-            self.request(Method::POST, "poll").json(poll).timeout(poll.longest_wait() + POLL_MARGIN),
-        ))
+    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, PollResponse> {
+        Box::pin(json(self.request(Method::POST, "poll").json(poll).timeout(poll.max_wait() + POLL_MARGIN)))
     }
 
     fn start(&self, ticket: Ticket) -> Reply<'_, Grant> {
         // The daemon may need to archive a working directory first.
-        let request = move || self.about(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT);
+        let request = move || self.job_request(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT);
         Box::pin(stall::retry(move |limit| stall::watch(limit, || (), json(request()))))
     }
 
     fn launch<'a>(&'a self, ticket: Ticket, execution: &'a str) -> Reply<'a, ()> {
-        let request = self.about(ticket, Method::POST, "launch").query(&[("execution", execution)]);
+        let request = self.job_request(ticket, Method::POST, "launch").query(&[("execution", execution)]);
         Box::pin(async { json::<Ticket>(request).await.map(drop) })
     }
 
@@ -117,7 +115,9 @@ impl Daemon for HttpDaemon {
     ) -> Reply<'a, ()> {
         Box::pin(async move {
             let request = || {
-                self.about(ticket, Method::GET, "file").query(&[("sha256", digest)]).timeout(FILE_TIME_LIMIT)
+                self.job_request(ticket, Method::GET, "file")
+                    .query(&[("sha256", digest)])
+                    .timeout(FILE_TIME_LIMIT)
             };
             let mut response = stall::retry(|limit| stall::watch(limit, || (), send(request()))).await?;
             let stalled = |_| Failure::Transient("a download from the daemon made no progress".to_owned());
@@ -138,11 +138,11 @@ impl Daemon for HttpDaemon {
     }
 
     fn append_log(&self, ticket: Ticket, offset: u64, chunk: Vec<u8>) -> Reply<'_, u64> {
-        Box::pin(json(self.about(ticket, Method::PUT, "log").query(&[("offset", offset)]).body(chunk)))
+        Box::pin(json(self.job_request(ticket, Method::PUT, "log").query(&[("offset", offset)]).body(chunk)))
     }
 
     fn end<'a>(&'a self, ticket: Ticket, report: &'a Report) -> Reply<'a, Receipt> {
-        Box::pin(json(self.about(ticket, Method::POST, "end").json(report)))
+        Box::pin(json(self.job_request(ticket, Method::POST, "end").json(report)))
     }
 }
 

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use lifecycle::Stage;
 use runner::protocol::{Order, Ticket};
-use runner::run_files::open_own;
+use runner::run_files::open_optional;
 use runner::{Log, RunDir, Secrets};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::checkpoint;
-use crate::daemon::{Failure, pause_after, persist};
+use crate::daemon::{Failure, backoff, retry_transient};
 use crate::delivery::{Cleanup, Delivery};
 use crate::execution::execute;
 use crate::execution_id::ExecutionId;
@@ -37,13 +37,13 @@ pub(crate) async fn run(
     };
     shared.status.clear(ticket);
     let run_dir = shared.runner.run_dir(ticket.run);
-    if cleanup == Cleanup::Retain || run_dir.is_work_kept() {
+    if cleanup == Cleanup::Retain || run_dir.is_workdir_retained() {
         tracing::error!(directory = %run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
     }
     // Until this succeeds, the job occupies its workspace's working directory.
     for failures in 0_u32.. {
         let Err(error) = clean_up(shared.clone(), ticket, cleanup).await else { break };
-        let is_transient = files::can_pass(&error) || shared.data_dir.problem().is_some();
+        let is_transient = files::is_transient(&error) || shared.data_dir.problem().is_some();
         if !is_transient || *shared.stopping.borrow() {
             tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
             break;
@@ -51,7 +51,7 @@ pub(crate) async fn run(
         if failures.is_multiple_of(20) {
             tracing::warn!(%error, "cannot delete the job's files; retrying");
         }
-        sleep(pause_after(failures)).await;
+        sleep(backoff(failures)).await;
     }
     Ok(())
 }
@@ -64,7 +64,7 @@ async fn complete(
 ) -> Result<Cleanup, Failure> {
     let start =
         || async { shared.status.track(ticket, Activity::Request, shared.daemon.start(ticket).await) };
-    let grant = match persist(start).await {
+    let grant = match retry_transient(start).await {
         Ok(grant) => Some(grant),
         Err(Failure::Withdrawn) => None,
         Err(failure) => return Err(failure),
@@ -80,7 +80,7 @@ async fn complete(
         loop {
             sleep(LOG_INTERVAL).await;
             if log.send(&*shared.daemon, false).await.is_err() {
-                sleep(pause_after(3)).await;
+                sleep(backoff(3)).await;
             }
         }
     };
@@ -117,7 +117,7 @@ fn note_eviction(run_dir: &RunDir, stage: Stage) {
 /// The end of the plan's log, from its last error on.
 fn last_plan_error(run_dir: &RunDir) -> Option<String> {
     const TAIL: u64 = 4096;
-    let log = Log::from(open_own(&run_dir.log(Stage::Plan)).ok()??);
+    let log = Log::from(open_optional(&run_dir.log(Stage::Plan)).ok()??);
     let tail = log.read(log.len(true).ok()?.saturating_sub(TAIL), TAIL).ok()?;
     Some(String::from_utf8_lossy(&tail).rsplit_once("Error: ")?.1.to_owned())
 }
@@ -127,10 +127,10 @@ async fn clean_up(shared: Arc<Shared>, ticket: Ticket, cleanup: Cleanup) -> io::
     let run_dir = shared.runner.run_dir(ticket.run);
     // An execution that could never be observed may have no directory.
     if cleanup == Cleanup::Retain && run_dir.root().try_exists()? {
-        run_dir.keep_work()?;
+        run_dir.retain_workdir()?;
     }
     shared.data_dir.mark_finished(ticket)?;
-    shared.runner.leave_place(ticket.run).await;
+    shared.runner.release_workdir(ticket.run).await;
     let remove = move || run_dir.discard().and_then(|()| shared.data_dir.remove(ticket));
     tokio::task::spawn_blocking(remove).await.map_err(io::Error::other).flatten()
 }

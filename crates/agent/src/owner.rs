@@ -33,7 +33,7 @@ pub(crate) struct Shared {
 }
 
 /// The owner of the runner for one job.
-pub(crate) struct ForJob<'a> {
+pub(crate) struct JobOwner<'a> {
     pub(crate) shared: &'a Shared,
     pub(crate) ticket: Ticket,
 }
@@ -51,7 +51,7 @@ impl Cipher for Unencrypted {
     }
 }
 
-impl Owner for ForJob<'_> {
+impl Owner for JobOwner<'_> {
     fn cipher(&self) -> &impl Cipher {
         &Unencrypted
     }
@@ -61,13 +61,13 @@ impl Owner for ForJob<'_> {
         let mut file = Incoming::begin(&run_dir)?;
         self.shared.daemon.download(self.ticket, digest, &mut file).await.map_err(
             |failure| match failure {
-                Failure::Transient(why) => StageError::NotNow(why),
-                other => StageError::Impossible(other.to_string()),
+                Failure::Transient(why) => StageError::Transient(why),
+                other => StageError::Permanent(other.to_string()),
             },
         )?;
         let id = file.finish(false)?;
         if id.as_str() != digest {
-            return Err(StageError::NotNow(format!("the download of {digest} has another checksum")));
+            return Err(StageError::Transient(format!("the download of {digest} has another checksum")));
         }
         copy.parent().map(create_directory).transpose()?;
         std::fs::rename(id.path(&run_dir), &copy)
@@ -75,7 +75,7 @@ impl Owner for ForJob<'_> {
         Ok(copy)
     }
 
-    async fn is_over(&self, run: RunId) -> Result<bool, StageError> {
+    async fn is_finished(&self, run: RunId) -> Result<bool, StageError> {
         let data_dir = &self.shared.data_dir;
         let tickets = data_dir.tickets().map_err(|error| StageError::file("read", &data_dir.path, &error))?;
         Ok(tickets.iter().all(|ticket| ticket.run != run))

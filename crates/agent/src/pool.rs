@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lifecycle::job::{Availability, LEASE};
-use runner::protocol::{News, Order, Poll, Ticket};
+use runner::protocol::{Order, Poll, PollResponse, Ticket};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::Instant;
 
-use crate::daemon::{Failure, pause_after};
+use crate::daemon::{Failure, backoff};
 use crate::error::Error;
 use crate::owner::Shared;
 use crate::setup::{Options, open};
 use crate::{checkpoint, job};
 
 /// The timeout for the agent's final requests at shutdown.
-const FAREWELL_TIME_LIMIT: Duration = Duration::from_secs(3);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 struct PoolAgent {
     shared: Arc<Shared>,
@@ -43,13 +43,13 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
         let is_draining = agent.poll.availability == Availability::Draining;
         if is_draining && agent.claims.is_empty() {
             let farewell = Poll { availability: Availability::Exited, wait: false, ..agent.message() };
-            let _ = tokio::time::timeout(FAREWELL_TIME_LIMIT, agent.shared.daemon.poll(&farewell)).await;
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, agent.shared.daemon.poll(&farewell)).await;
             return Ok(());
         }
         let (message, shared) = (agent.message(), agent.shared.clone());
         let poll = async {
             if failures > 0 {
-                tokio::time::sleep(pause_after(failures)).await;
+                tokio::time::sleep(backoff(failures)).await;
             }
             shared.daemon.poll(&message).await
         };
@@ -135,10 +135,10 @@ impl PoolAgent {
             let shared = self.shared.clone();
             uploads.spawn(async move { checkpoint::send(&shared, ticket, &mut None).await });
         }
-        let _ = tokio::time::timeout(FAREWELL_TIME_LIMIT, uploads.join_all()).await;
+        let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, uploads.join_all()).await;
     }
 
-    fn receive(&mut self, news: News) {
+    fn receive(&mut self, news: PollResponse) {
         if !std::mem::replace(&mut self.poll.wait, true) {
             tracing::info!(name = self.poll.name, slots = self.poll.slots, "connected to the daemon");
         }
@@ -187,7 +187,7 @@ impl PoolAgent {
             Err(error) => {
                 tracing::error!(%error, "a job's task failed; restarting it");
                 self.running.remove(&error.id());
-                tokio::time::sleep(pause_after(3)).await;
+                tokio::time::sleep(backoff(3)).await;
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ use lifecycle::Stage;
 use runner::protocol::{Order, Poll, Ticket};
 use tokio::sync::{mpsc, watch};
 
-use crate::daemon::{Daemon, Failure, pause_after, persist};
+use crate::daemon::{Daemon, Failure, backoff, retry_transient};
 use crate::error::Error;
 use crate::job;
 use crate::owner::Shared;
@@ -62,7 +62,7 @@ pub async fn run_single(
 }
 
 async fn claim(daemon: &dyn Daemon, poll: &Poll) -> Result<Ticket, Error> {
-    let why = match persist(|| daemon.poll(poll)).await.map(|news| news.claimed) {
+    let why = match retry_transient(|| daemon.poll(poll)).await.map(|news| news.claimed) {
         Ok(Some(ticket)) => return Ok(ticket),
         Ok(None) => "the daemon has no job for this token; --single-job needs a job's token".to_owned(),
         Err(Failure::Withdrawn) => "another pod has claimed this job, so this one does nothing".to_owned(),
@@ -85,14 +85,14 @@ async fn follow_orders(
     loop {
         let poll = Poll { jobs: vec![(ticket, *orders.borrow())], wait: true, ..poll.clone() };
         let poll = shared.status.add_to(poll);
-        match persist(|| shared.daemon.poll(&poll)).await {
+        match retry_transient(|| shared.daemon.poll(&poll)).await {
             Ok(news) => news.orders.into_iter().for_each(|(_, order)| raise(orders, order)),
             Err(_) => {
                 // An apply finishes even if the daemon no longer knows the job.
                 if ticket.stage == Stage::Plan {
                     raise(orders, Order::Kill);
                 }
-                tokio::time::sleep(pause_after(5)).await;
+                tokio::time::sleep(backoff(5)).await;
             }
         }
     }

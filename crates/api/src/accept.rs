@@ -23,10 +23,10 @@ pub async fn accept_each<F>(
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    let most = connection_limit();
-    let slots = Arc::new(Semaphore::new(most));
+    let max = connection_limit();
+    let slots = Arc::new(Semaphore::new(max));
     loop {
-        let slot = slot(&slots, most).await;
+        let slot = slot(&slots, max).await;
         let (stream, _) = accept(listener).await;
         let handled = handle(stream);
         tokio::spawn(async move {
@@ -38,17 +38,17 @@ where
 
 /// How many connections this process may have open.
 pub(crate) fn connection_limit() -> usize {
-    most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current)
+    max_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current)
 }
 
 /// Derives the connection limit from the file descriptor limit (`None` is unlimited).
 ///
 /// Each connection may also hold a log file open. Some descriptors are reserved for the database, blobs and executor
 /// sockets.
-fn most_connections(descriptors: Option<u64>) -> usize {
-    const OWN: u64 = 256;
-    let most = descriptors.map_or(u64::MAX, |descriptors| descriptors.saturating_sub(OWN) / 2);
-    usize::try_from(most.clamp(32, 4096)).unwrap_or(4096)
+fn max_connections(descriptors: Option<u64>) -> usize {
+    const RESERVED: u64 = 256;
+    let max = descriptors.map_or(u64::MAX, |descriptors| descriptors.saturating_sub(RESERVED) / 2);
+    usize::try_from(max.clamp(32, 4096)).unwrap_or(4096)
 }
 
 /// Waits for a connection slot. Returns `None` only if the semaphore is closed, which never happens.
@@ -99,9 +99,9 @@ mod tests {
 
     #[test]
     fn connection_limit_reserves_descriptors() {
-        assert_eq!(most_connections(Some(1024)), 384);
-        assert_eq!(most_connections(Some(100)), 32);
-        assert_eq!(most_connections(Some(1 << 20)), 4096);
-        assert_eq!(most_connections(None), 4096);
+        assert_eq!(max_connections(Some(1024)), 384);
+        assert_eq!(max_connections(Some(100)), 32);
+        assert_eq!(max_connections(Some(1 << 20)), 4096);
+        assert_eq!(max_connections(None), 4096);
     }
 }

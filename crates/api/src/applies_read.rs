@@ -13,7 +13,7 @@ use lifecycle::{Stage, State};
 use store::Run;
 
 /// The maximum time for which a failed apply is reported as `applying`.
-const PATIENCE: SignedDuration = SignedDuration::from_secs(20);
+const LOG_READ_TIMEOUT: SignedDuration = SignedDuration::from_secs(20);
 
 /// The runs whose apply log was recently read to the end.
 #[derive(Debug, Default)]
@@ -21,10 +21,10 @@ pub(crate) struct AppliesRead(Mutex<HashMap<RunId, Timestamp>>);
 
 impl AppliesRead {
     /// Records that a client read a log to the end.
-    pub(crate) fn note(&self, run: &Run, stage: Stage, now: Timestamp) {
-        if stage == Stage::Apply && ended_lately(run, now) {
+    pub(crate) fn mark_read(&self, run: &Run, stage: Stage, now: Timestamp) {
+        if stage == Stage::Apply && failed_recently(run, now) {
             let mut read = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            read.retain(|_, at| now.duration_since(*at) < PATIENCE);
+            read.retain(|_, at| now.duration_since(*at) < LOG_READ_TIMEOUT);
             read.insert(run.id, now);
         }
     }
@@ -32,7 +32,7 @@ impl AppliesRead {
     /// Returns whether this client should still see the run as `applying`.
     pub(crate) fn is_awaited(&self, run: &Run, headers: &HeaderMap, now: Timestamp) -> bool {
         has_cloud_block(headers)
-            && ended_lately(run, now)
+            && failed_recently(run, now)
             && !self.0.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&run.id)
     }
 }
@@ -47,6 +47,6 @@ pub(crate) fn has_cloud_block(headers: &HeaderMap) -> bool {
     headers.get("x-terraform-integration").is_some_and(|value| value == "cloud")
 }
 
-fn ended_lately(run: &Run, now: Timestamp) -> bool {
-    matches!(run.state, State::ApplyErrored) && now.duration_since(run.state_changed_at) < PATIENCE
+fn failed_recently(run: &Run, now: Timestamp) -> bool {
+    matches!(run.state, State::ApplyErrored) && now.duration_since(run.state_changed_at) < LOG_READ_TIMEOUT
 }

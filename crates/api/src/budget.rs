@@ -17,13 +17,13 @@ const TOTAL: u64 = 64 << 20;
 /// The size of a permit.
 const UNIT: u64 = 1024;
 /// How long a request waits for a share.
-const PATIENCE: Duration = Duration::from_secs(30);
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A semaphore over the memory available to requests.
 #[derive(Clone)]
 pub(crate) struct Budget {
     permits: Arc<Semaphore>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// A reservation from the [`Budget`], released on drop.
@@ -41,12 +41,12 @@ pub(crate) async fn request<F: Future>(work: F) -> F::Output {
 
 impl Default for Budget {
     fn default() -> Self {
-        Self::new(PATIENCE)
+        Self::new(ACQUIRE_TIMEOUT)
     }
 }
 
 /// Releases the current request's shares early.
-pub(crate) fn give_back() {
+pub(crate) fn release() {
     let _ = HELD.try_with(|held| held.borrow_mut().clear());
 }
 
@@ -55,9 +55,9 @@ fn units(bytes: u64) -> u32 {
 }
 
 impl Budget {
-    fn new(patience: Duration) -> Self {
+    fn new(timeout: Duration) -> Self {
         let all = usize::try_from(TOTAL / UNIT).unwrap_or(usize::MAX);
-        Self { permits: Arc::new(Semaphore::new(all)), patience }
+        Self { permits: Arc::new(Semaphore::new(all)), timeout }
     }
 
     /// Reserves `bytes`, capped at the whole budget.
@@ -73,8 +73,7 @@ impl Budget {
                 "the response would be too large; use a smaller page[size], or leave out include",
             ));
         }
-        let taken =
-            tokio::time::timeout(self.patience, self.permits.clone().acquire_many_owned(wanted)).await;
+        let taken = tokio::time::timeout(self.timeout, self.permits.clone().acquire_many_owned(wanted)).await;
         match taken {
             Ok(Ok(permit)) => Ok(Share(permit)),
             Ok(Err(_)) | Err(_) => Err(ApiError::busy()),
@@ -84,7 +83,7 @@ impl Budget {
 
 impl Share {
     /// Shrinks the share to `bytes` and holds it until the response is built.
-    pub(crate) fn keep(mut self, bytes: u64) {
+    pub(crate) fn hold(mut self, bytes: u64) {
         let more = self.0.num_permits().saturating_sub(units(bytes) as usize);
         drop(self.0.split(more));
         // Outside a request, the share is released immediately.
@@ -100,12 +99,12 @@ mod tests {
     async fn share_is_released_when_request_ends() {
         let budget = Budget::new(Duration::from_millis(10));
         request(async {
-            budget.take(10 * TOTAL).await.unwrap().keep(TOTAL / 2);
+            budget.take(10 * TOTAL).await.unwrap().hold(TOTAL / 2);
             assert_eq!(request(budget.take(TOTAL)).await.err(), Some(ApiError::busy()));
             assert!(request(budget.take(TOTAL / 2)).await.is_ok());
             // Waiting would deadlock on the request's own share.
             assert_eq!(budget.take(TOTAL).await.err().map(|error| error.status().as_u16()), Some(422));
-            give_back();
+            release();
             assert!(budget.take(TOTAL).await.is_ok());
         })
         .await;

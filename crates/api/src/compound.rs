@@ -43,12 +43,12 @@ pub(crate) const RUN_INCLUDES: [&str; 9] = [
 
 /// The includes requested under a prefix such as `current_run.`.
 #[derive(Clone, Copy)]
-struct Wanted<'a> {
+struct PrefixedInclude<'a> {
     include: &'a Include,
     prefix: &'a str,
 }
 
-impl Wanted<'_> {
+impl PrefixedInclude<'_> {
     fn has(self, name: &str) -> bool {
         self.include.has(&format!("{}{name}", self.prefix))
     }
@@ -60,7 +60,7 @@ impl Wanted<'_> {
 
 /// Preloaded data for rendering runs.
 #[derive(Default)]
-struct BesideRuns {
+struct RunContext {
     variables: HashMap<RunId, Vec<lifecycle::RunVariable>>,
     queue: Arc<OrgQueue>,
     workflows: HashMap<RunId, run::Workflow>,
@@ -68,18 +68,18 @@ struct BesideRuns {
     events: HashMap<RunId, Vec<RunEventId>>,
     states: HashMap<RunId, Vec<StateVersionId>>,
     configurations: HashMap<ConfigurationVersionId, ConfigurationVersion>,
-    workspaces: BesideWorkspaces,
+    workspaces: WorkspaceContext,
 }
 
 /// Identifiers of included resources, to be added to each workspace's relationships.
 #[derive(Default)]
-struct Along {
+struct IncludedIds {
     outputs: HashMap<WorkspaceId, Vec<Identifier>>,
     tags: HashMap<WorkspaceId, Vec<Identifier>>,
 }
 
-impl Along {
-    fn name_in(&mut self, workspace: WorkspaceId, document: &mut wire::Workspace) {
+impl IncludedIds {
+    fn link_from(&mut self, workspace: WorkspaceId, document: &mut wire::Workspace) {
         let relationships = &mut document.relationships;
         if let Some(outputs) = self.outputs.remove(&workspace) {
             let path = format!("/api/v2/workspaces/{workspace}/current-state-version-outputs");
@@ -93,7 +93,7 @@ impl Along {
 
 /// Preloaded data for rendering workspaces.
 #[derive(Default)]
-struct BesideWorkspaces {
+struct WorkspaceContext {
     current: HashMap<WorkspaceId, Run>,
     /// The current uploaded version or, for a workspace with a source, the version that its current run fetched.
     configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
@@ -110,13 +110,13 @@ impl Reader {
         workspace: &Workspace,
         include: &Include,
     ) -> Result<One<RunAttributes>> {
-        let wanted = Wanted { include, prefix: "" };
+        let wanted = PrefixedInclude { include, prefix: "" };
         let history = self.history(run).await?;
-        let mut beside = self.beside_runs(&[(run, workspace)], wanted, false).await?;
-        beside.events.insert(run.id, history.events.clone());
+        let mut context = self.load_run_context(&[(run, workspace)], wanted, false).await?;
+        context.events.insert(run.id, history.events.clone());
         let mut included = Included::default();
-        self.include_run(run, workspace, wanted, &beside, &mut included);
-        let mut document = self.run_with(run, workspace, &beside);
+        self.include_run(run, workspace, wanted, &context, &mut included);
+        let mut document = self.run_with(run, workspace, &context);
         document.relationships.comments = Relationship::many(history.comments.clone());
         if run.facts.tasks != TaskStages::NONE
             || self.user.policies(workspace)
@@ -135,32 +135,33 @@ impl Reader {
     }
 
     async fn history(&self, run: &Run) -> Result<Arc<History>> {
-        const FEW: usize = 100;
+        const MAX_CACHED_COMMENTS: usize = 100;
         let store = self.api.store();
         let read = async {
             let comments = store.all_matching(&ObjectFilter::within(run.id)).await?;
             Ok(History::of(run.id, &store.journal(run.id).await?, &comments))
         };
-        let from =
-            |history: &History| (history.comments.len() <= FEW).then_some(Extent::Workspace(run.workspace));
+        let from = |history: &History| {
+            (history.comments.len() <= MAX_CACHED_COMMENTS).then_some(Extent::Workspace(run.workspace))
+        };
         self.api.histories().get(store, run.id, read, from).await
     }
 
     /// Builds a run resource with its event IDs, without includes.
     pub(crate) async fn run_resource(&self, run: &Run, workspace: &Workspace) -> Result<wire::Run> {
         let nothing = Include::default();
-        let wanted = Wanted { include: &nothing, prefix: "" };
-        let beside = self.beside_runs(&[(run, workspace)], wanted, true).await?;
-        Ok(self.run_with(run, workspace, &beside))
+        let wanted = PrefixedInclude { include: &nothing, prefix: "" };
+        let context = self.load_run_context(&[(run, workspace)], wanted, true).await?;
+        Ok(self.run_with(run, workspace, &context))
     }
 
     /// Builds a workspace resource without includes.
     pub(crate) async fn workspace_resource(&self, workspace: &Workspace) -> Result<wire::Workspace> {
-        Ok(self.workspace_with(workspace, &self.beside_workspaces(&[workspace]).await?))
+        Ok(self.workspace_with(workspace, &self.load_workspace_context(&[workspace]).await?))
     }
 
     /// Adds a run to `included`, along with the includes requested under `prefix`.
-    pub(crate) async fn run_along(
+    pub(crate) async fn add_included_run(
         &self,
         run: &Run,
         workspace: &Workspace,
@@ -168,10 +169,10 @@ impl Reader {
         prefix: &str,
         included: &mut Included,
     ) -> Result<()> {
-        let wanted = Wanted { include, prefix };
-        let beside = self.beside_runs(&[(run, workspace)], wanted, true).await?;
-        included.add(&self.run_with(run, workspace, &beside));
-        self.include_run(run, workspace, wanted, &beside, included);
+        let wanted = PrefixedInclude { include, prefix };
+        let context = self.load_run_context(&[(run, workspace)], wanted, true).await?;
+        included.add(&self.run_with(run, workspace, &context));
+        self.include_run(run, workspace, wanted, &context, included);
         Ok(())
     }
 
@@ -184,13 +185,13 @@ impl Reader {
     ) -> Result<(Vec<wire::Run>, Included)> {
         let runs: Vec<_> =
             runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-        let wanted = Wanted { include, prefix: "" };
-        let beside = self.beside_runs(&runs, wanted, false).await?;
+        let wanted = PrefixedInclude { include, prefix: "" };
+        let context = self.load_run_context(&runs, wanted, false).await?;
         let mut included = Included::default();
         for (run, workspace) in &runs {
-            self.include_run(run, workspace, wanted, &beside, &mut included);
+            self.include_run(run, workspace, wanted, &context, &mut included);
         }
-        let resources = runs.iter().map(|(run, workspace)| self.run_with(run, workspace, &beside));
+        let resources = runs.iter().map(|(run, workspace)| self.run_with(run, workspace, &context));
         Ok((resources.collect(), included))
     }
 
@@ -200,10 +201,10 @@ impl Reader {
         workspace: &Workspace,
         include: &Include,
     ) -> Result<One<WorkspaceAttributes>> {
-        let beside = self.beside_workspaces(&[workspace]).await?;
-        let (included, mut along) = self.include_workspaces(&[workspace], include, &beside).await?;
-        let mut document = self.workspace_with(workspace, &beside);
-        along.name_in(workspace.id, &mut document);
+        let context = self.load_workspace_context(&[workspace]).await?;
+        let (included, mut along) = self.include_workspaces(&[workspace], include, &context).await?;
+        let mut document = self.workspace_with(workspace, &context);
+        along.link_from(workspace.id, &mut document);
         let runs = self.newest_runs_of(workspace).await?;
         document.relationships.latest_run =
             Relationship::optional(runs.first().map(|run| Identifier::of::<RunAttributes>(run.id)));
@@ -230,11 +231,11 @@ impl Reader {
 
     /// Counts the resources in the current state. Returns `None` if it is invalid, encrypted or too large.
     async fn resource_count(&self, workspace: &Workspace) -> Result<Option<u64>> {
-        const LARGEST: u64 = 32 << 20;
+        const MAX_STATE_BYTES: u64 = 32 << 20;
         let store = self.api.store();
         match store.current_state(workspace.id).await? {
             None => Ok(Some(0)),
-            Some(state) if state.size > LARGEST || state.meta.is_encrypted() => Ok(None),
+            Some(state) if state.size > MAX_STATE_BYTES || state.meta.is_encrypted() => Ok(None),
             Some(state) => self.api.resource_counts().of(store, state.digest).await,
         }
     }
@@ -246,18 +247,18 @@ impl Reader {
         include: &Include,
     ) -> Result<(Vec<wire::Workspace>, Included)> {
         let workspaces: Vec<_> = workspaces.iter().collect();
-        let beside = self.beside_workspaces(&workspaces).await?;
-        let (included, mut along) = self.include_workspaces(&workspaces, include, &beside).await?;
+        let context = self.load_workspace_context(&workspaces).await?;
+        let (included, mut along) = self.include_workspaces(&workspaces, include, &context).await?;
         let resources = workspaces.into_iter().map(|workspace| {
-            let mut document = self.workspace_with(workspace, &beside);
-            along.name_in(workspace.id, &mut document);
+            let mut document = self.workspace_with(workspace, &context);
+            along.link_from(workspace.id, &mut document);
             document
         });
         Ok((resources.collect(), included))
     }
 
     /// Describes why the run is waiting.
-    pub(crate) async fn waits_for_what(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>> {
+    pub(crate) async fn wait_reason(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>> {
         let queue = self.queue_of(&[run]).await?;
         Ok(self.run_view(run, workspace, &queue, self.workflow(run).await?).waits_for)
     }
@@ -286,43 +287,43 @@ impl Reader {
         stage::apply(run, states, self.api.log_read_url(run.id, Stage::Apply))
     }
 
-    async fn beside_runs(
+    async fn load_run_context(
         &self,
         runs: &[(&Run, &Workspace)],
-        wanted: Wanted<'_>,
+        wanted: PrefixedInclude<'_>,
         with_events: bool,
-    ) -> Result<BesideRuns> {
+    ) -> Result<RunContext> {
         let store = self.api.store();
         let all: Vec<_> = runs.iter().map(|(run, _)| *run).collect();
         let ids: Vec<_> = all.iter().map(|run| run.id).collect();
-        let mut beside = BesideRuns { queue: self.queue_of(&all).await?, ..BesideRuns::default() };
+        let mut context = RunContext { queue: self.queue_of(&all).await?, ..RunContext::default() };
         if with_events && !ids.is_empty() {
-            beside.events = store.journal_ids(&ids).await?;
+            context.events = store.journal_ids(&ids).await?;
         }
         for run in all.iter().filter(|run| !run.options.variable_names.is_empty()) {
             match self.api.engine().plain_variables(run).await {
-                Ok(variables) => drop(beside.variables.insert(run.id, variables)),
+                Ok(variables) => drop(context.variables.insert(run.id, variables)),
                 Err(error) => tracing::error!(%error, run = %run.id, "cannot read the run's variables"),
             }
         }
         for run in &all {
-            beside.workflows.insert(run.id, self.workflow(run).await?);
+            context.workflows.insert(run.id, self.workflow(run).await?);
         }
         if wanted.has("apply") {
-            beside.states = store.state_version_ids(&ids).await?;
+            context.states = store.state_version_ids(&ids).await?;
         }
         if wanted.reaches("configuration_version") {
             let versions: Vec<_> = all.iter().filter_map(|run| run.configuration_version).collect();
-            beside.configurations = store.configuration_versions_with(&versions).await?;
+            context.configurations = store.configuration_versions_with(&versions).await?;
         }
         if wanted.has("workspace") {
             let workspaces: Vec<_> = runs.iter().map(|(_, workspace)| *workspace).collect();
-            beside.workspaces = self.beside_workspaces(&workspaces).await?;
+            context.workspaces = self.load_workspace_context(&workspaces).await?;
         }
-        Ok(beside)
+        Ok(context)
     }
 
-    async fn beside_workspaces(&self, workspaces: &[&Workspace]) -> Result<BesideWorkspaces> {
+    async fn load_workspace_context(&self, workspaces: &[&Workspace]) -> Result<WorkspaceContext> {
         let ids: Vec<_> = workspaces.iter().map(|workspace| workspace.id).collect();
         let store = self.api.store();
         let (current, settings) =
@@ -340,7 +341,7 @@ impl Reader {
             false => HashMap::new(),
         };
         let tags = store.tags_of_kind(store::TagKind::Name, &ids).await?;
-        Ok(BesideWorkspaces { assessments, current, configurations, settings, tags })
+        Ok(WorkspaceContext { assessments, current, configurations, settings, tags })
     }
 
     /// Loads the organization queue, or returns an empty one if none of `runs` is queued.
@@ -349,13 +350,13 @@ impl Reader {
         if any { self.queue().await } else { Ok(Arc::default()) }
     }
 
-    fn run_with(&self, run: &Run, workspace: &Workspace, beside: &BesideRuns) -> wire::Run {
-        let events = beside.events.get(&run.id).map(Vec::as_slice);
-        let plain_variables = beside.variables.get(&run.id).map_or(&[][..], Vec::as_slice);
-        let workflow = beside.workflows.get(&run.id).cloned().unwrap_or_default();
+    fn run_with(&self, run: &Run, workspace: &Workspace, context: &RunContext) -> wire::Run {
+        let events = context.events.get(&run.id).map(Vec::as_slice);
+        let plain_variables = context.variables.get(&run.id).map_or(&[][..], Vec::as_slice);
+        let workflow = context.workflows.get(&run.id).cloned().unwrap_or_default();
         run::resource(
             run,
-            &run::View { events, plain_variables, ..self.run_view(run, workspace, &beside.queue, workflow) },
+            &run::View { events, plain_variables, ..self.run_view(run, workspace, &context.queue, workflow) },
         )
     }
 
@@ -373,7 +374,7 @@ impl Reader {
             access: self.user.access(workspace),
             reader: &self.user.name,
             configured: (workspace.origin == Origin::ConfigFile)
-                .then(|| self.user.directory.config.workspaces.get(&workspace.name))
+                .then(|| self.user.authorizer.config.workspaces.get(&workspace.name))
                 .flatten(),
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
@@ -409,7 +410,7 @@ impl Reader {
         }
         let lock = workspace.lock.as_ref();
         let lock = lock.map(|lock| LockFacts { by: &lock.by, since: lock.at, reason: &lock.reason });
-        let slots = self.api.engine().slots_beside(run.id);
+        let slots = self.api.engine().slot_facts(run.id);
         waits_for(queue.of_workspace(run.workspace), run.id, lock, slots, self.api.engine().low_space())
     }
 
@@ -417,44 +418,44 @@ impl Reader {
         &self,
         run: &Run,
         workspace: &Workspace,
-        wanted: Wanted<'_>,
-        beside: &BesideRuns,
+        wanted: PrefixedInclude<'_>,
+        context: &RunContext,
         included: &mut Included,
     ) {
         if wanted.has("plan") {
             included.add(&self.plan_resource(run, workspace));
         }
         if wanted.has("apply") {
-            included.add(&self.apply_with(run, beside.states.get(&run.id).map_or(&[], Vec::as_slice)));
+            included.add(&self.apply_with(run, context.states.get(&run.id).map_or(&[], Vec::as_slice)));
         }
         if wanted.has("created_by") {
             included.add(&user::resource(&run.created_by));
         }
-        let configuration = run.configuration_version.and_then(|id| beside.configurations.get(&id));
+        let configuration = run.configuration_version.and_then(|id| context.configurations.get(&id));
         if let Some(version) = configuration {
             let with_commit = wanted.has("configuration_version.ingress_attributes");
             include_configuration_version(version, with_commit, included);
         }
         if wanted.has("workspace") {
-            included.add(&self.workspace_with(workspace, &beside.workspaces));
+            included.add(&self.workspace_with(workspace, &context.workspaces));
         }
     }
 
-    fn workspace_with(&self, workspace: &Workspace, beside: &BesideWorkspaces) -> wire::Workspace {
-        let config = &self.user.directory.config;
+    fn workspace_with(&self, workspace: &Workspace, context: &WorkspaceContext) -> wire::Workspace {
+        let config = &self.user.authorizer.config;
         let configured =
             config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
         let view = workspace::View {
-            defined_at: configured.map(|configured| config.short_place(&configured.defined_at)),
-            organization: self.user.directory.organization_name(workspace.organization),
+            defined_at: configured.map(|configured| config.short_location(&configured.defined_at)),
+            organization: self.user.authorizer.organization_name(workspace.organization),
             access: self.user.access(workspace),
             as_written: !self.user.is_terraform,
-            may_force_delete: self.user.directory.may_force_delete(self.user.principal(), workspace),
-            tags: beside.tags.get(&workspace.id.to_string()),
-            settings: beside.settings.get(&workspace.id),
-            current_run: beside.current.get(&workspace.id),
-            assessment: beside.assessments.get(&workspace.id),
-            configuration: beside.configurations.get(&workspace.id).copied(),
+            may_force_delete: self.user.authorizer.may_force_delete(self.user.principal(), workspace),
+            tags: context.tags.get(&workspace.id.to_string()),
+            settings: context.settings.get(&workspace.id),
+            current_run: context.current.get(&workspace.id),
+            assessment: context.assessments.get(&workspace.id),
+            configuration: context.configurations.get(&workspace.id).copied(),
         };
         workspace::resource(workspace, &view)
     }
@@ -463,11 +464,11 @@ impl Reader {
         &self,
         workspaces: &[&Workspace],
         include: &Include,
-        beside: &BesideWorkspaces,
-    ) -> Result<(Included, Along)> {
-        let (mut included, mut along) = (Included::default(), Along::default());
+        context: &WorkspaceContext,
+    ) -> Result<(Included, IncludedIds)> {
+        let (mut included, mut along) = (Included::default(), IncludedIds::default());
         let store = self.api.store();
-        let current = |workspace: &Workspace| beside.current.get(&workspace.id);
+        let current = |workspace: &Workspace| context.current.get(&workspace.id);
         let locker = |workspace: &Workspace| {
             let held = workspace::holder(current(workspace)).is_some() && workspace.lock.is_none();
             include.has("locked_by") && held
@@ -478,10 +479,10 @@ impl Reader {
             .copied()
             .filter_map(|workspace| Some((current(workspace).filter(|_| told(workspace))?, workspace)))
             .collect();
-        let of_runs = Wanted { include, prefix: "current_run." };
-        let beside_runs = self.beside_runs(&runs, of_runs, true).await?;
+        let of_runs = PrefixedInclude { include, prefix: "current_run." };
+        let run_context = self.load_run_context(&runs, of_runs, true).await?;
         let configurations = if include.reaches("current_configuration_version") {
-            let versions: Vec<_> = beside.configurations.values().copied().collect();
+            let versions: Vec<_> = context.configurations.values().copied().collect();
             store.configuration_versions_with(&versions).await?
         } else {
             HashMap::new()
@@ -503,7 +504,7 @@ impl Reader {
                 included.add(project);
             }
             if let Some(result) =
-                beside.assessments.get(&workspace.id).filter(|_| include.has("current_assessment_result"))
+                context.assessments.get(&workspace.id).filter(|_| include.has("current_assessment_result"))
             {
                 included.add(&assessment::resource(workspace.id, result));
             }
@@ -515,10 +516,10 @@ impl Reader {
             }
             let run = current(workspace);
             if let Some(run) = run.filter(|_| told(workspace)) {
-                included.add(&self.run_with(run, workspace, &beside_runs));
-                self.include_run(run, workspace, of_runs, &beside_runs, &mut included);
+                included.add(&self.run_with(run, workspace, &run_context));
+                self.include_run(run, workspace, of_runs, &run_context, &mut included);
             }
-            let version = beside.configurations.get(&workspace.id).and_then(|id| configurations.get(id));
+            let version = context.configurations.get(&workspace.id).and_then(|id| configurations.get(id));
             if let Some(version) = version {
                 let with_commit = include.has("current_configuration_version.ingress_attributes");
                 include_configuration_version(version, with_commit, &mut included);

@@ -6,9 +6,9 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Up to this many followers receive output without batching.
-const AT_ONCE: usize = 100;
-const FOR_EACH_FURTHER: Duration = Duration::from_millis(10);
-const LONGEST: Duration = Duration::from_secs(1);
+const MAX_UNBATCHED: usize = 100;
+const DELAY_PER_FOLLOWER: Duration = Duration::from_millis(10);
+const MAX_DELAY: Duration = Duration::from_secs(1);
 
 /// Counts log followers through the `Arc`'s reference count. Batch intervals are aligned to the instant.
 pub(crate) struct Followers(Arc<Instant>);
@@ -20,17 +20,17 @@ impl Default for Followers {
 }
 
 /// A guard that counts as one follower until dropped.
-pub(crate) struct Following(Arc<Instant>);
+pub(crate) struct FollowerGuard(Arc<Instant>);
 
 impl Followers {
-    pub(crate) fn join(&self) -> Following {
-        Following(Arc::clone(&self.0))
+    pub(crate) fn join(&self) -> FollowerGuard {
+        FollowerGuard(Arc::clone(&self.0))
     }
 }
 
-impl Following {
+impl FollowerGuard {
     /// Waits for the next batch. All followers share the deadline, so the daemon wakes up only once.
-    pub(crate) async fn gathered(&self) {
+    pub(crate) async fn next_batch(&self) {
         if let Some(pause) = self.pause() {
             let gone = self.0.elapsed().as_nanos() % pause.as_nanos();
             sleep(pause.saturating_sub(Duration::from_nanos(u64::try_from(gone).unwrap_or_default()))).await;
@@ -39,9 +39,9 @@ impl Following {
 
     /// Returns the batch interval, or `None` if output is not batched.
     fn pause(&self) -> Option<Duration> {
-        let further = (Arc::strong_count(&self.0) - 1).saturating_sub(AT_ONCE);
-        let pause = FOR_EACH_FURTHER.saturating_mul(u32::try_from(further).unwrap_or(u32::MAX));
-        (further > 0).then_some(pause.min(LONGEST))
+        let further = (Arc::strong_count(&self.0) - 1).saturating_sub(MAX_UNBATCHED);
+        let pause = DELAY_PER_FOLLOWER.saturating_mul(u32::try_from(further).unwrap_or(u32::MAX));
+        (further > 0).then_some(pause.min(MAX_DELAY))
     }
 }
 

@@ -3,46 +3,46 @@
 use std::io::{self, Read};
 
 /// The maximum number of values per document. A thousand variables use about a fifth of it.
-const MOST: usize = 50_000;
+const MAX_VALUES: usize = 50_000;
 
 /// A streaming counter of JSON values.
 #[derive(Default)]
-pub(crate) struct Values {
+pub(crate) struct ValueCounter {
     count: usize,
-    in_text: bool,
+    in_string: bool,
     is_escaped: bool,
 }
 
-impl Values {
+impl ValueCounter {
     /// Counts the values in `bytes` and returns whether the total is still within the limit.
-    pub(crate) fn are_few(&mut self, bytes: &[u8]) -> bool {
+    pub(crate) fn within_limit(&mut self, bytes: &[u8]) -> bool {
         for byte in bytes {
             match byte {
                 _ if self.is_escaped => self.is_escaped = false,
-                b'\\' if self.in_text => self.is_escaped = true,
-                b'"' => self.in_text = !self.in_text,
-                b',' | b'[' | b'{' if !self.in_text => self.count += 1,
+                b'\\' if self.in_string => self.is_escaped = true,
+                b'"' => self.in_string = !self.in_string,
+                b',' | b'[' | b'{' if !self.in_string => self.count += 1,
                 _ => {}
             }
         }
-        self.count <= MOST
+        self.count <= MAX_VALUES
     }
 }
 
 pub(crate) fn too_many() -> String {
-    format!("it has more than {MOST} values: send it in parts")
+    format!("it has more than {MAX_VALUES} values: send it in parts")
 }
 
 /// A reader that fails once the value limit is exceeded.
 pub(crate) struct Counted<R> {
     pub(crate) inner: R,
-    pub(crate) values: Values,
+    pub(crate) values: ValueCounter,
 }
 
 impl<R: Read> Read for Counted<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
-        if self.values.are_few(&buffer[..count]) {
+        if self.values.within_limit(&buffer[..count]) {
             Ok(count)
         } else {
             Err(io::Error::new(io::ErrorKind::InvalidData, too_many()))
@@ -56,12 +56,12 @@ mod tests {
 
     #[test]
     fn string_counts_as_one_value() {
-        let are_few = |text: &str| Values::default().are_few(text.as_bytes());
-        let text = format!(r#"{{"a": "\"{}", "b": 1}}"#, ",[{".repeat(MOST));
+        let are_few = |text: &str| ValueCounter::default().within_limit(text.as_bytes());
+        let text = format!(r#"{{"a": "\"{}", "b": 1}}"#, ",[{".repeat(MAX_VALUES));
         assert!(are_few(&text));
-        assert!(!are_few(&format!("[{}0]", "0,".repeat(MOST))));
+        assert!(!are_few(&format!("[{}0]", "0,".repeat(MAX_VALUES))));
         // Chunk boundaries do not affect the count.
-        let mut values = Values::default();
-        assert!(text.as_bytes().iter().all(|byte| values.are_few(&[*byte])));
+        let mut values = ValueCounter::default();
+        assert!(text.as_bytes().iter().all(|byte| values.within_limit(&[*byte])));
     }
 }

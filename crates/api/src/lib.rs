@@ -29,7 +29,6 @@
 //! Failure modes: a store failure is a 500 or 503, with details only in the daemon's log. A handler panic is a 500 and
 //! affects no other request. Clients resume a broken stream with `Last-Event-ID`.
 
-mod absent;
 mod accept;
 mod applies_read;
 mod budget;
@@ -47,6 +46,7 @@ mod operation;
 mod org_queue;
 mod range;
 mod rates;
+mod read_cache;
 mod reader;
 mod redact;
 mod resource_counts;
@@ -58,16 +58,16 @@ mod state;
 mod steps_cache;
 mod tls;
 mod unread;
-mod until_written;
+mod unsupported;
 
 use axum::Router;
 use tower_http::normalize_path::NormalizePath;
 
 pub use crate::accept::accept_each;
-pub use crate::jsonapi::AddressKeyError;
 use crate::jsonapi::ApiError;
+pub use crate::jsonapi::UrlSigningKeyError;
 pub use crate::operation::{
-    Audit, BodyInfo, Content, Operation, Parameter, Right, SchemaOf, Success, Variable,
+    Audit, BodyInfo, Content, Operation, Parameter, Permission, SchemaOf, Success, Variable,
 };
 pub use crate::serve::serve;
 pub use crate::state::ApiState;
@@ -84,7 +84,7 @@ pub fn router(state: ApiState) -> Router {
         .into_iter()
         .fold(Router::new(), |router, operation| router.route(operation.path, operation.route()));
     let router = routes
-        .fallback(absent::refuse)
+        .fallback(unsupported::refuse)
         .method_not_allowed_fallback(async || ApiError::absent("this endpoint does not support this method"))
         .with_state(state);
     // Some clients send a trailing slash, which HCP Terraform ignores.

@@ -26,7 +26,7 @@ pub(crate) struct Framed {
     /// Bytes in the file.
     file: u64,
     /// Whether ETX follows the file's bytes.
-    over: bool,
+    finished: bool,
 }
 
 /// A part of a framed log.
@@ -39,11 +39,11 @@ pub(crate) struct Part {
 
 impl Framed {
     pub(crate) const fn new(file: u64, over: bool) -> Self {
-        Self { file, over }
+        Self { file, finished: over }
     }
 
     const fn len(self) -> u64 {
-        1 + self.file + self.over as u64
+        1 + self.file + self.finished as u64
     }
 
     /// Whether a reader at this offset has read all there is.
@@ -59,7 +59,7 @@ impl Framed {
         Part {
             stx: start == 0 && end > 0,
             file: in_file(start)..in_file(end),
-            etx: self.over && start < end && end == self.len(),
+            etx: self.finished && start < end && end == self.len(),
         }
     }
 }
@@ -82,7 +82,7 @@ impl Part {
 
 /// A part of the log, at most `limit` bytes from `offset`; fewer only at its end.
 pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<Bytes> {
-    if log.is_at_hand(offset) {
+    if log.is_likely_cached(offset) {
         return log.read(offset, limit).map(Bytes::from);
     }
     let log = Arc::clone(log);

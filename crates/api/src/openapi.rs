@@ -8,7 +8,7 @@ use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use crate::operation::{BodyInfo, Content, Operation, Right, Success};
+use crate::operation::{BodyInfo, Content, Operation, Permission, Success};
 
 /// The name of the bearer security scheme.
 const TOKEN: &str = "token";
@@ -23,7 +23,7 @@ pub(crate) fn document(operations: &[Operation]) -> Value {
     let mut paths: BTreeMap<&str, Map<String, Value>> = BTreeMap::new();
     for operation in operations {
         let method = operation.method.as_str().to_ascii_lowercase();
-        paths.entry(operation.path).or_default().insert(method, described(operation, &mut schemas));
+        paths.entry(operation.path).or_default().insert(method, operation_object(operation, &mut schemas));
     }
     let refused = refusal(&mut schemas);
     let mut tags: Vec<&str> = operations.iter().map(|operation| operation.group).collect();
@@ -46,13 +46,13 @@ pub(crate) fn document(operations: &[Operation]) -> Value {
     })
 }
 
-fn described(operation: &Operation, schemas: &mut SchemaGenerator) -> Value {
+fn operation_object(operation: &Operation, schemas: &mut SchemaGenerator) -> Value {
     let mut described = json!({
         "operationId": id(operation),
         "tags": [operation.group],
         "summary": operation.summary,
-        "description": who(operation),
-        "security": if operation.right.has_token() { json!([{ TOKEN: [] }]) } else { json!([]) },
+        "description": actor(operation),
+        "security": if operation.permission.requires_token() { json!([{ TOKEN: [] }]) } else { json!([]) },
         "parameters": parameters(operation, schemas),
         "responses": responses(operation, schemas),
     });
@@ -73,24 +73,37 @@ fn id(operation: &Operation) -> String {
 }
 
 /// Describes the permission that the operation requires.
-fn who(operation: &Operation) -> String {
-    match operation.right {
-        Right::Public => "Requires no authentication.".to_owned(),
-        Right::SecretInPath => "Requires an unexpired signed URL instead of a token.".to_owned(),
-        Right::Signature => "Requires a body signed with the VCS connection's webhook secret.".to_owned(),
-        Right::Agent => {
+fn actor(operation: &Operation) -> String {
+    match operation.permission {
+        Permission::Public => "Requires no authentication.".to_owned(),
+        Permission::SecretInPath => "Requires an unexpired signed URL instead of a token.".to_owned(),
+        Permission::Signature => {
+            "Requires a body signed with the VCS connection's webhook secret.".to_owned()
+        }
+        Permission::Agent => {
             "Requires an agent pool token. Used by `signalbox agent`; not a stable interface.".to_owned()
         }
-        Right::Token => "Requires authentication.".to_owned(),
-        Right::Own => "Requires ownership of the resource; other users get 404.".to_owned(),
-        Right::Asked => "Requires the access token that was sent in the run task request.".to_owned(),
-        Right::Visible => "Requires authentication. Results are filtered by permissions.".to_owned(),
-        Right::In(Action::Read) => "Requires read access to the workspace; other users get 404.".to_owned(),
-        Right::In(action) => {
-            format!("Requires {} in the workspace; otherwise the response is 404.", action.needs().words())
+        Permission::Token => "Requires authentication.".to_owned(),
+        Permission::Own => "Requires ownership of the resource; other users get 404.".to_owned(),
+        Permission::RunTaskToken => {
+            "Requires the access token that was sent in the run task request.".to_owned()
         }
-        Right::Organization(rights) => format!("Restricted to {}; other users get 404.", rights.words()),
-        Right::Project(rights) => format!("Restricted to {}; other users get 404.", rights.words()),
+        Permission::Visible => "Requires authentication. Results are filtered by permissions.".to_owned(),
+        Permission::Workspace(Action::Read) => {
+            "Requires read access to the workspace; other users get 404.".to_owned()
+        }
+        Permission::Workspace(action) => {
+            format!(
+                "Requires {} in the workspace; otherwise the response is 404.",
+                action.needs().describe_required_access()
+            )
+        }
+        Permission::Organization(permissions) => {
+            format!("Restricted to {}; other users get 404.", permissions.describe_required_access())
+        }
+        Permission::Project(permissions) => {
+            format!("Restricted to {}; other users get 404.", permissions.describe_required_access())
+        }
     }
 }
 
@@ -98,13 +111,13 @@ fn parameters(operation: &Operation, schemas: &mut SchemaGenerator) -> Vec<Value
     let text = json!({ "type": "string" });
     let variables = operation.variables.iter().map(|variable| {
         json!({
-            "name": variable.name, "in": "path", "required": true, "description": variable.about, "schema": text,
+            "name": variable.name, "in": "path", "required": true, "description": variable.description, "schema": text,
         })
     });
     let query = operation.parameters.iter().map(|parameter| {
         json!({
-            "name": parameter.name, "in": "query", "required": parameter.needed,
-            "description": parameter.about, "schema": text,
+            "name": parameter.name, "in": "query", "required": parameter.required,
+            "description": parameter.description, "schema": text,
         })
     });
     let mut all: Vec<_> = variables.chain(query).collect();
@@ -153,7 +166,7 @@ fn responses(operation: &Operation, schemas: &mut SchemaGenerator) -> Map<String
     });
     let mut all: Map<_, _> = successes.collect();
     let refused = json!({ "$ref": "#/components/responses/Refused" });
-    all.extend(operation.refusals.iter().map(|status| (status.as_str().to_owned(), refused.clone())));
+    all.extend(operation.error_statuses.iter().map(|status| (status.as_str().to_owned(), refused.clone())));
     all.insert("default".to_owned(), refused);
     all
 }

@@ -20,12 +20,12 @@ pub(crate) struct OrgQueue {
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    Working,
+    Running,
     Queued(Urgency),
     /// Not competing for a slot, for example while awaiting confirmation.
-    AtRest,
+    Idle,
     /// Behind another run of its workspace, or a lock.
-    Behind,
+    Blocked,
 }
 
 impl OrgQueue {
@@ -44,9 +44,9 @@ impl OrgQueue {
             .map(|run| (rank(run.entry, &next), run.seq, (run.entry.run, run.workspace)))
             .collect();
         ranked.sort_unstable();
-        let working = ranked.iter().take_while(|(rank, ..)| *rank == Rank::Working).count();
+        let working = ranked.iter().take_while(|(rank, ..)| *rank == Rank::Running).count();
         let order: Vec<_> =
-            ranked.iter().filter(|(rank, ..)| *rank != Rank::AtRest).map(|(.., run)| *run).collect();
+            ranked.iter().filter(|(rank, ..)| *rank != Rank::Idle).map(|(.., run)| *run).collect();
         let positions = order.iter().enumerate().map(|(position, (run, _))| (*run, position)).collect();
         Self { by_workspace, order, positions, working }
     }
@@ -83,14 +83,14 @@ impl OrgQueue {
 }
 
 fn rank(run: Entry, next: &HashSet<RunId>) -> Rank {
-    let queued = |stage| Rank::Queued(Urgency::of(stage, run.beside, run.priority));
+    let queued = |stage| Rank::Queued(Urgency::of(stage, run.bypasses_queue, run.priority));
     match run.state {
-        state if state.execution().is_some() => Rank::Working,
+        state if state.execution().is_some() => Rank::Running,
         State::Applying(Work::Queued) => queued(Stage::Apply),
         State::Planning(Work::Queued) => queued(Stage::Plan),
         State::Pending if next.contains(&run.run) => queued(Stage::Plan),
-        State::Pending => Rank::Behind,
-        _ => Rank::AtRest,
+        State::Pending => Rank::Blocked,
+        _ => Rank::Idle,
     }
 }
 
@@ -109,7 +109,7 @@ mod tests {
             entry: Entry {
                 run: RunId::from_entropy([n; 16]),
                 state,
-                beside: false,
+                bypasses_queue: false,
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
@@ -122,7 +122,7 @@ mod tests {
     }
 
     fn plan_only(mut run: Waiting) -> Waiting {
-        run.entry.beside = true;
+        run.entry.bypasses_queue = true;
         run
     }
 

@@ -10,14 +10,14 @@ use http_range_header::{RangeUnsatisfiableError, parse_range_header};
 use crate::jsonapi::{ApiError, Result};
 
 /// The byte range to serve for a request.
-pub(crate) struct Wanted {
+pub(crate) struct RequestedRange {
     /// `None` for the whole content.
     part: Option<Range<u64>>,
     length: u64,
     tag: Option<String>,
 }
 
-impl Wanted {
+impl RequestedRange {
     /// Resolves the `Range` header against `length`. `tag` is the `ETag` of immutable content. Selects the whole
     /// content if there are several ranges, the header is malformed, or `If-Range` does not match.
     ///
@@ -29,7 +29,9 @@ impl Wanted {
         let asked = request.get(header::RANGE).and_then(|range| range.to_str().ok()).filter(|_| is_same);
         let part = match asked.map(|asked| parse_range_header(asked)?.validate(length)) {
             Some(Ok(ref ranges)) if let [range] = &ranges[..] => Some(*range.start()..range.end() + 1),
-            Some(Err(RangeUnsatisfiableError::Unsatisfiable)) => return Err(ApiError::past_the_end(length)),
+            Some(Err(RangeUnsatisfiableError::Unsatisfiable)) => {
+                return Err(ApiError::range_not_satisfiable(length));
+            }
             _ => None,
         };
         Ok(Self { part, length, tag })
@@ -40,7 +42,7 @@ impl Wanted {
     }
 
     /// Builds the response. `body` must contain exactly [`bytes`](Self::bytes).
-    pub(crate) fn answer(self, body: Body) -> Response {
+    pub(crate) fn respond(self, body: Body) -> Response {
         let Range { start, end } = self.bytes();
         let status = if self.part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
         let range = self

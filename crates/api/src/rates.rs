@@ -20,25 +20,25 @@ use crate::jsonapi::ApiError;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Expired windows are evicted once this many tokens are tracked.
-const MANY: usize = 4096;
+const EVICTION_THRESHOLD: usize = 4096;
 
 /// Request counts per token, in one-second windows.
 #[derive(Debug, Default)]
 struct Rates {
     /// Randomly seeded at startup, so that the stored hashes do not reveal tokens.
     keys: RandomState,
-    seconds: Mutex<HashMap<u64, Current>>,
+    seconds: Mutex<HashMap<u64, Window>>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Current {
+struct Window {
     began: Instant,
-    asked: u32,
+    requests: u32,
 }
 
 /// A token's remaining quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Left {
+struct Quota {
     /// Whether this request is within the limit.
     allowed: bool,
     /// The number of requests left in this window.
@@ -48,21 +48,21 @@ struct Left {
 }
 
 impl Rates {
-    fn count(&self, token: &[u8], limit: u32, now: Instant) -> Left {
+    fn count(&self, token: &[u8], limit: u32, now: Instant) -> Quota {
         let mut seconds = self.seconds.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_over = |current: &Current| now.duration_since(current.began) >= SECOND;
-        if seconds.len() >= MANY {
+        let is_over = |current: &Window| now.duration_since(current.began) >= SECOND;
+        if seconds.len() >= EVICTION_THRESHOLD {
             seconds.retain(|_, current| !is_over(current));
         }
-        let fresh = Current { began: now, asked: 0 };
+        let fresh = Window { began: now, requests: 0 };
         let current = seconds.entry(self.keys.hash_one(token)).or_insert(fresh);
         if is_over(current) {
             *current = fresh;
         }
-        current.asked = current.asked.saturating_add(1);
-        Left {
-            allowed: current.asked <= limit,
-            remaining: limit.saturating_sub(current.asked),
+        current.requests = current.requests.saturating_add(1);
+        Quota {
+            allowed: current.requests <= limit,
+            remaining: limit.saturating_sub(current.requests),
             resets_in: SECOND.saturating_sub(now.duration_since(current.began)),
         }
     }
@@ -70,19 +70,19 @@ impl Rates {
 
 /// The state of the rate limiting middleware.
 #[derive(Clone)]
-pub(crate) struct Counted {
+pub(crate) struct RateLimiter {
     api: ApiState,
     rates: Arc<Rates>,
 }
 
-impl Counted {
+impl RateLimiter {
     pub(crate) fn new(api: ApiState) -> Self {
         Self { api, rates: Arc::default() }
     }
 }
 
 /// Enforces the per-token rate limit. Requests without a token are subject only to the connection limits.
-pub(crate) async fn count(State(counted): State<Counted>, request: Request, next: Next) -> Response {
+pub(crate) async fn count(State(counted): State<RateLimiter>, request: Request, next: Next) -> Response {
     let Some(token) = request.headers().get(header::AUTHORIZATION) else { return next.run(request).await };
     let limit = counted.api.engine().config().server.max_requests_per_second;
     // The agents of a pool share a token, so count each separately.
@@ -90,7 +90,7 @@ pub(crate) async fn count(State(counted): State<Counted>, request: Request, next
     let caller = [token.as_bytes(), agent.map_or(&[], HeaderValue::as_bytes)].concat();
     let left = counted.rates.count(&caller, limit, Instant::now());
     let mut response =
-        if left.allowed { next.run(request).await } else { ApiError::too_often(limit).into_response() };
+        if left.allowed { next.run(request).await } else { ApiError::rate_limited(limit).into_response() };
     let headers = [
         (HeaderName::from_static("x-ratelimit-limit"), HeaderValue::from(limit)),
         (HeaderName::from_static("x-ratelimit-remaining"), HeaderValue::from(left.remaining)),
@@ -110,7 +110,7 @@ mod tests {
     fn limits_each_token_per_second() {
         let (rates, start) = (Rates::default(), Instant::now());
         let at = |millis| start + Duration::from_millis(millis);
-        let left = |allowed, remaining, millis| Left {
+        let left = |allowed, remaining, millis| Quota {
             allowed,
             remaining,
             resets_in: Duration::from_millis(millis),
@@ -125,7 +125,7 @@ mod tests {
     #[test]
     fn evicts_expired_windows() {
         let (rates, start) = (Rates::default(), Instant::now());
-        for number in 0..MANY {
+        for number in 0..EVICTION_THRESHOLD {
             rates.count(&number.to_be_bytes(), 1, start);
         }
         rates.count(b"later", 1, start + SECOND);

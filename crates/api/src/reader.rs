@@ -41,7 +41,7 @@ impl Reader {
     /// Like [`Self::run`], but requires permission for `action`.
     pub(crate) async fn run_for<K: Kind>(&self, id: Id<K>, action: Action) -> Result<(Run, Workspace)> {
         let found = match action {
-            Action::Read => self.watched_run(id.sibling()).await,
+            Action::Read => self.cached_run(id.sibling()).await,
             _ => self.api.engine().run_for(self.user.principal(), id.sibling(), action).await,
         };
         found.map_err(|refusal| match refusal {
@@ -51,11 +51,12 @@ impl Reader {
     }
 
     /// Loads a run through the cache, because clients poll runs and their logs.
-    async fn watched_run(&self, id: RunId) -> Result<(Run, Workspace), Refusal> {
+    async fn cached_run(&self, id: RunId) -> Result<(Run, Workspace), Refusal> {
         /// Runs whose serialized options exceed this size are not cached.
-        const SMALL: usize = 8 * 1024;
+        const MAX_CACHED_OPTIONS_BYTES: usize = 8 * 1024;
         let from = |(run, _): &(Run, Workspace)| {
-            let is_small = || serde_json::to_writer(&mut [0; SMALL][..], &run.options).is_ok();
+            let is_small =
+                || serde_json::to_writer(&mut [0; MAX_CACHED_OPTIONS_BYTES][..], &run.options).is_ok();
             (!run.state.is_final() && is_small()).then_some(Extent::Workspace(run.workspace))
         };
         let (engine, user) = (self.api.engine(), self.user.principal());
@@ -91,7 +92,7 @@ impl Reader {
         action: Action,
     ) -> Result<(StateVersion, Workspace)> {
         let not_found = || ApiError::not_found(described());
-        let version = present(self.api.store().state_version(id).await, not_found)?;
+        let version = or_not_found(self.api.store().state_version(id).await, not_found)?;
         let workspace = self.within(version.workspace, action, not_found).await?;
         Ok((version, workspace))
     }
@@ -117,7 +118,7 @@ impl Reader {
         action: Action,
     ) -> Result<ConfigurationVersion> {
         let not_found = || ApiError::not_found(id.described());
-        let version = present(self.api.store().configuration_version(id).await, not_found)?;
+        let version = or_not_found(self.api.store().configuration_version(id).await, not_found)?;
         self.within(version.workspace, action, not_found).await?;
         Ok(version)
     }
@@ -125,7 +126,7 @@ impl Reader {
     /// Loads an object, returning 404 unless it belongs to `parent`.
     pub(crate) async fn object_in<D: ObjectData>(&self, parent: &str, id: Id<D::Kind>) -> Result<Object<D>> {
         let not_found = || ApiError::not_found(id.described());
-        let object: Object<D> = present(self.api.store().object(id).await, not_found)?;
+        let object: Object<D> = or_not_found(self.api.store().object(id).await, not_found)?;
         if object.parent == parent { Ok(object) } else { Err(not_found()) }
     }
 
@@ -136,7 +137,7 @@ impl Reader {
         action: Action,
         not_found: impl Fn() -> ApiError,
     ) -> Result<Workspace> {
-        let workspace = present(self.api.store().workspace(workspace).await, &not_found)?;
+        let workspace = or_not_found(self.api.store().workspace(workspace).await, &not_found)?;
         self.allowed(workspace, action, not_found).await
     }
 
@@ -178,7 +179,7 @@ impl Reader {
     /// Returns the digest of the state file, or 404 if it was deleted.
     pub(crate) fn content(&self, version: &StateVersion) -> Result<Digest> {
         match version.backing {
-            Backing::Kept => Ok(version.digest),
+            Backing::Available => Ok(version.digest),
             Backing::SoftDeleted | Backing::Deleted => Err(ApiError::not_found(format_args!(
                 "the content of {}, which was deleted",
                 version.id.described()
@@ -227,7 +228,7 @@ impl Reader {
         let share = self.api.budget().take(2 * size).await?;
         let mut outputs = self.api.store().blobs().state_outputs(blob).await?;
         let size: usize = outputs.iter().map(|output| output.name.len() + output.value.get().len()).sum();
-        share.keep(2 * size as u64);
+        share.hold(2 * size as u64);
         for output in &mut outputs {
             output.sensitive |= mask.as_ref().is_some_and(|mask| mask.is_in(output.value.get()));
         }
@@ -237,8 +238,10 @@ impl Reader {
     /// The names of the outputs in the state's file.
     pub(crate) async fn output_names(&self, version: &StateVersion) -> Result<Vec<String>> {
         match version.backing {
-            Backing::Kept => Ok(if_valid(self.api.store().blobs().state_output_names(version.digest).await)?
-                .unwrap_or_default()),
+            Backing::Available => {
+                Ok(if_valid(self.api.store().blobs().state_output_names(version.digest).await)?
+                    .unwrap_or_default())
+            }
             Backing::SoftDeleted | Backing::Deleted => Ok(vec![]),
         }
     }
@@ -260,12 +263,12 @@ impl Reader {
         // The signed URLs allow uploading as the creator, so only the creator gets them.
         let is_theirs = upload.created_by == self.user.name;
         let urls = || (self.api.state_upload_url(upload.id), self.api.state_json_upload_url(upload.id));
-        state_version::announced(upload, is_theirs.then(urls).unzip())
+        state_version::pending(upload, is_theirs.then(urls).unzip())
     }
 }
 
 /// Replaces the store's not-found error with one that uses the request's identifier.
-pub(crate) fn present<T>(
+pub(crate) fn or_not_found<T>(
     record: std::result::Result<T, store::Error>,
     not_found: impl Fn() -> ApiError,
 ) -> Result<T> {

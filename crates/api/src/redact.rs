@@ -23,7 +23,8 @@ use change::Redactor;
 const CHANGES: [&str; 2] = ["resource_changes", "resource_drift"];
 
 /// Plan fields that are copied unchanged.
-const KEPT: [&str; 5] = ["terraform_version", "relevant_attributes", "applyable", "complete", "errored"];
+const PASSTHROUGH: [&str; 5] =
+    ["terraform_version", "relevant_attributes", "applyable", "complete", "errored"];
 
 /// Writes the parts of a plan's JSON that are safe for any user who may read the run. Values marked by
 /// `before_sensitive` or `after_sensitive` are replaced (see [`Redactor`]).
@@ -82,7 +83,7 @@ impl Fields<'_> {
     }
 
     /// Writes a default value unless the member was already written.
-    fn otherwise<E: serde::de::Error>(&mut self, key: &'static str, value: &[u8]) -> Result<(), E> {
+    fn write_default<E: serde::de::Error>(&mut self, key: &'static str, value: &[u8]) -> Result<(), E> {
         if self.begin(key)? { self.raw(value) } else { Ok(()) }
     }
 }
@@ -105,7 +106,7 @@ impl<'de> Visitor<'de> for Plan<'_, '_> {
         let Plan { fields, schemas, redactor } = self;
         while let Some(key) = map.next_key::<String>()? {
             let known = |names: &[&'static str]| names.iter().find(|name| **name == key).copied();
-            if let Some(key) = known(&KEPT) {
+            if let Some(key) = known(&PASSTHROUGH) {
                 let value: Box<RawValue> = map.next_value()?;
                 if fields.begin(key)? {
                     fields.value(&value)?;
@@ -130,13 +131,13 @@ impl<'de> Visitor<'de> for Plan<'_, '_> {
             }
         }
         for key in CHANGES {
-            fields.otherwise(key, b"[]")?;
+            fields.write_default(key, b"[]")?;
         }
-        fields.otherwise("output_changes", b"{}")?;
-        fields.otherwise("variables", b"{}")?;
-        fields.otherwise("plan_format_version", b"null")?;
-        fields.otherwise("provider_format_version", b"\"1.0\"")?;
-        fields.otherwise("provider_schemas", schemas)?;
+        fields.write_default("output_changes", b"{}")?;
+        fields.write_default("variables", b"{}")?;
+        fields.write_default("plan_format_version", b"null")?;
+        fields.write_default("provider_format_version", b"\"1.0\"")?;
+        fields.write_default("provider_schemas", schemas)?;
         fields.raw(b"}")
     }
 }

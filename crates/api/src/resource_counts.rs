@@ -8,7 +8,7 @@ use store::{Digest, ReadStateError, Records};
 use crate::jsonapi::Result;
 
 /// The cache is cleared when it reaches this many entries.
-const MOST: usize = 20_000;
+const MAX_ENTRIES: usize = 20_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct ResourceCounts(Mutex<HashMap<Digest, Option<u64>>>);
@@ -21,7 +21,7 @@ impl ResourceCounts {
         }
         let count = if_valid(store.blobs().state_resource_count(state).await)?.map(|count| count as u64);
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if known.len() >= MOST {
+        if known.len() >= MAX_ENTRIES {
             known.clear();
         }
         known.insert(state, count);

@@ -8,8 +8,8 @@ use ::review::Review;
 use store::Digest;
 
 /// The limit on cached changes across all reviews, about 10 MB.
-const MOST_CHANGES: usize = 50_000;
-const MOST: usize = 16;
+const MAX_CHANGES: usize = 50_000;
+const MAX_ENTRIES: usize = 16;
 
 /// Reviews keyed by plan digest, newest first. Plans are immutable.
 #[derive(Debug, Default)]
@@ -25,12 +25,12 @@ impl Reviews {
         kept.iter().find(|(digest, _)| *digest == plan).map(|(_, review)| Arc::clone(review))
     }
 
-    pub(crate) fn keep(&self, plan: Digest, review: &Arc<Review>) {
+    pub(crate) fn insert(&self, plan: Digest, review: &Arc<Review>) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kept.retain(|(digest, _)| *digest != plan);
         kept.push_front((plan, Arc::clone(review)));
-        while kept.len() > MOST
-            || kept.iter().map(|(_, review)| changes(review)).sum::<usize>() > MOST_CHANGES
+        while kept.len() > MAX_ENTRIES
+            || kept.iter().map(|(_, review)| changes(review)).sum::<usize>() > MAX_CHANGES
         {
             kept.pop_back();
         }
@@ -55,14 +55,14 @@ mod tests {
     #[test]
     fn evicts_oldest_reviews_at_capacity() {
         let reviews = Reviews::default();
-        for number in 0..MOST + 1 {
-            reviews.keep(digest(number), &review(1));
+        for number in 0..MAX_ENTRIES + 1 {
+            reviews.insert(digest(number), &review(1));
         }
         assert!(reviews.get(digest(0)).is_none());
-        assert!(reviews.get(digest(1)).is_some() && reviews.get(digest(MOST)).is_some());
-        reviews.keep(digest(100), &review(MOST_CHANGES));
-        assert!(reviews.get(digest(MOST)).is_none() && reviews.get(digest(100)).is_some());
-        reviews.keep(digest(101), &review(MOST_CHANGES + 1));
+        assert!(reviews.get(digest(1)).is_some() && reviews.get(digest(MAX_ENTRIES)).is_some());
+        reviews.insert(digest(100), &review(MAX_CHANGES));
+        assert!(reviews.get(digest(MAX_ENTRIES)).is_none() && reviews.get(digest(100)).is_some());
+        reviews.insert(digest(101), &review(MAX_CHANGES + 1));
         assert!(reviews.get(digest(101)).is_none(), "one that is larger than all may be is never kept");
     }
 }

@@ -33,15 +33,15 @@ use crate::tls::Tls;
 use crate::{rates, unread};
 
 /// The grace period for in-flight requests at shutdown.
-const DRAIN: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time that a rejected client has to read the error.
-const BREATH: Duration = Duration::from_millis(500);
+const REJECTION_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Client inactivity timeouts.
 #[derive(Debug, Clone, Copy)]
-struct Silence {
+struct Timeouts {
     /// From the connection to the first byte.
-    before_first: Duration,
+    first_byte: Duration,
     /// From the first byte, or the end of a request, to the end of the next request's head. Longer than Go's 90-second
     /// idle timeout, so that clients close first and no request races with a server-side close.
     head: Duration,
@@ -51,8 +51,8 @@ struct Silence {
     write: Duration,
 }
 
-const SILENCE: Silence = Silence {
-    before_first: Duration::from_secs(20),
+const TIMEOUTS: Timeouts = Timeouts {
+    first_byte: Duration::from_secs(20),
     head: Duration::from_secs(120),
     body: Duration::from_secs(30),
     write: Duration::from_secs(120),
@@ -64,15 +64,18 @@ const BUFFER: usize = 64 * 1024;
 /// Serves `router`, which includes [`crate::router`], until the state's shutdown token is cancelled. Streams then end,
 /// and other requests get ten seconds. With `tls`, only HTTPS is accepted.
 pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, router: Router) {
-    let most = connection_limit();
+    let max = connection_limit();
     let shutdown = state.shutdown().clone();
-    let most = Most { of_all: most, of_one: state.engine().config().server.max_connections_per_address };
+    let max = ConnectionLimits {
+        total: max,
+        per_address: state.engine().config().server.max_connections_per_address,
+    };
     let lease = state.store().lease().cloned();
-    let mut router = router.layer(from_fn_with_state(rates::Counted::new(state), rates::count));
+    let mut router = router.layer(from_fn_with_state(rates::RateLimiter::new(state), rates::count));
     if let Some(lease) = lease {
         router = router.layer(from_fn_with_state(lease, require_lease));
     }
-    serve_within(listener, tls, router, shutdown, most, SILENCE).await;
+    serve_with_limits(listener, tls, router, shutdown, max, TIMEOUTS).await;
 }
 
 /// Requires a valid leader lease, because a replaced leader would use outdated tokens and permissions.
@@ -85,10 +88,10 @@ async fn require_lease(State(lease): State<Lease>, request: Request, next: Next)
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Most {
-    of_all: usize,
+struct ConnectionLimits {
+    total: usize,
     /// The limit per IP address.
-    of_one: usize,
+    per_address: usize,
 }
 
 /// Open connection counts by IP address.
@@ -96,26 +99,26 @@ struct Most {
 struct Addresses(Arc<Mutex<HashMap<IpAddr, usize>>>);
 
 /// Decrements an address's connection count when dropped.
-struct Counted {
+struct ConnectionGuard {
     addresses: Addresses,
     address: IpAddr,
 }
 
 impl Addresses {
     /// Registers a connection, or returns `None` if the address is at its limit.
-    fn count(&self, address: IpAddr, most: usize) -> Option<Counted> {
-        let address = whose(address);
+    fn count(&self, address: IpAddr, max: usize) -> Option<ConnectionGuard> {
+        let address = client_key(address);
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = counts.entry(address).or_default();
-        if *count >= most {
+        if *count >= max {
             return None;
         }
         *count += 1;
-        Some(Counted { addresses: self.clone(), address })
+        Some(ConnectionGuard { addresses: self.clone(), address })
     }
 }
 
-impl Drop for Counted {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         let mut counts = self.addresses.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(count) = counts.get_mut(&self.address) {
@@ -128,7 +131,7 @@ impl Drop for Counted {
 }
 
 /// Normalizes an address for counting. IPv6 is grouped by /64, because one host can use a whole prefix.
-fn whose(address: IpAddr) -> IpAddr {
+fn client_key(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address => address,
@@ -136,7 +139,7 @@ fn whose(address: IpAddr) -> IpAddr {
 }
 
 /// The maximum number of concurrent rejection responses. Further connections are closed silently.
-const TOLD: usize = 32;
+const MAX_CONCURRENT_REJECTIONS: usize = 32;
 
 /// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
@@ -146,7 +149,7 @@ const TOO_MANY: &str =
 const ENCRYPTED: &str = "this daemon requires HTTPS: use https:// instead of http://\n";
 
 /// Sends a plaintext HTTP error and waits briefly for the client to close.
-async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patience: Duration) {
+async fn send_plaintext_error(mut stream: TcpStream, status: &str, words: &str, timeout: Duration) {
     let length = words.len();
     let answer = format!(
         "HTTP/1.1 {status}\r\nretry-after: 1\r\nconnection: close\r\ncontent-type: text/plain\r\n\
@@ -161,35 +164,36 @@ async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patie
         io::Result::Ok(())
     };
     // Ignore slow or disconnected clients.
-    let _ = tokio::time::timeout(patience, told).await;
+    let _ = tokio::time::timeout(timeout, told).await;
 }
 
-async fn serve_within(
+async fn serve_with_limits(
     listener: TcpListener,
     tls: Option<Tls>,
     router: Router,
     shutdown: CancellationToken,
-    most: Most,
-    silence: Silence,
+    max: ConnectionLimits,
+    silence: Timeouts,
 ) {
-    let router = router.layer(from_fn(unread::look_after)).layer(RequestBodyTimeoutLayer::new(silence.body));
+    let router = router.layer(from_fn(unread::drain_body)).layer(RequestBodyTimeoutLayer::new(silence.body));
     let service = TowerToHyperService::new(router.layer(from_fn(limit_head)));
-    let slots = Arc::new(Semaphore::new(most.of_all));
+    let slots = Arc::new(Semaphore::new(max.total));
     let addresses = Addresses::default();
-    let told = Arc::new(Semaphore::new(TOLD));
+    let told = Arc::new(Semaphore::new(MAX_CONCURRENT_REJECTIONS));
     let graceful = GracefulShutdown::new();
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(silence.head).max_buf_size(BUFFER);
     let accepting = async {
         loop {
-            let slot = slot(&slots, most.of_all).await;
+            let slot = slot(&slots, max.total).await;
             let (stream, address) = accept(&listener).await;
-            let Some(counted) = addresses.count(address.ip(), most.of_one) else {
+            let Some(counted) = addresses.count(address.ip(), max.per_address) else {
                 tracing::debug!(%address, "an address has reached its connection limit");
                 if let Ok(place) = told.clone().try_acquire_owned() {
                     tokio::spawn(async move {
                         let _held = (slot, place);
-                        answer_in_clear(stream, "503 Service Unavailable", TOO_MANY, BREATH).await;
+                        send_plaintext_error(stream, "503 Service Unavailable", TOO_MANY, REJECTION_TIMEOUT)
+                            .await;
                     });
                 }
                 continue;
@@ -197,8 +201,8 @@ async fn serve_within(
             let (service, http, watcher) = (service.clone(), http.clone(), graceful.watcher());
             let (shutdown, tls) = (shutdown.clone(), tls.clone());
             tokio::spawn(async move {
-                let _held: (Option<OwnedSemaphorePermit>, Counted) = (slot, counted);
-                let first = tokio::time::timeout(silence.before_first, first_byte(&stream));
+                let _held: (Option<OwnedSemaphorePermit>, ConnectionGuard) = (slot, counted);
+                let first = tokio::time::timeout(silence.first_byte, first_byte(&stream));
                 // Clients open connections in advance. Unused ones must not delay shutdown.
                 let first = tokio::select! {
                     biased;
@@ -209,7 +213,7 @@ async fn serve_within(
                     (None, _) => {}
                     (Some(_), None) => connection(stream, &http, service, watcher, silence.write).await,
                     (Some(HANDSHAKE), Some(tls)) => {
-                        let greeted = tokio::time::timeout(silence.before_first, tls.acceptor.accept(stream));
+                        let greeted = tokio::time::timeout(silence.first_byte, tls.acceptor.accept(stream));
                         match greeted.await {
                             Ok(Ok(stream)) => {
                                 connection(stream, &http, service, watcher, silence.write).await
@@ -218,7 +222,9 @@ async fn serve_within(
                             Err(_) => {}
                         }
                     }
-                    (Some(_), Some(_)) => answer_in_clear(stream, "400 Bad Request", ENCRYPTED, BREATH).await,
+                    (Some(_), Some(_)) => {
+                        send_plaintext_error(stream, "400 Bad Request", ENCRYPTED, REJECTION_TIMEOUT).await
+                    }
                 }
             });
         }
@@ -228,7 +234,7 @@ async fn serve_within(
         () = shutdown.cancelled() => {}
     }
     drop(listener);
-    if tokio::time::timeout(DRAIN, graceful.shutdown()).await.is_err() {
+    if tokio::time::timeout(DRAIN_TIMEOUT, graceful.shutdown()).await.is_err() {
         tracing::warn!("unfinished requests were closed");
     }
 }
@@ -282,17 +288,17 @@ mod tests {
     const SHORT: Duration = Duration::from_millis(200);
     const LONG: Duration = Duration::from_secs(60);
 
-    struct Served {
+    struct TestServer {
         address: SocketAddr,
         shutdown: CancellationToken,
         task: tokio::task::JoinHandle<()>,
     }
 
-    async fn served(of_all: usize, silence: Silence) -> Served {
-        served_with(Most { of_all, of_one: 100 }, silence).await
+    async fn served(of_all: usize, silence: Timeouts) -> TestServer {
+        served_with(ConnectionLimits { total: of_all, per_address: 100 }, silence).await
     }
 
-    async fn served_with(most: Most, silence: Silence) -> Served {
+    async fn served_with(max: ConnectionLimits, silence: Timeouts) -> TestServer {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new()
@@ -301,17 +307,17 @@ mod tests {
             .route("/large", get(async || vec![0_u8; 64 << 20]))
             .route("/body", post(async |body: Bytes| body.len().to_string()));
         let shutdown = CancellationToken::new();
-        let task = tokio::spawn(serve_within(listener, None, router, shutdown.clone(), most, silence));
-        Served { address, shutdown, task }
+        let task = tokio::spawn(serve_with_limits(listener, None, router, shutdown.clone(), max, silence));
+        TestServer { address, shutdown, task }
     }
 
-    impl Served {
+    impl TestServer {
         async fn connect(&self) -> TcpStream {
             TcpStream::connect(self.address).await.unwrap()
         }
 
         /// Sends `request` and reads until the connection closes.
-        async fn answer(&self, request: &str) -> String {
+        async fn send(&self, request: &str) -> String {
             let mut stream = self.connect().await;
             stream.write_all(request.as_bytes()).await.unwrap();
             read(&mut stream).await
@@ -324,79 +330,79 @@ mod tests {
         answer
     }
 
-    fn silence() -> Silence {
-        Silence { before_first: LONG, head: LONG, body: LONG, write: LONG }
+    fn long_timeouts() -> Timeouts {
+        Timeouts { first_byte: LONG, head: LONG, body: LONG, write: LONG }
     }
 
     #[tokio::test]
     async fn silent_connection_times_out() {
-        let served = served(8, Silence { before_first: SHORT, ..silence() }).await;
+        let served = served(8, Timeouts { first_byte: SHORT, ..long_timeouts() }).await;
         assert_eq!(read(&mut served.connect().await).await, "");
     }
 
     #[tokio::test]
     async fn partial_head_and_idle_connection_time_out() {
-        let served = served(8, Silence { head: SHORT, ..silence() }).await;
-        let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\nhalf-a-he").await;
+        let served = served(8, Timeouts { head: SHORT, ..long_timeouts() }).await;
+        let answer = served.send("GET / HTTP/1.1\r\nhost: x\r\nhalf-a-he").await;
         assert!(!answer.contains("hello"), "{answer}");
-        let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\n\r\n").await;
+        let answer = served.send("GET / HTTP/1.1\r\nhost: x\r\n\r\n").await;
         assert!(answer.ends_with("hello"), "{answer}");
         // The head timeout does not apply to handlers.
-        let answer = served.answer("GET /slow HTTP/1.1\r\nhost: x\r\n\r\n").await;
+        let answer = served.send("GET /slow HTTP/1.1\r\nhost: x\r\n\r\n").await;
         assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     }
 
     #[tokio::test]
     async fn partial_body_times_out() {
-        let served = served(8, Silence { body: SHORT, ..silence() }).await;
-        let answer = served.answer("POST /body HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nhalf").await;
+        let served = served(8, Timeouts { body: SHORT, ..long_timeouts() }).await;
+        let answer = served.send("POST /body HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nhalf").await;
         assert!(answer.starts_with("HTTP/1.1 4"), "{answer}");
     }
 
     #[tokio::test]
     async fn unread_response_times_out() {
-        let served = served(1, Silence { write: SHORT, ..silence() }).await;
+        let served = served(1, Timeouts { write: SHORT, ..long_timeouts() }).await;
         let mut deaf = served.connect().await;
         deaf.write_all(b"GET /large HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         // The slot is freed although the client has not disconnected.
-        let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
+        let answer = served.send("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         assert!(answer.ends_with("hello"), "{answer}");
         drop(deaf);
     }
 
     #[tokio::test]
     async fn rejects_oversized_complete_head() {
-        let served = served(8, silence()).await;
+        let served = served(8, long_timeouts()).await;
         for length in [BUFFER - 100, BUFFER, 100_000] {
             let head = format!(
                 "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\na: {}\r\n\r\n",
                 "a".repeat(length)
             );
-            assert_eq!(served.answer(&head).await.starts_with("HTTP/1.1 431"), length >= BUFFER, "{length}");
+            assert_eq!(served.send(&head).await.starts_with("HTTP/1.1 431"), length >= BUFFER, "{length}");
         }
     }
 
     #[tokio::test]
     async fn rejects_oversized_incomplete_head() {
-        let served = served(8, silence()).await;
+        let served = served(8, long_timeouts()).await;
         let answer =
-            served.answer(&format!("GET / HTTP/1.1\r\nhost: x\r\na: {}", "a".repeat(2 * BUFFER))).await;
+            served.send(&format!("GET / HTTP/1.1\r\nhost: x\r\na: {}", "a".repeat(2 * BUFFER))).await;
         assert!(answer.starts_with("HTTP/1.1 431"), "{answer}");
     }
 
     #[tokio::test]
     async fn limits_connections_per_address() {
-        let served = served_with(Most { of_all: 8, of_one: 2 }, silence()).await;
+        let served = served_with(ConnectionLimits { total: 8, per_address: 2 }, long_timeouts()).await;
         let request = "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
         let first = served.connect().await;
         let second = served.connect().await;
-        let refused = served.answer(request).await;
+        let refused = served.send(request).await;
         assert!(
             refused.starts_with("HTTP/1.1 503") && refused.contains("max_connections_per_address"),
             "{refused}"
         );
         drop(first);
-        while !served.answer(request).await.ends_with("hello") {
+        while !served.send(request).await.ends_with("hello") {
             tokio::task::yield_now().await;
         }
         drop(second);
@@ -404,22 +410,22 @@ mod tests {
 
     #[test]
     fn groups_ipv6_clients_by_prefix() {
-        let whose = |address: &str| whose(address.parse().unwrap()).to_string();
-        assert_eq!(whose("::ffff:10.0.0.1"), whose("10.0.0.1"));
-        assert_eq!(whose("2001:db8:1:2:3:4:5:6"), whose("2001:db8:1:2::1"));
-        assert_ne!(whose("2001:db8:1:2::1"), whose("2001:db8:1:3::1"));
-        assert_ne!(whose("10.0.0.1"), whose("10.0.0.2"));
+        let owner = |address: &str| client_key(address.parse().unwrap()).to_string();
+        assert_eq!(owner("::ffff:10.0.0.1"), owner("10.0.0.1"));
+        assert_eq!(owner("2001:db8:1:2:3:4:5:6"), owner("2001:db8:1:2::1"));
+        assert_ne!(owner("2001:db8:1:2::1"), owner("2001:db8:1:3::1"));
+        assert_ne!(owner("10.0.0.1"), owner("10.0.0.2"));
     }
 
     #[tokio::test]
     async fn excess_connections_wait_for_slot() {
-        let served = served(1, silence()).await;
+        let served = served(1, long_timeouts()).await;
         let mut first = served.connect().await;
         first.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut seen = [0; 5];
         first.read_exact(&mut seen).await.unwrap();
         let request = "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
-        let mut second = std::pin::pin!(served.answer(request));
+        let mut second = std::pin::pin!(served.send(request));
         assert!(tokio::time::timeout(SHORT, &mut second).await.is_err(), "there is place for one");
         drop(first);
         assert!(second.await.ends_with("hello"));
@@ -427,7 +433,7 @@ mod tests {
 
     #[tokio::test]
     async fn shutdown_drains_requests_and_closes_idle_connections() {
-        let served = served(8, silence()).await;
+        let served = served(8, long_timeouts()).await;
         let mut idle = served.connect().await;
         idle.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut slow = served.connect().await;
@@ -435,7 +441,7 @@ mod tests {
         let mut seen = [0; 5];
         idle.read_exact(&mut seen).await.unwrap();
         // On a single thread, a later response proves that the slow request has started.
-        served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
+        served.send("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         served.shutdown.cancel();
         assert!(read(&mut slow).await.starts_with("HTTP/1.1 200"));
         assert!(read(&mut idle).await.ends_with("hello"));
@@ -444,12 +450,12 @@ mod tests {
 
     #[tokio::test]
     async fn unused_connection_does_not_delay_shutdown() {
-        let served = served(8, Silence { before_first: 6 * DRAIN, ..silence() }).await;
+        let served = served(8, Timeouts { first_byte: 6 * DRAIN_TIMEOUT, ..long_timeouts() }).await;
         let mut silent = served.connect().await;
         // A later response proves that the silent connection was accepted.
-        served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
+        served.send("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         served.shutdown.cancel();
-        tokio::time::timeout(DRAIN / 2, served.task).await.expect("it is not waited for").unwrap();
+        tokio::time::timeout(DRAIN_TIMEOUT / 2, served.task).await.expect("it is not waited for").unwrap();
         assert_eq!(read(&mut silent).await, "");
     }
 }

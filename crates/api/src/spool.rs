@@ -16,10 +16,10 @@ use store::{Blob, Blobs};
 use crate::jsonapi::{ApiError, Result};
 
 /// The chunk size for file I/O.
-const PIECE: u64 = 256 * 1024;
+const CHUNK_SIZE: u64 = 256 * 1024;
 
 /// Documents up to this size are serialized inline, which is faster than waking a blocking thread.
-const SMALL: usize = 16 * 1024;
+const MAX_INLINE_BYTES: usize = 16 * 1024;
 
 /// A body, and its length.
 pub(crate) struct Spooled {
@@ -35,7 +35,7 @@ pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
         }
         let from = Arc::clone(&blob);
         let read = move || {
-            let size = usize::try_from((end - offset).min(PIECE)).map_err(io::Error::other)?;
+            let size = usize::try_from((end - offset).min(CHUNK_SIZE)).map_err(io::Error::other)?;
             let mut piece = vec![0; size];
             from.read_exact_at(&mut piece, offset).map(|()| piece)
         };
@@ -53,7 +53,7 @@ pub(crate) async fn written<E: Into<io::Error>>(
 ) -> Result<Spooled> {
     let mut scratch = blobs.scratch();
     let work = move || {
-        let mut into = Buffered::with_capacity(SMALL, &mut scratch);
+        let mut into = Buffered::with_capacity(MAX_INLINE_BYTES, &mut scratch);
         write(&mut into).map_err(Into::into)?;
         into.into_inner().map_err(io::IntoInnerError::into_error)?;
         Ok(scratch.finish())
@@ -94,7 +94,7 @@ pub(crate) async fn json(blobs: &Blobs, document: Box<dyn Json>) -> Result<Spool
 /// `None` unless the document fits into the buffer.
 fn small_json(document: &dyn Json) -> Option<Vec<u8>> {
     let mut no_space: &mut [u8] = &mut [];
-    let mut into = Buffered::with_capacity(SMALL, &mut no_space);
+    let mut into = Buffered::with_capacity(MAX_INLINE_BYTES, &mut no_space);
     document.write(&mut into).ok()?;
     into.into_parts().1.ok()
 }
@@ -126,7 +126,7 @@ pub(crate) async fn receive<W: Write + Send + 'static>(
     }
     tokio::time::timeout(limits.time, receive_all(body, limits.size, into))
         .await
-        .map_err(|_| ApiError::too_slow(limits.time))?
+        .map_err(|_| ApiError::request_timeout(limits.time))?
 }
 
 /// Receives a configuration or policy set archive.
@@ -142,14 +142,14 @@ pub(crate) async fn archive(engine: &Engine, headers: &HeaderMap, body: Body) ->
 }
 
 /// The timeout for draining a rejected body.
-const DRAIN_TIME: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Discards the rest of a body. Closing a connection with unread bytes resets it, and the client may then miss the
 /// error response.
 fn drain(mut body: BodyDataStream) {
     tokio::spawn(async move {
         let _ =
-            tokio::time::timeout(DRAIN_TIME, async { while let Some(Ok(_)) = body.next().await {} }).await;
+            tokio::time::timeout(DRAIN_TIMEOUT, async { while let Some(Ok(_)) = body.next().await {} }).await;
     });
 }
 
@@ -171,7 +171,7 @@ async fn receive_all<W: Write + Send + 'static>(body: Body, limit: u64, mut into
             }
             pending.extend_from_slice(piece);
         }
-        if pending.len() as u64 >= PIECE || piece.is_none() {
+        if pending.len() as u64 >= CHUNK_SIZE || piece.is_none() {
             let bytes = std::mem::take(&mut pending);
             let write = move || into.write_all(&bytes).map(|()| into);
             into = tokio::task::spawn_blocking(write).await.map_err(io::Error::other)??;
@@ -188,10 +188,14 @@ mod tests {
 
     #[test]
     fn document_at_buffer_size_is_not_truncated() {
-        for length in (SMALL - 4..SMALL + 4).chain([0, 3 * SMALL]) {
+        for length in (MAX_INLINE_BYTES - 4..MAX_INLINE_BYTES + 4).chain([0, 3 * MAX_INLINE_BYTES]) {
             let document = "x".repeat(length);
             let expected = serde_json::to_vec(&document).unwrap();
-            assert_eq!(small_json(&document), (expected.len() <= SMALL).then_some(expected), "{length}");
+            assert_eq!(
+                small_json(&document),
+                (expected.len() <= MAX_INLINE_BYTES).then_some(expected),
+                "{length}"
+            );
         }
     }
 }

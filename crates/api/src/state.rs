@@ -16,12 +16,12 @@ use crate::applies_read::AppliesRead;
 use crate::budget::Budget;
 use crate::document::run_event::History;
 use crate::followers::Followers;
-use crate::jsonapi::{AddressKey, AddressKeyError, Subject};
+use crate::jsonapi::{Subject, UrlSigningKey, UrlSigningKeyError};
 use crate::org_queue::OrgQueue;
+use crate::read_cache::ReadCache;
 use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
 use crate::steps_cache::StepsCache;
-use crate::until_written::UntilWritten;
 
 /// State shared by all handlers. Cheap to clone.
 #[derive(Clone)]
@@ -30,16 +30,16 @@ pub struct ApiState(Arc<Inner>);
 struct Inner {
     engine: Engine,
     admin: Admin,
-    address_key: AddressKey,
+    signing_key: UrlSigningKey,
     shutdown: CancellationToken,
     budget: Budget,
     applies_read: AppliesRead,
     reviews: Reviews,
     steps: StepsCache,
     followers: Followers,
-    queue: UntilWritten<(), OrgQueue>,
-    runs: UntilWritten<RunId, (Run, Workspace)>,
-    histories: UntilWritten<RunId, History>,
+    queue: ReadCache<(), OrgQueue>,
+    runs: ReadCache<RunId, (Run, Workspace)>,
+    histories: ReadCache<RunId, History>,
     resource_counts: ResourceCounts,
     rejected_reload: watch::Sender<Option<RejectedReload>>,
 }
@@ -48,25 +48,25 @@ impl ApiState {
     /// Creates the state for `engine`. Streams end when `shutdown` is cancelled.
     ///
     /// # Errors
-    /// [`AddressKeyError`] if the URL signing key cannot be read or created in the data directory.
-    pub fn new(engine: Engine, shutdown: CancellationToken) -> Result<Self, AddressKeyError> {
-        let address_key = match engine.shared_url_key() {
-            Some(key) => AddressKey::new(key),
-            None => AddressKey::load_or_create(&engine.config().server.data_dir)?,
+    /// [`UrlSigningKeyError`] if the URL signing key cannot be read or created in the data directory.
+    pub fn new(engine: Engine, shutdown: CancellationToken) -> Result<Self, UrlSigningKeyError> {
+        let signing_key = match engine.shared_url_key() {
+            Some(key) => UrlSigningKey::new(key),
+            None => UrlSigningKey::load_or_create(&engine.config().server.data_dir)?,
         };
         Ok(Self(Arc::new(Inner {
             admin: Admin::new(engine.clone()),
             engine,
-            address_key,
+            signing_key,
             shutdown,
             budget: Budget::default(),
             applies_read: AppliesRead::default(),
             reviews: Reviews::default(),
             steps: StepsCache::default(),
             followers: Followers::default(),
-            queue: UntilWritten::default(),
-            runs: UntilWritten::default(),
-            histories: UntilWritten::default(),
+            queue: ReadCache::default(),
+            runs: ReadCache::default(),
+            histories: ReadCache::default(),
             resource_counts: ResourceCounts::default(),
             rejected_reload: watch::Sender::default(),
         })))
@@ -93,8 +93,8 @@ impl ApiState {
         self.0.engine.store()
     }
 
-    pub(crate) fn address_key(&self) -> &AddressKey {
-        &self.0.address_key
+    pub(crate) fn signing_key(&self) -> &UrlSigningKey {
+        &self.0.signing_key
     }
 
     /// The memory budget shared by all requests.
@@ -114,15 +114,15 @@ impl ApiState {
         &self.0.followers
     }
 
-    pub(crate) fn queue(&self) -> &UntilWritten<(), OrgQueue> {
+    pub(crate) fn queue(&self) -> &ReadCache<(), OrgQueue> {
         &self.0.queue
     }
 
-    pub(crate) fn runs(&self) -> &UntilWritten<RunId, (Run, Workspace)> {
+    pub(crate) fn runs(&self) -> &ReadCache<RunId, (Run, Workspace)> {
         &self.0.runs
     }
 
-    pub(crate) fn histories(&self) -> &UntilWritten<RunId, History> {
+    pub(crate) fn histories(&self) -> &ReadCache<RunId, History> {
         &self.0.histories
     }
 
@@ -141,31 +141,31 @@ impl ApiState {
 
     /// Returns a signed URL for reading a log, valid for about a day.
     pub(crate) fn log_read_url(&self, run: RunId, stage: Stage) -> String {
-        self.with_secret(&format!("/logs/{run}/{stage}"), Subject::Log(run, stage))
+        self.signed_url(&format!("/logs/{run}/{stage}"), Subject::Log(run, stage))
     }
 
     /// Returns a signed URL for uploading raw state, valid for about a day.
     pub(crate) fn state_upload_url(&self, id: StateVersionId) -> String {
-        self.with_secret(&format!("/uploads/state-versions/{id}/state"), Subject::StateUpload(id))
+        self.signed_url(&format!("/uploads/state-versions/{id}/state"), Subject::StateUpload(id))
     }
 
     /// Returns a signed URL for uploading JSON state, valid for about a day.
     pub(crate) fn state_json_upload_url(&self, id: StateVersionId) -> String {
-        self.with_secret(&format!("/uploads/state-versions/{id}/json-state"), Subject::StateJsonUpload(id))
+        self.signed_url(&format!("/uploads/state-versions/{id}/json-state"), Subject::StateJsonUpload(id))
     }
 
     /// Returns a signed URL for uploading a configuration, valid for about a day.
     pub(crate) fn configuration_upload_url(&self, id: ConfigurationVersionId) -> String {
         let path = format!("/uploads/configuration-versions/{id}/content");
-        self.with_secret(&path, Subject::ConfigurationUpload(id))
+        self.signed_url(&path, Subject::ConfigurationUpload(id))
     }
 
     /// Returns a signed URL for uploading a policy set version, valid for about a day.
     pub(crate) fn policy_set_upload_url(&self, id: PolicySetVersionId) -> String {
-        self.with_secret(&format!("/uploads/policy-set-versions/{id}/content"), Subject::PolicySetUpload(id))
+        self.signed_url(&format!("/uploads/policy-set-versions/{id}/content"), Subject::PolicySetUpload(id))
     }
 
-    fn with_secret(&self, path: &str, subject: Subject) -> String {
-        self.url(&format!("{path}/{}", self.0.address_key.secret(subject, Timestamp::now())))
+    fn signed_url(&self, path: &str, subject: Subject) -> String {
+        self.url(&format!("{path}/{}", self.0.signing_key.sign(subject, Timestamp::now())))
     }
 }

@@ -14,7 +14,7 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, ServerConfig};
 
 /// The minimum interval between checks for changed files.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The certificate or its key cannot be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -42,11 +42,12 @@ impl Tls {
         let changed_at = files.changed_at().map_err(|error| failed(error.to_string()))?;
         let current = files.read().map_err(failed)?;
         let state =
-            RwLock::new(Current { certified: Arc::new(current), changed_at, looked_at: Instant::now() });
+            RwLock::new(Current { certified: Arc::new(current), changed_at, checked_at: Instant::now() });
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|error| failed(error.to_string()))?;
-        let mut config = config.with_no_client_auth().with_cert_resolver(Arc::new(Renewed { files, state }));
+        let mut config =
+            config.with_no_client_auth().with_cert_resolver(Arc::new(ReloadingResolver { files, state }));
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Self { acceptor: TlsAcceptor::from(Arc::new(config)) })
     }
@@ -90,25 +91,25 @@ fn read_pem(path: &Path) -> Result<Vec<u8>, String> {
 struct Current {
     certified: Arc<CertifiedKey>,
     changed_at: SystemTime,
-    looked_at: Instant,
+    checked_at: Instant,
 }
 
 /// Resolves the current certificate, reloading it if its files changed.
 #[derive(Debug)]
-struct Renewed {
+struct ReloadingResolver {
     files: Files,
     state: RwLock<Current>,
 }
 
-impl ResolvesServerCert for Renewed {
+impl ResolvesServerCert for ReloadingResolver {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
-        if state.looked_at.elapsed() < LOOK_EVERY {
+        if state.checked_at.elapsed() < CHECK_INTERVAL {
             return Some(state.certified.clone());
         }
         drop(state);
         let mut state = self.state.write().unwrap_or_else(PoisonError::into_inner);
-        state.looked_at = Instant::now();
+        state.checked_at = Instant::now();
         // Keep the current certificate if the files are unreadable or partly written.
         let changed_at = self.files.changed_at().unwrap_or(state.changed_at);
         if changed_at != state.changed_at {

@@ -17,9 +17,9 @@ use futures::future::poll_fn;
 use hyper::body::{Frame, SizeHint};
 
 /// The maximum number of bytes to drain, which exceeds any document that clients send.
-const MOST: usize = 1 << 20;
+const MAX_DRAIN_BYTES: usize = 1 << 20;
 
-const PATIENCE: Duration = Duration::from_secs(2);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A request body shared between the handler and the middleware.
 #[derive(Clone)]
@@ -31,14 +31,14 @@ struct Reading {
     ended: bool,
 }
 
-type Piece = Option<Result<Frame<Bytes>, axum::Error>>;
+type NextFrame = Option<Result<Frame<Bytes>, axum::Error>>;
 
 impl Shared {
     fn new(body: Body) -> Self {
         Self(Arc::new(Mutex::new(Reading { body, ended: false })))
     }
 
-    fn poll(&self, context: &mut Context<'_>) -> Poll<Piece> {
+    fn poll(&self, context: &mut Context<'_>) -> Poll<NextFrame> {
         let mut reading = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if reading.ended {
             return Poll::Ready(None);
@@ -48,8 +48,8 @@ impl Shared {
         piece
     }
 
-    fn ask<T>(&self, ask: impl FnOnce(&Reading) -> T) -> T {
-        ask(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    fn with_state<T>(&self, request: impl FnOnce(&Reading) -> T) -> T {
+        request(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -57,21 +57,21 @@ impl HttpBody for Shared {
     type Data = Bytes;
     type Error = axum::Error;
 
-    fn poll_frame(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Piece> {
+    fn poll_frame(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<NextFrame> {
         self.poll(context)
     }
 
     fn is_end_stream(&self) -> bool {
-        self.ask(|reading| reading.ended || reading.body.is_end_stream())
+        self.with_state(|reading| reading.ended || reading.body.is_end_stream())
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.ask(|reading| reading.body.size_hint())
+        self.with_state(|reading| reading.body.size_hint())
     }
 }
 
 /// Runs the handler, then drains the remaining body or marks the connection for closing.
-pub(crate) async fn look_after(request: Request, next: Next) -> Response {
+pub(crate) async fn drain_body(request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     if body.is_end_stream() {
         return next.run(Request::from_parts(parts, body)).await;
@@ -80,17 +80,17 @@ pub(crate) async fn look_after(request: Request, next: Next) -> Response {
     let waits = parts.headers.contains_key(header::EXPECT);
     let body = Shared::new(body);
     let mut response = next.run(Request::from_parts(parts, Body::new(body.clone()))).await;
-    if !body.is_end_stream() && (waits || !throw_away(&body).await) {
+    if !body.is_end_stream() && (waits || !discard(&body).await) {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }
     response
 }
 
 /// Discards the remaining body and returns whether it reached EOF.
-async fn throw_away(body: &Shared) -> bool {
+async fn discard(body: &Shared) -> bool {
     let rest = async {
         let mut read = 0;
-        while read <= MOST {
+        while read <= MAX_DRAIN_BYTES {
             let frame = poll_fn(|context| body.poll(context)).await;
             match frame {
                 None => return true,
@@ -100,7 +100,7 @@ async fn throw_away(body: &Shared) -> bool {
         }
         false
     };
-    tokio::time::timeout(PATIENCE, rest).await.unwrap_or(false)
+    tokio::time::timeout(DRAIN_TIMEOUT, rest).await.unwrap_or(false)
 }
 
 #[cfg(test)]
@@ -118,7 +118,7 @@ mod tests {
         let router = Router::new()
             .route("/read", post(async |body: Bytes| body.len().to_string()))
             .fallback(async || "nothing is here")
-            .layer(from_fn(look_after));
+            .layer(from_fn(drain_body));
         let pieces =
             stream::iter((0..pieces).map(|_| Ok::<_, std::io::Error>(Bytes::from(vec![b' '; 64 << 10]))));
         let mut request = Request::post(path);

@@ -1,4 +1,4 @@
-//! Keeps the current [`Directory`] consistent with the store and the configuration.
+//! Keeps the current [`Authorizer`] consistent with the store and the configuration.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,13 +8,13 @@ use lifecycle::id::TokenId;
 use store::Records;
 use tokio::sync::{Mutex, watch};
 
-use crate::Directory;
-use crate::grants::Granted;
+use crate::Authorizer;
+use crate::grants::StoredGrants;
 
-/// Holds the current [`Directory`], and replaces it when tokens, grants or the configuration change.
+/// Holds the current [`Authorizer`], and replaces it when tokens, grants or the configuration change.
 pub struct AuthorizerCache {
     store: Records,
-    current: watch::Sender<Arc<Directory>>,
+    current: watch::Sender<Arc<Authorizer>>,
     /// Serializes reloads, so that an older read never replaces a newer one.
     reloading: Mutex<()>,
     /// Set if a reload failed, so a stored change may be missing.
@@ -24,32 +24,32 @@ pub struct AuthorizerCache {
 impl AuthorizerCache {
     /// Loads the stored tokens and grants.
     pub async fn load(store: Records, config: Arc<Config>) -> Result<Self, store::Error> {
-        let granted = Arc::new(Granted::read(&store).await?);
-        let current = watch::Sender::new(Arc::new(Directory::new(config, granted)));
+        let granted = Arc::new(StoredGrants::read(&store).await?);
+        let current = watch::Sender::new(Arc::new(Authorizer::new(config, granted)));
         Ok(Self { store, current, reloading: Mutex::default(), is_stale: AtomicBool::new(false) })
     }
 
     /// Returns the current snapshot.
-    pub fn current(&self) -> Arc<Directory> {
+    pub fn current(&self) -> Arc<Authorizer> {
         self.current.borrow().clone()
     }
 
     /// Subscribes to new snapshots.
-    pub fn subscribe(&self) -> watch::Receiver<Arc<Directory>> {
+    pub fn subscribe(&self) -> watch::Receiver<Arc<Authorizer>> {
         self.current.subscribe()
     }
 
     /// Replaces the configuration, keeping the stored grants.
     pub fn set_config(&self, config: Arc<Config>) {
-        self.current.send_modify(|old| *old = Arc::new(Directory::new(config, old.granted.clone())));
+        self.current.send_modify(|old| *old = Arc::new(Authorizer::new(config, old.stored.clone())));
     }
 
     /// Reloads all tokens and grants. Call it after changing them, and before responding to the request.
     pub async fn reload(&self) -> Result<(), store::Error> {
         let _guard = self.reloading.lock().await;
         let granted =
-            Arc::new(Box::pin(Granted::read(&self.store)).await.inspect_err(|_| self.mark_stale())?);
-        self.current.send_modify(|old| *old = Arc::new(Directory::new(old.config.clone(), granted)));
+            Arc::new(Box::pin(StoredGrants::read(&self.store)).await.inspect_err(|_| self.mark_stale())?);
+        self.current.send_modify(|old| *old = Arc::new(Authorizer::new(old.config.clone(), granted)));
         self.is_stale.store(false, Ordering::Release);
         Ok(())
     }

@@ -3,9 +3,9 @@
 use lifecycle::id::{OrganizationId, ProjectId};
 use store::ExecutionMode;
 
-use crate::Directory;
+use crate::Authorizer;
 
-impl Directory {
+impl Authorizer {
     /// The execution mode that the projects of an organization inherit.
     pub fn organization_execution_mode(&self, organization: OrganizationId) -> ExecutionMode {
         self.organization(organization).map(|stored| stored.data.default_execution_mode).unwrap_or_default()

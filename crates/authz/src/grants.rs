@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use config::OWNERS;
-use lifecycle::access::{ORGANIZATION_ACCESS, ProjectRights};
+use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
-use lifecycle::{OrganizationRights, WorkspaceRights};
+use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
     Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records,
     SignIn, Team, TeamAccess, TeamProjectAccess, Token,
 };
 
 /// Derives a stable ID from the name of a config file team.
-pub fn team_of_file(name: &str) -> TeamId {
+pub fn config_team_id(name: &str) -> TeamId {
     let digest = Digest::of(format!("team/{name}").as_bytes());
     TeamId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
 }
@@ -28,13 +28,13 @@ pub struct KnownTeam {
     /// The name, unique within the organization.
     pub name: String,
     /// Whether the config file defines the team.
-    pub of_file: bool,
+    pub in_config_file: bool,
     /// The team's organization permissions.
-    pub rights: OrganizationRights,
+    pub permissions: OrganizationPermissionSet,
     /// Whether only its members see it.
     pub secret: bool,
     /// Whether members may manage the team's tokens.
-    pub members_make_tokens: bool,
+    pub members_manage_tokens: bool,
     /// The team's ID at the single sign-on provider.
     pub sso: Option<String>,
 }
@@ -42,21 +42,25 @@ pub struct KnownTeam {
 impl KnownTeam {
     /// Returns the permissions needed to create a team token, which include the team's own. A config file team requires
     /// an owner, because a token would bypass its configured membership.
-    pub fn for_tokens(&self) -> OrganizationRights {
-        let manages = if self.of_file { OrganizationRights::OWN } else { OrganizationRights::MANAGE_TEAMS };
-        self.rights | manages
+    pub fn token_permissions(&self) -> OrganizationPermissionSet {
+        let manages = if self.in_config_file {
+            OrganizationPermissionSet::OWN
+        } else {
+            OrganizationPermissionSet::MANAGE_TEAMS
+        };
+        self.permissions | manages
     }
 }
 
 /// The stored tokens and grants. A change of one token shares the grants with the previous value.
 #[derive(Debug, Default)]
-pub(crate) struct Granted {
+pub(crate) struct StoredGrants {
     pub(crate) grants: Arc<Grants>,
     /// Tokens, keyed by the digest of their secret.
     pub(crate) tokens: HashMap<Digest, Arc<Object<Token>>>,
 }
 
-impl Granted {
+impl StoredGrants {
     pub(crate) async fn read(store: &Records) -> Result<Self, store::Error> {
         let grants = Arc::new(Grants::read(store).await?);
         let tokens = store.readable_objects::<Token>().await?.into_iter();
@@ -75,8 +79,9 @@ pub(crate) struct Grants {
     /// Single sign-on groups, keyed by email address.
     pub(crate) sign_ins: HashMap<String, SignIn>,
     pub(crate) members: HashMap<String, HashSet<OrganizationId>>,
-    pub(crate) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspaceRights>>,
-    pub(crate) in_projects: HashMap<TeamId, HashMap<ProjectId, (ProjectRights, WorkspaceRights)>>,
+    pub(crate) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspacePermissionSet>>,
+    pub(crate) in_projects:
+        HashMap<TeamId, HashMap<ProjectId, (ProjectPermissionSet, WorkspacePermissionSet)>>,
     /// Workspaces whose state every run of their organization may read.
     pub(crate) shared_with_all: HashSet<WorkspaceId>,
     /// Workspaces whose state every run of their project may read; and the project of every workspace, if there are any such.
@@ -88,8 +93,8 @@ pub(crate) struct Grants {
     /// Undecodable policy sets. Their scope is unknown, so they fail every policy check in their organization.
     pub(crate) damaged_policy_sets: Vec<(PolicySetId, Option<OrganizationId>)>,
     /// The included and excluded workspace and project IDs of each policy set.
-    pub(crate) policy_sets_for: HashMap<String, HashSet<String>>,
-    pub(crate) policy_sets_not_for: HashMap<String, HashSet<String>>,
+    pub(crate) policy_set_targets: HashMap<String, HashSet<String>>,
+    pub(crate) policy_set_exclusions: HashMap<String, HashSet<String>>,
 }
 
 impl Grants {
@@ -103,15 +108,15 @@ impl Grants {
         }
         for team in store.readable_objects::<Team>().await? {
             let name = team.name().to_owned();
-            let rights = organization_rights_of(&name, &team.data);
+            let permissions = organization_permissions_of(&name, &team.data);
             let known = KnownTeam {
                 id: team.id,
                 organization: team.organization,
                 name,
-                of_file: false,
-                rights,
+                in_config_file: false,
+                permissions,
                 secret: team.data.secret,
-                members_make_tokens: team.data.allow_member_token_management,
+                members_manage_tokens: team.data.allow_member_token_management,
                 sso: team.data.sso_team_id.clone(),
             };
             granted.teams.insert(team.id, known);
@@ -131,14 +136,14 @@ impl Grants {
         for access in store.readable_objects::<TeamAccess>().await? {
             if let Ok(workspace) = access.parent.parse() {
                 let of_team = granted.in_workspaces.entry(access.data.team).or_default();
-                of_team.insert(workspace, rights_of(access.data.access));
+                of_team.insert(workspace, access_permissions(access.data.access));
             }
         }
         for access in store.readable_objects::<TeamProjectAccess>().await? {
             if let Ok(project) = access.parent.parse() {
                 let of_team = granted.in_projects.entry(access.data.team).or_default();
-                let in_project = ProjectRights::from_bits_truncate(access.data.project);
-                of_team.insert(project, (in_project, rights_of(access.data.workspaces)));
+                let in_project = ProjectPermissionSet::from_bits_truncate(access.data.project);
+                of_team.insert(project, (in_project, access_permissions(access.data.workspaces)));
             }
         }
         granted.shared_with_all = store.workspaces_with_global_state().await?;
@@ -154,8 +159,8 @@ impl Grants {
         granted.policy_sets = store.readable_objects().await?;
         granted.damaged_policy_sets = store.damaged_objects::<PolicySet>().await?;
         for (link, links) in [
-            (Link::PolicySet, &mut granted.policy_sets_for),
-            (Link::PolicySetExclusion, &mut granted.policy_sets_not_for),
+            (Link::PolicySet, &mut granted.policy_set_targets),
+            (Link::PolicySetExclusion, &mut granted.policy_set_exclusions),
         ] {
             for (set, to) in store.all_links(link).await? {
                 links.entry(set).or_default().insert(to);
@@ -166,19 +171,19 @@ impl Grants {
 }
 
 /// Returns a team's organization permissions.
-pub fn organization_rights_of(name: &str, team: &Team) -> OrganizationRights {
+pub fn organization_permissions_of(name: &str, team: &Team) -> OrganizationPermissionSet {
     let given =
         ORGANIZATION_ACCESS.iter().filter(|(key, _)| team.organization_access.iter().any(|one| one == key));
     match name {
-        OWNERS => OrganizationRights::OWNER,
-        _ => given.fold(OrganizationRights::MEMBER, |rights, (_, right)| rights | *right),
+        OWNERS => OrganizationPermissionSet::OWNER,
+        _ => given.fold(OrganizationPermissionSet::MEMBER, |permissions, (_, right)| permissions | *right),
     }
 }
 
 /// Expands an access level or custom access into permissions.
-pub fn rights_of(access: Access) -> WorkspaceRights {
+pub fn access_permissions(access: Access) -> WorkspacePermissionSet {
     match access {
-        Access::Level(level) => level.rights(),
-        Access::Custom(bits) => WorkspaceRights::from_bits_truncate(bits),
+        Access::Level(level) => level.permissions(),
+        Access::Custom(bits) => WorkspacePermissionSet::from_bits_truncate(bits),
     }
 }

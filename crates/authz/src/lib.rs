@@ -26,26 +26,26 @@ use std::sync::Arc;
 use config::Config;
 
 pub use cache::AuthorizerCache;
-use grants::{Granted, Grants};
-pub use grants::{KnownTeam, organization_rights_of, rights_of, team_of_file};
+use grants::{Grants, StoredGrants};
+pub use grants::{KnownTeam, access_permissions, config_team_id, organization_permissions_of};
 pub use new_token::new_token;
 pub use principals::{ActingRun, Principal};
-pub use tokens::pool_of_file;
+pub use tokens::config_pool_id;
 
 /// An immutable snapshot of tokens, memberships and permissions.
 #[derive(Debug, Clone)]
-pub struct Directory {
+pub struct Authorizer {
     /// The configuration that this snapshot was built from.
     pub config: Arc<Config>,
-    granted: Arc<Granted>,
+    stored: Arc<StoredGrants>,
 }
 
-impl Directory {
-    pub(crate) fn new(config: Arc<Config>, granted: Arc<Granted>) -> Self {
-        Self { config, granted }
+impl Authorizer {
+    pub(crate) fn new(config: Arc<Config>, granted: Arc<StoredGrants>) -> Self {
+        Self { config, stored: granted }
     }
 
     fn grants(&self) -> &Grants {
-        &self.granted.grants
+        &self.stored.grants
     }
 }

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 
 use config::OWNERS;
 use jiff::Timestamp;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{OrganizationId, TeamId};
 use store::{Object, Organization};
 
-use crate::Directory;
-use crate::grants::{KnownTeam, team_of_file};
+use crate::Authorizer;
+use crate::grants::{KnownTeam, config_team_id};
 use crate::principals::Principal;
 
-impl Directory {
+impl Authorizer {
     /// Looks up an organization by name.
     pub fn organization_named(&self, name: &str) -> Option<OrganizationId> {
         if self.config.organization == name {
-            return Some(OrganizationId::OF_FILE);
+            return Some(OrganizationId::CONFIG_FILE);
         }
         self.grants()
             .organizations
@@ -28,7 +28,7 @@ impl Directory {
     /// Returns the organization's name, or an empty string if it was deleted.
     pub fn organization_name(&self, id: OrganizationId) -> &str {
         match self.grants().organizations.get(&id) {
-            _ if id == OrganizationId::OF_FILE => &self.config.organization,
+            _ if id == OrganizationId::CONFIG_FILE => &self.config.organization,
             Some(organization) => organization.name(),
             None => "",
         }
@@ -42,32 +42,36 @@ impl Directory {
     /// The team with this id.
     pub fn team(&self, id: TeamId) -> Option<KnownTeam> {
         let of_file = || {
-            let team = self.config.teams.values().find(|team| team_of_file(&team.name) == id)?;
-            Some(self.known(&team.name))
+            let team = self.config.teams.values().find(|team| config_team_id(&team.name) == id)?;
+            Some(self.config_team(&team.name))
         };
         self.grants().teams.get(&id).cloned().or_else(of_file)
     }
 
     /// A team of the config file.
-    fn known(&self, name: &str) -> KnownTeam {
+    fn config_team(&self, name: &str) -> KnownTeam {
         let is_owners = name == OWNERS;
         KnownTeam {
-            id: team_of_file(name),
-            organization: OrganizationId::OF_FILE,
+            id: config_team_id(name),
+            organization: OrganizationId::CONFIG_FILE,
             name: name.to_owned(),
-            of_file: true,
-            rights: if is_owners { OrganizationRights::OWNER } else { OrganizationRights::MEMBER },
+            in_config_file: true,
+            permissions: if is_owners {
+                OrganizationPermissionSet::OWNER
+            } else {
+                OrganizationPermissionSet::MEMBER
+            },
             secret: false,
-            members_make_tokens: false,
+            members_manage_tokens: false,
             sso: None,
         }
     }
 
     /// Returns an organization's teams, sorted by name.
     pub fn teams_in(&self, organization: OrganizationId) -> Vec<KnownTeam> {
-        let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::OF_FILE);
-        let made = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
-        let mut teams: Vec<_> = of_file.map(|name| self.known(name)).chain(made).collect();
+        let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::CONFIG_FILE);
+        let created = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
+        let mut teams: Vec<_> = of_file.map(|name| self.config_team(name)).chain(created).collect();
         teams.sort_by_key(|team| team.name.to_lowercase());
         teams
     }
@@ -78,11 +82,11 @@ impl Directory {
             Principal::Team(team) => self.team(team).into_iter().collect(),
             Principal::User(user) => {
                 let of_file =
-                    self.config.teams(user).chain(self.oidc_teams(user)).map(|name| self.known(name));
-                let made =
+                    self.config.teams(user).chain(self.oidc_teams(user)).map(|name| self.config_team(name));
+                let created =
                     self.handles(user).filter_map(|handle| self.grants().teams_of.get(handle)).flatten();
-                let made = made.filter_map(|team| self.grants().teams.get(team).cloned());
-                of_file.chain(made).collect()
+                let created = created.filter_map(|team| self.grants().teams.get(team).cloned());
+                of_file.chain(created).collect()
             }
             Principal::Organization(_)
             | Principal::AgentPool(_)
@@ -119,36 +123,37 @@ impl Directory {
     }
 
     /// Resolves a name or email address to a user name.
-    pub fn user_known_as(&self, handle: &str) -> Option<&str> {
+    pub fn resolve_user(&self, handle: &str) -> Option<&str> {
         let by_name = self.config.users.get(handle);
         by_name.or_else(|| self.config.user_by_email(handle)).map(|user| user.name.as_str())
     }
 
     /// Returns all handles of the user that `handle` identifies.
     pub fn handles_of(&self, handle: &str) -> Vec<String> {
-        let known = self.user_known_as(handle).unwrap_or(handle);
+        let known = self.resolve_user(handle).unwrap_or(handle);
         self.handles(known).map(str::to_owned).collect()
     }
 
     /// Returns the handles of the organization's members, including invitees without an account.
     pub fn members(&self, organization: OrganizationId) -> Vec<String> {
-        let of_file = self.config.users.keys().filter(|_| organization == OrganizationId::OF_FILE).cloned();
+        let of_file =
+            self.config.users.keys().filter(|_| organization == OrganizationId::CONFIG_FILE).cloned();
         let invited = self.grants().members.iter().filter(|(_, of)| of.contains(&organization));
         let in_teams = self.grants().teams_of.iter().filter(|(_, teams)| {
             teams
                 .iter()
                 .any(|team| self.grants().teams.get(team).is_some_and(|one| one.organization == organization))
         });
-        let made = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
+        let created = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
         // List each member once, by user name if possible.
-        let named = made.map(|handle| self.user_known_as(handle).unwrap_or(handle).to_owned());
+        let named = created.map(|handle| self.resolve_user(handle).unwrap_or(handle).to_owned());
         let all: BTreeSet<String> = of_file.chain(named).collect();
         all.into_iter().collect()
     }
 
     /// Returns the handles of the team's members.
     pub fn members_of(&self, team: &KnownTeam) -> Vec<String> {
-        if team.of_file {
+        if team.in_config_file {
             let listed = self.config.teams.get(&team.name).into_iter().flat_map(|team| &team.members);
             let mapped =
                 self.config.users.keys().filter(|user| self.oidc_teams(user).any(|name| name == team.name));
@@ -156,7 +161,7 @@ impl Directory {
         }
         let in_it = self.grants().teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
         let mut members: Vec<String> =
-            in_it.map(|(handle, _)| self.user_known_as(handle).unwrap_or(handle).to_owned()).collect();
+            in_it.map(|(handle, _)| self.resolve_user(handle).unwrap_or(handle).to_owned()).collect();
         members.sort();
         members.dedup();
         members

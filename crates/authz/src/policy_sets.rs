@@ -6,16 +6,16 @@ use config::PolicySetConfig;
 use lifecycle::id::{OrganizationId, PolicySetId};
 use store::{Object, PolicySet, Workspace};
 
-use crate::Directory;
+use crate::Authorizer;
 
-impl Directory {
+impl Authorizer {
     /// Returns the config file's policy sets that apply to the workspace, in file order. They apply only in the file's
     /// organization.
     pub fn policy_sets_of<'a>(
         &'a self,
         workspace: &'a Workspace,
     ) -> impl Iterator<Item = &'a PolicySetConfig> {
-        let is_file = workspace.organization == OrganizationId::OF_FILE;
+        let is_file = workspace.organization == OrganizationId::CONFIG_FILE;
         self.config.policy_sets_of(&workspace.name).filter(move |_| is_file)
     }
 
@@ -27,8 +27,8 @@ impl Directory {
         };
         let applies = |set: &&Object<PolicySet>| {
             set.organization == workspace.organization
-                && (set.data.global || is_among(&self.grants().policy_sets_for, set))
-                && !is_among(&self.grants().policy_sets_not_for, set)
+                && (set.data.global || is_among(&self.grants().policy_set_targets, set))
+                && !is_among(&self.grants().policy_set_exclusions, set)
         };
         let mut sets: Vec<_> = self.grants().policy_sets.iter().filter(applies).collect();
         sets.sort_by_key(|set| set.name().to_owned());

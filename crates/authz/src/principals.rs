@@ -93,25 +93,25 @@ impl std::fmt::Display for Principal<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::team_of_file;
+    use crate::config_team_id;
 
     #[test]
     fn principal_names_round_trip() {
         let (run, workspace, organization) =
-            (RunId::generate(), WorkspaceId::generate(), OrganizationId::OF_FILE);
+            (RunId::generate(), WorkspaceId::generate(), OrganizationId::CONFIG_FILE);
         let all = [
             Principal::User("ada"),
             Principal::User("ada@example.com"),
-            Principal::Team(team_of_file("ops")),
-            Principal::Organization(OrganizationId::OF_FILE),
+            Principal::Team(config_team_id("ops")),
+            Principal::Organization(OrganizationId::CONFIG_FILE),
             Principal::Run(ActingRun { run, workspace, organization, name: "net" }),
             Principal::Task(
                 TaskResultId::from_entropy([3; 16]),
                 ActingRun { run, workspace, organization, name: "net" },
             ),
         ];
-        for who in all {
-            assert_eq!(Principal::parse(&who.name()), who);
+        for principal in all {
+            assert_eq!(Principal::parse(&principal.name()), principal);
         }
         assert_eq!(Principal::parse("team:nonsense"), Principal::User("team:nonsense"));
     }

@@ -28,7 +28,7 @@ mod trust;
 
 pub use dependencies::Dependencies;
 pub use posted::{PostedComment, PostedStatus};
-pub use pull_requests::{Analysis, Observed, Reviewer};
+pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
     Closed, Entry, Failure, Followed, Hold, Listed, Merge, Progress, Provisional, PullRequest, Pushed,

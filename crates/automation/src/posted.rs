@@ -29,7 +29,7 @@ impl PostedStatus {
     }
 
     /// Whether this is a push's status. Workspace names contain no spaces, so the suffix is unambiguous.
-    pub(crate) fn is_of_push(&self) -> bool {
+    pub(crate) fn is_push_status(&self) -> bool {
         self.context.ends_with(" (apply)")
     }
 

@@ -18,7 +18,7 @@ const MAX_EARLIER: usize = 3;
 
 /// A workspace that plans pull requests.
 #[derive(Debug)]
-pub struct Reviewer<'a> {
+pub struct PlanningWorkspace<'a> {
     /// The workspace's name.
     pub name: &'a str,
     /// The branch that the workspace tracks.
@@ -35,7 +35,7 @@ pub struct Reviewer<'a> {
 #[derive(Debug)]
 pub struct Observed<'a> {
     /// The workspaces that plan pull requests.
-    pub reviewers: HashMap<WorkspaceId, Reviewer<'a>>,
+    pub reviewers: HashMap<WorkspaceId, PlanningWorkspace<'a>>,
     /// The workspace dependency graph.
     pub dependencies: &'a Dependencies,
     /// Retries not yet linked to a pull request's record.
@@ -89,7 +89,7 @@ impl PullRequest {
                 .iter()
                 .filter(|retry| (retry.number, retry.workspace) == (self.link.number, *id))
             {
-                entry.take_over(retry);
+                entry.adopt_retry(retry);
             }
             let is_current = match entry.progress {
                 Progress::Held(hold) => hold == Hold::Refused && analysis.is_none(),
@@ -107,7 +107,7 @@ impl PullRequest {
     fn reconcile_entry(
         &mut self,
         entry: &mut Entry,
-        reviewer: &Reviewer<'_>,
+        reviewer: &PlanningWorkspace<'_>,
         is_current: bool,
         new_id: impl FnOnce() -> RunId,
     ) {
@@ -169,7 +169,7 @@ impl PullRequest {
     }
 
     /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
-    pub fn succeed(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
+    pub fn supersede(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
         let Some(old) = old else { return self };
         self.outdated = old.outdated;
         for (id, mut entry) in old.plans {
@@ -239,7 +239,7 @@ impl Entry {
     }
 
     /// Makes a retry the current plan, unless it plans an outdated merge result.
-    fn take_over(&mut self, retry: &Retried) {
+    fn adopt_retry(&mut self, retry: &Retried) {
         let has_ended =
             matches!(&self.progress, Progress::Started(plan) if plan.ended && plan.run != retry.run);
         if has_ended && self.commit.as_ref() == Some(&retry.commit) {

@@ -197,7 +197,7 @@ pub struct Entry {
     /// The merge result that is planned. Earlier releases planned the head.
     #[serde(default)]
     pub commit: Option<String>,
-    /// See [`Reviewer::inputs`](crate::Reviewer::inputs).
+    /// See [`PlanningWorkspace::inputs`](crate::PlanningWorkspace::inputs).
     #[serde(default)]
     pub inputs: Option<Digest>,
     /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
@@ -212,7 +212,7 @@ pub struct Entry {
     /// Set if the pull request also changes an upstream workspace.
     #[serde(default)]
     pub provisional: Option<Provisional>,
-    /// See [`Reviewer::has_unapplied_base`](crate::Reviewer::has_unapplied_base).
+    /// See [`PlanningWorkspace::has_unapplied_base`](crate::PlanningWorkspace::has_unapplied_base).
     #[serde(default)]
     pub has_unapplied_base: bool,
 }

@@ -25,7 +25,7 @@ impl Client {
         after: Option<&str>,
         since: Option<Timestamp>,
     ) -> Result<Vec<AuditLine>, ClientError> {
-        let url = self.own(["audit-log"]);
+        let url = self.extension_url(["audit-log"]);
         let query = [("after", after.map(str::to_owned)), ("since", since.map(|since| since.to_string()))];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let lines = self.bytes(url.clone(), &query).await?;

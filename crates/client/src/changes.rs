@@ -29,13 +29,13 @@ impl Decision {
 
 /// A short fingerprint of the plans that were awaiting confirmation when a change was displayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Shown {
+pub struct PlanFingerprint {
     /// When the latest plan became ready, in Unix microseconds.
     until: i64,
     checksum: u64,
 }
 
-impl Shown {
+impl PlanFingerprint {
     /// Fingerprints the plans that can be confirmed now.
     pub fn of<'r>(runs: impl IntoIterator<Item = &'r ChangeRun>) -> Self {
         let (mut until, mut digest) = (0, Md5::new());
@@ -57,13 +57,13 @@ impl Shown {
     }
 }
 
-impl fmt::Display for Shown {
+impl fmt::Display for PlanFingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:x}-{:x}", self.until, self.checksum)
     }
 }
 
-impl FromStr for Shown {
+impl FromStr for PlanFingerprint {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -81,7 +81,8 @@ impl Client {
     /// A page of changes, newest first.
     pub async fn list_changes(&self, page: u32, size: u32) -> Result<ChangeList, ClientError> {
         let query = [("page[number]", page.to_string()), ("page[size]", size.to_string())];
-        self.plain(self.own(["organizations", self.organization().await?, "changes"]), &query).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "changes"]), &query)
+            .await
     }
 
     /// Fetches the runs of a change, and their grouped plans if `with_groups` is set.
@@ -89,8 +90,8 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotFound`] if the change does not exist.
     pub async fn change(&self, id: &str, with_groups: bool) -> Result<ChangeReview, ClientError> {
-        let url = self.own(["organizations", self.organization().await?, "changes", id]);
-        self.plain(url, &[("groups", with_groups.to_string())]).await
+        let url = self.extension_url(["organizations", self.organization().await?, "changes", id]);
+        self.get_json(url, &[("groups", with_groups.to_string())]).await
     }
 
     /// Confirms or discards runs of a change, and returns a result for each. After a failed request, it sends no further one.
@@ -104,7 +105,7 @@ impl Client {
         runs: &[SelectedRun],
         comment: Option<&str>,
     ) -> Result<Vec<DecisionResult>, ClientError> {
-        let url = self.own([
+        let url = self.extension_url([
             "organizations",
             self.organization().await?,
             "changes",
@@ -115,7 +116,7 @@ impl Client {
         let mut results: Vec<DecisionResult> = Vec::new();
         for batch in runs.chunks(ChangeDecision::MAX_RUNS) {
             let body = ChangeDecision { runs: batch.to_vec(), comment: comment.map(str::to_owned) };
-            match self.post_patiently::<Vec<_>>(url.clone(), &body).await {
+            match self.post_with_long_timeout::<Vec<_>>(url.clone(), &body).await {
                 Ok(decided) => results.extend(decided),
                 Err(error) => {
                     let error = Some(format!("the request failed, so check the run's state: {error}"));
@@ -131,6 +132,7 @@ impl Client {
 
     /// The visible workspaces in dependency order.
     pub async fn dependencies(&self) -> Result<Vec<Dependency>, ClientError> {
-        self.plain(self.own(["organizations", self.organization().await?, "dependencies"]), &[]).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "dependencies"]), &[])
+            .await
     }
 }

@@ -10,7 +10,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_status(&self) -> Result<ConfigStatus, ClientError> {
-        self.plain(self.own(["config"]), &[]).await
+        self.get_json(self.extension_url(["config"]), &[]).await
     }
 
     /// Returns the changes that a reload would make.
@@ -26,13 +26,16 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_preview(&self, request: &ConfigDiffRequest) -> Result<ConfigPreview, ClientError> {
-        self.post_patiently(self.own(["config", "diff"]), request).await
+        self.post_with_long_timeout(self.extension_url(["config", "diff"]), request).await
     }
 
     /// The visible workspaces that are held, or were removed and still have resources. An older daemon reports none.
     pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
         match self
-            .plain(self.own(["organizations", self.organization().await?, "workspace-notices"]), &[])
+            .get_json(
+                self.extension_url(["organizations", self.organization().await?, "workspace-notices"]),
+                &[],
+            )
             .await
         {
             Err(ClientError::NotFound(_)) => Ok(Vec::new()),

@@ -27,9 +27,9 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// The timeout for large uploads and downloads.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// The maximum number of retries after a 429 response.
-const MOST_TURNS: usize = 20;
+const MAX_RATE_LIMIT_RETRIES: usize = 20;
 /// How long a stream keeps reconnecting. Long enough to outlast a daemon restart.
-const PATIENCE: Duration = Duration::from_secs(300);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Query parameters.
 pub(crate) type Query<'a> = [(&'a str, String)];
@@ -45,7 +45,7 @@ pub struct Client {
     service: Option<Service>,
     authorization: HeaderValue,
     base: Url,
-    pub(crate) patience: Duration,
+    pub(crate) reconnect_timeout: Duration,
     timeout: Duration,
     organization: Arc<OnceLock<String>>,
 }
@@ -82,7 +82,7 @@ impl Client {
             service: None,
             authorization,
             base,
-            patience: PATIENCE,
+            reconnect_timeout: RECONNECT_TIMEOUT,
             timeout: REQUEST_TIMEOUT,
             organization,
         })
@@ -91,7 +91,7 @@ impl Client {
     /// Routes requests to an in-process daemon instead of the network. The client's address still determines which URLs
     /// belong to the daemon.
     #[must_use]
-    pub fn within<S, B>(self, service: S) -> Self
+    pub fn in_process<S, B>(self, service: S) -> Self
     where
         S: tower::Service<http::Request<reqwest::Body>, Response = http::Response<B>, Error = Infallible>
             + Clone
@@ -125,8 +125,8 @@ impl Client {
 
     /// Sets how long a stream keeps reconnecting before it fails. Defaults to five minutes.
     #[must_use]
-    pub fn with_patience(self, patience: Duration) -> Self {
-        Self { patience, ..self }
+    pub fn with_reconnect_timeout(self, timeout: Duration) -> Self {
+        Self { reconnect_timeout: timeout, ..self }
     }
 
     /// Returns a client with a longer timeout, for requests whose duration grows with the size of a state.
@@ -168,7 +168,7 @@ impl Client {
     }
 
     /// Builds a URL under `/api/signalbox/v1`.
-    pub(crate) fn own<'a>(&self, segments: impl IntoIterator<Item = &'a str>) -> Url {
+    pub(crate) fn extension_url<'a>(&self, segments: impl IntoIterator<Item = &'a str>) -> Url {
         self.url(["api", "signalbox", "v1"].into_iter().chain(segments))
     }
 
@@ -195,7 +195,7 @@ impl Client {
         self.request(method, url).header(CONTENT_TYPE, MEDIA_TYPE).json(body)
     }
 
-    fn posting(&self, url: &Url, body: &impl Serialize) -> RequestBuilder {
+    fn post_request(&self, url: &Url, body: &impl Serialize) -> RequestBuilder {
         self.with_body(Method::POST, url, body)
     }
 
@@ -221,7 +221,7 @@ impl Client {
         url: Url,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.one(self.posting(&url, body), &url).await
+        self.one(self.post_request(&url, body), &url).await
     }
 
     /// Sends a PATCH request and decodes the updated resource.
@@ -235,7 +235,7 @@ impl Client {
 
     /// Sends a POST request and discards the response body.
     pub(crate) async fn act(&self, url: Url, body: &impl Serialize) -> Result<(), ClientError> {
-        self.send(self.posting(&url, body).timeout(self.timeout), &url).await.map(drop)
+        self.send(self.post_request(&url, body).timeout(self.timeout), &url).await.map(drop)
     }
 
     /// Downloads a response body, which may be large.
@@ -256,7 +256,7 @@ impl Client {
         let request = request.header(CONTENT_LENGTH, length).body(file).timeout(TRANSFER_TIMEOUT);
         self.send(request, &url).await.map(drop).map_err(|error| match error {
             // A proxy may close the connection before its 413 can be read.
-            ClientError::Unreachable { why, .. } => self.lost(format!(
+            ClientError::Unreachable { why, .. } => self.connection_error(format!(
                 "{why}, during an upload of {}; check the request size limit of any proxy",
                 text::bytes(length)
             )),
@@ -265,13 +265,13 @@ impl Client {
     }
 
     /// Resolves a URL from a response against the daemon's base URL.
-    pub(crate) fn given(&self, address: &str, from: &Url) -> Result<Url, ClientError> {
+    pub(crate) fn resolve_url(&self, address: &str, from: &Url) -> Result<Url, ClientError> {
         let url = Url::options().base_url(Some(&self.base)).parse(address);
         url.map_err(|error| unexpected(from, format_args!("the address {address:?}: {error}")))
     }
 
     /// Fetches plain JSON instead of a JSON:API document.
-    pub(crate) async fn plain<T: DeserializeOwned>(
+    pub(crate) async fn get_json<T: DeserializeOwned>(
         &self,
         url: Url,
         query: &Query<'_>,
@@ -280,12 +280,12 @@ impl Client {
     }
 
     /// Sends a POST request with a longer timeout, for operations that wait on an external service. Decodes plain JSON.
-    pub(crate) async fn post_patiently<T: DeserializeOwned>(
+    pub(crate) async fn post_with_long_timeout<T: DeserializeOwned>(
         &self,
         url: Url,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        let response = self.send(self.posting(&url, body).timeout(4 * REQUEST_TIMEOUT), &url).await?;
+        let response = self.send(self.post_request(&url, body).timeout(4 * REQUEST_TIMEOUT), &url).await?;
         let body = response.bytes().await.map_err(|error| self.unreachable(&error))?;
         serde_json::from_slice(&body).map_err(|error| unexpected(&url, error))
     }
@@ -296,11 +296,15 @@ impl Client {
     }
 
     async fn json<T: DeserializeOwned>(&self, request: RequestBuilder, url: &Url) -> Result<T, ClientError> {
-        let body = self.whole(request, url).await?;
+        let body = self.response_body(request, url).await?;
         serde_json::from_slice(&body).map_err(|error| unexpected(url, error))
     }
 
-    pub(crate) async fn whole(&self, request: RequestBuilder, url: &Url) -> Result<Vec<u8>, ClientError> {
+    pub(crate) async fn response_body(
+        &self,
+        request: RequestBuilder,
+        url: &Url,
+    ) -> Result<Vec<u8>, ClientError> {
         let response = self.send(request.timeout(self.timeout), url).await?;
         response.bytes().await.map(Into::into).map_err(|error| self.unreachable(&error))
     }
@@ -308,7 +312,7 @@ impl Client {
     /// Sends a request, and converts an error status to a [`ClientError`].
     pub(crate) async fn send(&self, request: RequestBuilder, url: &Url) -> Result<Response, ClientError> {
         // Boxed because the future holds two requests of about 1 KiB each.
-        let response = Box::pin(self.in_its_turn(request));
+        let response = Box::pin(self.send_with_retries(request));
         let response = response.await.map_err(|error| self.unreachable(&error))?;
         let status = response.status();
         if status.is_success() {
@@ -320,7 +324,7 @@ impl Client {
             problems.0.push(Problem::of_status(status));
         }
         Err(match status {
-            StatusCode::UNAUTHORIZED => ClientError::Unauthorized { address: self.shown() },
+            StatusCode::UNAUTHORIZED => ClientError::Unauthorized { address: self.display_address() },
             StatusCode::FORBIDDEN => ClientError::Forbidden(problems),
             // The daemon always includes an error document with a 404.
             StatusCode::NOT_FOUND if problems.0.is_empty() => unexpected(url, "404 without a reason"),
@@ -338,10 +342,10 @@ impl Client {
     }
 
     /// Sends a request, retrying 429 responses after the delay in `x-ratelimit-reset`.
-    pub(crate) async fn in_its_turn(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
-        for _ in 0..MOST_TURNS {
+    pub(crate) async fn send_with_retries(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
+        for _ in 0..MAX_RATE_LIMIT_RETRIES {
             let again = request.try_clone();
-            let response = self.carry_out(request).await?;
+            let response = self.execute(request).await?;
             let (StatusCode::TOO_MANY_REQUESTS, Some(next)) = (response.status(), again) else {
                 return Ok(response);
             };
@@ -350,10 +354,10 @@ impl Client {
             tokio::time::sleep(Duration::from_secs_f64(seconds.clamp(0.01, 5.0))).await;
             request = next;
         }
-        self.carry_out(request).await
+        self.execute(request).await
     }
 
-    async fn carry_out(&self, request: RequestBuilder) -> reqwest::Result<Response> {
+    async fn execute(&self, request: RequestBuilder) -> reqwest::Result<Response> {
         let Some(service) = self.service.clone() else { return request.send().await };
         match service.oneshot(request.build()?.try_into()?).await {
             Ok(response) => Ok(response),
@@ -366,17 +370,17 @@ impl Client {
             if error.is_timeout() { "the request timed out".to_owned() } else { text::innermost(error) };
         // This is the TLS error for a plaintext response.
         if self.base.scheme() == "https" && why.contains("InvalidContentType") {
-            return self.lost("it does not use TLS; write http:// instead of https://");
+            return self.connection_error("it does not use TLS; write http:// instead of https://");
         }
-        self.lost(why)
+        self.connection_error(why)
     }
 
-    pub(crate) fn lost(&self, why: impl Into<String>) -> ClientError {
-        ClientError::Unreachable { address: self.shown(), why: why.into() }
+    pub(crate) fn connection_error(&self, why: impl Into<String>) -> ClientError {
+        ClientError::Unreachable { address: self.display_address(), why: why.into() }
     }
 
     /// Formats the daemon's address without a trailing slash.
-    fn shown(&self) -> String {
+    fn display_address(&self) -> String {
         self.base.as_str().trim_end_matches('/').to_owned()
     }
 }

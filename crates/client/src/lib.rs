@@ -11,15 +11,16 @@
 //!   preserved ([`RunState`]).
 //! * A log stream yields each byte exactly once and in order, across reconnects. It resumes from the last byte
 //!   delivered, and verifies each chunk's offset.
-//! * [`Client::within`] calls an in-process daemon without a network connection, with the same results.
+//! * [`Client::in_process`] calls an in-process daemon without a network connection, with the same results.
 //!
 //! Failure modes: an ordinary request fails immediately if the daemon is unreachable. A stream reports
 //! [`Update::Interrupted`], reconnects with exponential backoff, and fails once the outage exceeds
-//! [`Client::with_patience`]. Disconnecting a client never affects the run that it follows.
+//! [`Client::with_reconnect_timeout`]. Disconnecting a client never affects the run that it follows.
 
 mod audit;
 mod changes;
 mod config;
+mod deprecated;
 mod document;
 mod error;
 mod http;
@@ -45,12 +46,14 @@ mod workspace;
 mod workspace_settings;
 mod workspaces;
 
-pub use changes::{Decision, Shown};
+pub use changes::{Decision, PlanFingerprint};
+#[expect(deprecated, reason = "re-export")]
+pub use deprecated::{LogPlace, Shown};
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
 pub use labels::LabeledWorkspace;
 pub use lifecycle::{PlanOptions, Progress, RunVariable, Stage};
-pub use log::{LogPlace, LogView};
+pub use log::{LogPosition, LogView};
 pub use notifications::{DEFAULT_TRIGGERS, TRIGGERS, notification_host};
 pub use organization::Member;
 pub use page::Page;

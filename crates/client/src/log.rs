@@ -10,7 +10,7 @@ use crate::{Client, ClientError, LogChunk, Stage};
 
 /// The position from which to read a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LogPlace {
+pub enum LogPosition {
     /// A byte offset from the start.
     At(u64),
     /// A byte offset from the end.
@@ -34,14 +34,14 @@ impl Client {
         &self,
         run_id: &str,
         stage: Stage,
-        place: LogPlace,
+        place: LogPosition,
     ) -> Result<LogView, ClientError> {
-        let url = self.own(["runs", run_id, "logs", stage.as_str()]);
+        let url = self.extension_url(["runs", run_id, "logs", stage.as_str()]);
         let query = match place {
-            LogPlace::At(offset) => ("offset", offset.to_string()),
-            LogPlace::Last(bytes) => ("last", bytes.to_string()),
+            LogPosition::At(offset) => ("offset", offset.to_string()),
+            LogPosition::Last(bytes) => ("last", bytes.to_string()),
         };
-        let part: LogPart = self.plain(url.clone(), &[query]).await?;
+        let part: LogPart = self.get_json(url.clone(), &[query]).await?;
         let bytes = STANDARD.decode(part.data).map_err(|error| unexpected(&url, error))?;
         let chunk = LogChunk { offset: part.offset, bytes: Bytes::from(bytes) };
         Ok(LogView { chunk, length: part.length, complete: part.complete })
@@ -49,7 +49,7 @@ impl Client {
 
     /// Fetches the outcome and resource usage of each step of a stage. Empty until the stage has finished.
     pub async fn execution(&self, run_id: &str, stage: Stage) -> Result<Vec<ExecutedStep>, ClientError> {
-        let url = self.own(["runs", run_id, "executions", stage.as_str()]);
+        let url = self.extension_url(["runs", run_id, "executions", stage.as_str()]);
         let json = self.bytes(url.clone(), &[]).await?;
         if json.is_empty() {
             return Ok(Vec::new());

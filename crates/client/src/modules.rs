@@ -7,12 +7,12 @@ use crate::{Client, ClientError};
 impl Client {
     /// The organization's modules with their versions, by name.
     pub async fn modules(&self) -> Result<Vec<RegistryModule>, ClientError> {
-        self.plain(self.own(["organizations", self.organization().await?, "modules"]), &[]).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "modules"]), &[]).await
     }
 
     /// The daemon's `hostname_aliases`. A daemon that predates the setting has none.
     pub async fn hostname_aliases(&self) -> Result<Vec<String>, ClientError> {
-        match self.plain(self.own(["hostname-aliases"]), &[]).await {
+        match self.get_json(self.extension_url(["hostname-aliases"]), &[]).await {
             Err(ClientError::NotFound(_)) => Ok(Vec::new()),
             aliases => aliases,
         }

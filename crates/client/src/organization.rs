@@ -40,30 +40,32 @@ impl FromDocument for Member {
 impl Client {
     /// Lists the organization's teams that the user can see.
     pub async fn teams(&self) -> Result<Page<Team>, ClientError> {
-        self.of_organization("teams", &[]).await
+        self.list_in_organization("teams", &[]).await
     }
 
     /// Lists the organization's members.
     pub async fn members(&self) -> Result<Page<Member>, ClientError> {
-        self.of_organization("organization-memberships", &[("include", "user".to_owned())]).await
+        self.list_in_organization("organization-memberships", &[("include", "user".to_owned())]).await
     }
 
     /// The policy sets of the organization.
     pub async fn policy_sets(&self) -> Result<Page<PolicySet>, ClientError> {
-        self.of_organization("policy-sets", &[]).await
+        self.list_in_organization("policy-sets", &[]).await
     }
 
     /// The agent pools, with their agents.
     pub async fn agent_pools(&self) -> Result<Vec<wire::AgentPoolStatus>, ClientError> {
-        self.plain(self.own(["organizations", self.organization().await?, "agent-pools"]), &[]).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "agent-pools"]), &[])
+            .await
     }
 
     /// Lists the policy sets defined in the config file.
     pub async fn configured_policy_sets(&self) -> Result<Vec<ConfiguredPolicySet>, ClientError> {
-        self.plain(self.own(["organizations", self.organization().await?, "policy-sets"]), &[]).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "policy-sets"]), &[])
+            .await
     }
 
-    async fn of_organization<T: FromDocument>(
+    async fn list_in_organization<T: FromDocument>(
         &self,
         what: &str,
         query: &[(&str, String)],
@@ -121,7 +123,7 @@ impl Client {
         last: Option<&str>,
     ) -> Result<impl futures::Stream<Item = reqwest::Result<bytes::Bytes>> + Send + 'static, ClientError>
     {
-        let url = self.own(["events"]);
+        let url = self.extension_url(["events"]);
         let mut request = self.request(Method::GET, &url);
         if let Some(last) = last {
             request = request.header(HeaderName::from_static("last-event-id"), last);

@@ -88,7 +88,7 @@ impl Client {
         if let Some(body) = &request.body {
             builder = builder.header(CONTENT_TYPE, MEDIA_TYPE).body(body.clone());
         }
-        let response = Box::pin(client.in_its_turn(builder.headers(headers(&request.headers)?))).await;
+        let response = Box::pin(client.send_with_retries(builder.headers(headers(&request.headers)?))).await;
         let response = response.map_err(|error| self.unreachable(&error))?;
         let (status, headers) = (response.status(), response.headers().clone());
         let body = response.bytes().await.map_err(|error| self.unreachable(&error))?;

@@ -38,7 +38,7 @@ impl Client {
     }
 
     pub(crate) async fn delete(&self, url: Url) -> Result<(), ClientError> {
-        self.whole(self.request(Method::DELETE, &url), &url).await.map(drop)
+        self.response_body(self.request(Method::DELETE, &url), &url).await.map(drop)
     }
 
     /// Changes a to-many relationship.
@@ -48,6 +48,6 @@ impl Client {
         url: Url,
         items: Vec<Value>,
     ) -> Result<(), ClientError> {
-        self.whole(self.with_body(method, &url, &json!({ "data": items })), &url).await.map(drop)
+        self.response_body(self.with_body(method, &url, &json!({ "data": items })), &url).await.map(drop)
     }
 }

@@ -100,7 +100,7 @@ impl Run {
     }
 
     /// Whether the run is waiting only for user action.
-    pub fn waits_for_person(&self) -> bool {
+    pub fn awaits_user(&self) -> bool {
         self.state().map_or(self.actions.is_confirmable, State::waits_for_person)
     }
 
@@ -195,7 +195,7 @@ impl Run {
     pub fn tone(&self) -> Tone {
         match self.state() {
             None if self.is_final() => Tone::Good,
-            None if self.waits_for_person() => Tone::Waits,
+            None if self.awaits_user() => Tone::Waits,
             _ => Tone::of(&self.signalbox.state),
         }
     }

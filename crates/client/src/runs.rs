@@ -157,7 +157,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::Conflict`] if it waits for none.
     pub async fn release_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        self.act(self.own(["runs", id, "actions", "release"]), &body(comment)).await
+        self.act(self.extension_url(["runs", id, "actions", "release"]), &body(comment)).await
     }
 
     /// Adds a comment to a run.
@@ -200,7 +200,7 @@ impl Client {
 
     /// Fetches a run's planned changes, most destructive first. Returns `None` if there is no plan.
     pub async fn review(&self, run_id: &str) -> Result<Option<Review>, ClientError> {
-        let url = self.own(["runs", run_id, "review"]);
+        let url = self.extension_url(["runs", run_id, "review"]);
         let json = match self.bytes(url.clone(), &[]).await {
             Err(ClientError::NotFound(_)) => return Ok(None),
             answer => answer?,
@@ -240,7 +240,7 @@ impl Client {
         first: usize,
         count: usize,
     ) -> Result<Vec<Values>, ClientError> {
-        let url = self.own(["runs", run_id, "review", "values"]);
+        let url = self.extension_url(["runs", run_id, "review", "values"]);
         let query = [("first", first.to_string()), ("count", count.to_string()), ("list", list.to_owned())];
         let json = self.bytes(url.clone(), &query).await?;
         if json.is_empty() {
@@ -251,7 +251,7 @@ impl Client {
 
     /// Fetches the JSON behind the `tfrun` policy import, for admins.
     pub async fn tfrun(&self, run_id: &str) -> Result<Vec<u8>, ClientError> {
-        self.bytes(self.own(["runs", run_id, "tfrun"]), &[]).await
+        self.bytes(self.extension_url(["runs", run_id, "tfrun"]), &[]).await
     }
 
     /// Fetches an apply.

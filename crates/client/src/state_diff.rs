@@ -6,7 +6,7 @@ use review::{Action, Change, Json, Seen, ValueChange, Values};
 use serde::{Deserialize, Serialize};
 
 /// Shorter secrets would match unrelated values by chance.
-const SHORTEST_SECRET: usize = 4;
+const MIN_SECRET_LEN: usize = 4;
 /// Older states do not mark the attributes that only a provider's schema declares sensitive.
 const SECRET_NAMES: [&str; 6] =
     ["password", "passphrase", "secret", "token", "private_key", "connection_string"];
@@ -148,7 +148,7 @@ fn mark_path(value: &Json, marks: &mut Json, path: &[Json]) {
 fn collect_secrets(value: &Json, marks: &Json, secrets: &mut BTreeSet<String>) {
     let all = marks.is_true().then_some(marks);
     match value {
-        Json::Text(text) if all.is_some() && text.len() >= SHORTEST_SECRET => {
+        Json::Text(text) if all.is_some() && text.len() >= MIN_SECRET_LEN => {
             // Also match the escaped forms that `jsonencode` produces.
             let quoted = value.to_string();
             let escaped = &quoted[1..quoted.len() - 1];

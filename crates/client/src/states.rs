@@ -23,13 +23,17 @@ impl Client {
         };
         let missing = || unexpected(&url, "its response has no download URL for the state");
         let address = version.attributes.hosted_state_download_url.as_deref().ok_or_else(missing)?;
-        self.bytes(self.given(address, &url)?, &[]).await.map(Some)
+        self.bytes(self.resolve_url(address, &url)?, &[]).await.map(Some)
     }
 
     /// Lists the resource addresses in the current state, like `terraform state list`. Returns `None` if the daemon
     /// stores no state.
     pub async fn current_addresses(&self, workspace_id: &str) -> Result<Option<Vec<String>>, ClientError> {
-        match self.for_state().plain(self.own(["workspaces", workspace_id, "addresses"]), &[]).await {
+        match self
+            .for_state()
+            .get_json(self.extension_url(["workspaces", workspace_id, "addresses"]), &[])
+            .await
+        {
             Ok(addresses) => Ok(Some(addresses)),
             Err(ClientError::NotFound(_)) => Ok(None),
             Err(error) => Err(error),
@@ -65,7 +69,7 @@ impl Client {
 
     /// The size of the largest state that can be pushed, in bytes; `None` if the daemon is too old to report it.
     pub async fn max_state_size(&self, workspace_id: &str) -> Result<Option<u64>, ClientError> {
-        match self.plain(self.own(["workspaces", workspace_id, "limits"]), &[]).await {
+        match self.get_json(self.extension_url(["workspaces", workspace_id, "limits"]), &[]).await {
             Ok(WorkspaceLimits { max_state_size }) => Ok(Some(max_state_size)),
             Err(ClientError::NotFound(_)) => Ok(None),
             Err(error) => Err(error),
@@ -92,7 +96,7 @@ impl Client {
         let path = file.to_owned();
         let summed = tokio::task::spawn_blocking(move || {
             let mut file = std::fs::File::open(path)?;
-            let mut sum = Summed(Md5::new());
+            let mut sum = Md5Writer(Md5::new());
             let length = io::copy(&mut file, &mut sum)?;
             Ok((text::hex(&sum.0.finalize()), length))
         });
@@ -104,15 +108,15 @@ impl Client {
         let missing = || unexpected(&url, "its response has no upload URL for the state");
         let address = announced.attributes.hosted_state_upload_url.as_deref().ok_or_else(missing)?;
         let opened = tokio::fs::File::open(file).await.map_err(unreadable)?;
-        self.put_file(self.given(address, &url)?, opened, length).await?;
+        self.put_file(self.resolve_url(address, &url)?, opened, length).await?;
         self.for_state().get(self.v2(["state-versions", &announced.id]), &[]).await
     }
 }
 
 /// Adapts an MD5 hasher to `io::Write`.
-struct Summed(Md5);
+struct Md5Writer(Md5);
 
-impl io::Write for Summed {
+impl io::Write for Md5Writer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.update(bytes);
         Ok(bytes.len())

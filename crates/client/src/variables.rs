@@ -72,7 +72,7 @@ impl Client {
         &self,
         workspace_id: &str,
     ) -> Result<wire::EffectiveVariables, ClientError> {
-        self.plain(self.own(["workspaces", workspace_id, "effective-variables"]), &[]).await
+        self.get_json(self.extension_url(["workspaces", workspace_id, "effective-variables"]), &[]).await
     }
 
     fn variables_url(&self, owner: &VariableOwner, id: Option<&str>) -> Url {

@@ -10,7 +10,11 @@ use crate::{Client, ClientError, Run};
 impl Client {
     /// Polls the watched repositories now, and waits until their runs are queued.
     pub async fn sync_repositories(&self) -> Result<Vec<SyncedRepository>, ClientError> {
-        self.post_patiently(self.own(["organizations", self.organization().await?, "vcs", "sync"]), &()).await
+        self.post_with_long_timeout(
+            self.extension_url(["organizations", self.organization().await?, "vcs", "sync"]),
+            &(),
+        )
+        .await
     }
 
     /// Why pushes and pull requests did or did not start runs of a workspace.
@@ -18,7 +22,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::Conflict`] if it watches no repository.
     pub async fn explain_workspace(&self, id: &str) -> Result<VcsExplanation, ClientError> {
-        self.plain(self.own(["workspaces", id, "vcs"]), &[]).await
+        self.get_json(self.extension_url(["workspaces", id, "vcs"]), &[]).await
     }
 
     /// Plans a trusted pull request. If `commit` is given, it must be the head.
@@ -55,8 +59,9 @@ impl Client {
         commit: Option<&str>,
     ) -> Result<Run, ClientError> {
         let request = PullRequestPlanRequest { number, commit: commit.map(str::to_owned) };
-        let queued: One<RunAttributes> =
-            self.post_patiently(self.own(["workspaces", workspace, "vcs", action]), &request).await?;
+        let queued: One<RunAttributes> = self
+            .post_with_long_timeout(self.extension_url(["workspaces", workspace, "vcs", action]), &request)
+            .await?;
         self.run(&queued.data.id).await
     }
 
@@ -66,7 +71,7 @@ impl Client {
     /// [`ClientError::NotFound`] if there has been none.
     pub async fn current_assessment(&self, workspace: &str) -> Result<Assessment, ClientError> {
         let found: One<AssessmentAttributes> =
-            self.plain(self.v2(["workspaces", workspace, "current-assessment-result"]), &[]).await?;
+            self.get_json(self.v2(["workspaces", workspace, "current-assessment-result"]), &[]).await?;
         Ok(found.data)
     }
 

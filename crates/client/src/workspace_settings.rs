@@ -76,7 +76,7 @@ impl Client {
     /// The teams, hooks, VCS settings and schedules that the config file gives a workspace. An older daemon reports
     /// none.
     pub async fn file_settings(&self, id: &str) -> Result<wire::FileSettings, ClientError> {
-        match self.plain(self.own(["workspaces", id, "file-settings"]), &[]).await {
+        match self.get_json(self.extension_url(["workspaces", id, "file-settings"]), &[]).await {
             Err(ClientError::NotFound(_)) => Ok(wire::FileSettings::default()),
             read => read,
         }

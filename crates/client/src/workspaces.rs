@@ -44,7 +44,7 @@ impl Client {
     /// Creates a single-use URL that signs in to the web UI as this user. It is valid for ten minutes.
     pub async fn sign_in_link(&self) -> Result<String, ClientError> {
         let url = self.url(["app", "sign-in-link"]);
-        let link = self.whole(self.request(Method::POST, &url), &url).await?;
+        let link = self.response_body(self.request(Method::POST, &url), &url).await?;
         Ok(String::from_utf8_lossy(&link).into_owned())
     }
 
@@ -63,14 +63,19 @@ impl Client {
 
     /// Counts visible workspaces by the status of their current run.
     pub async fn workspace_counts(&self) -> Result<WorkspaceCounts, ClientError> {
-        self.plain(self.own(["organizations", self.organization().await?, "workspace-counts"]), &[]).await
+        self.get_json(
+            self.extension_url(["organizations", self.organization().await?, "workspace-counts"]),
+            &[],
+        )
+        .await
     }
 
     /// The workspaces that hold a resource or use a provider, module or engine version, each with up to `limit`
     /// matches.
     pub async fn search(&self, text: &str, limit: usize) -> Result<wire::SearchResult, ClientError> {
         let query = [("q", text.to_owned()), ("limit", limit.to_string())];
-        self.plain(self.own(["organizations", self.organization().await?, "search"]), &query).await
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "search"]), &query)
+            .await
     }
 
     /// All workspaces that the user may see, by name.

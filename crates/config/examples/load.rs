@@ -12,7 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let workspaces = std::env::args().nth(1).map_or(Ok(10_000), |count| count.parse())?;
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("signalbox.hcl");
-    std::fs::write(&file, many::many(workspaces))?;
+    std::fs::write(&file, many::large_config(workspaces))?;
     for _ in 0..5 {
         let started = Instant::now();
         let loaded = Config::load(&file, &SystemHost)?;

@@ -7,11 +7,11 @@ use std::rc::Rc;
 use indexmap::IndexMap;
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::exposed;
 use crate::findings::Findings;
 use crate::functions::Patterns;
 use crate::host::Host;
 use crate::node::Node;
+use crate::secret_scan;
 use crate::source::{DefinedAt, SourceFile};
 use crate::sources::Sources;
 use crate::spans::Spans;
@@ -90,7 +90,7 @@ pub(crate) struct Context<'a> {
 impl<'a> Context<'a> {
     pub(crate) fn new(host: &'a dyn Host, base: &'a Path, sources: Sources) -> Self {
         let mut hidden = Spans::default();
-        exposed::tokens(sources.main().file.text()).for_each(|span| hidden.add(&span));
+        secret_scan::tokens(sources.main().file.text()).for_each(|span| hidden.add(&span));
         Self {
             host,
             base,
@@ -119,7 +119,7 @@ impl<'a> Context<'a> {
     /// Adds an included file, and returns the offset of its spans.
     pub(crate) fn add_source(&mut self, path: &Path, name: String, text: &str) -> usize {
         let start = self.sources.add(path, SourceFile::new(name, text.to_owned()));
-        exposed::tokens(text).for_each(|span| self.hidden.add(&(start + span.start..start + span.end)));
+        secret_scan::tokens(text).for_each(|span| self.hidden.add(&(start + span.start..start + span.end)));
         start
     }
 
@@ -133,7 +133,7 @@ impl<'a> Context<'a> {
             *caught += 1;
             return;
         }
-        if self.withheld.touch(&issue.span) {
+        if self.withheld.overlaps(&issue.span) {
             issue.withhold_details();
         }
         self.findings.add(issue, self.scope.instance.as_deref());
@@ -197,7 +197,7 @@ impl<'a> Context<'a> {
     pub(crate) fn hide_all_strings(&mut self) {
         for placed in self.sources.iter() {
             let start = placed.start;
-            exposed::strings(placed.file.text())
+            secret_scan::strings(placed.file.text())
                 .for_each(|span| self.hidden.add(&(start + span.start..start + span.end)));
         }
     }
@@ -207,13 +207,13 @@ impl<'a> Context<'a> {
         self.secret.add(span);
     }
 
-    pub(crate) fn has_read(&mut self, span: &Span, path: PathBuf) {
+    pub(crate) fn record_file_read(&mut self, span: &Span, path: PathBuf) {
         self.files.insert((span.clone(), path));
     }
 
     /// The files that secret values come from.
     pub(crate) fn secret_files(&self) -> BTreeSet<PathBuf> {
-        let secret = self.files.iter().filter(|(span, _)| self.secret.touch(span));
+        let secret = self.files.iter().filter(|(span, _)| self.secret.overlaps(span));
         secret.map(|(_, path)| path.clone()).collect()
     }
 
@@ -223,11 +223,11 @@ impl<'a> Context<'a> {
 
     /// Whether the value at the span contains possibly secret text from `env` or `file`.
     pub(crate) fn is_external(&self, span: &Span) -> bool {
-        self.external.touch(span)
+        self.external.overlaps(span)
     }
 
     pub(crate) fn is_hidden(&self, span: &Span) -> bool {
-        self.hidden.touch(span)
+        self.hidden.overlaps(span)
     }
 
     /// Returns the value's source text, if diagnostics may quote it.

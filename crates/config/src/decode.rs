@@ -71,7 +71,7 @@ impl Decode for bool {
 impl<T: FromText> Decode for T {
     fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
         if let Value::Number(_) = &node.value
-            && let Some(meant) = context.quotable(node).and_then(|written| T::of_number(written))
+            && let Some(meant) = context.quotable(node).and_then(|written| T::suggest_for_number(written))
         {
             let message = format!("{}: expected a string, found {}", quoted(name), node.kind());
             let help = format!("add a unit, in quotes: \"{meant}\"");
@@ -86,7 +86,7 @@ impl<T: FromText> Decode for T {
                     context.hide(&node.span);
                 }
                 let value = context.quotable(node).map(|_| format!(" {}", quoted(&text))).unwrap_or_default();
-                let message = format!("invalid {}{value}: {}", quoted(name), fault.what);
+                let message = format!("invalid {}{value}: {}", quoted(name), fault.problem);
                 context.report(Issue::error(Code::InvalidValue, &node.span, message).help(fault.help));
             })
             .ok()

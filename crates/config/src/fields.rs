@@ -8,7 +8,7 @@ use hcl_reader::{Block, Body, Kind};
 use crate::context::{Context, Issue, Span};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
-use crate::expression::{Mode, conceal, evaluate};
+use crate::expression::{Mode, evaluate, redact_literals};
 use crate::node::{Node, Value};
 use crate::schema::Schema;
 use crate::suggest::{listed, quoted};
@@ -68,7 +68,7 @@ impl<'a> Fields<'a> {
                     fields.removed.push(block.name);
                     continue;
                 }
-                conceal(&attribute.value, context);
+                redact_literals(&attribute.value, context);
                 let message = format!("{} is a block, not an attribute", quoted(name));
                 let help = format!("write `{}`, without `=`", block.example);
                 context.report(Issue::error(Code::WrongForm, span, message).help(help));
@@ -85,7 +85,7 @@ impl<'a> Fields<'a> {
                     // This may be a misspelled sensitive attribute.
                     context.hide(&attribute.value.span);
                 } else if nearest(name, schema.names()) == Some("locals") {
-                    conceal(&attribute.value, context);
+                    redact_literals(&attribute.value, context);
                 }
                 fields.unknown(Code::UnknownAttribute, "attribute", name, span, context);
             }
@@ -101,7 +101,7 @@ impl<'a> Fields<'a> {
                 fields.attempted.push(attribute.name);
             } else {
                 // This may be a misspelled block that holds secrets.
-                block.body.attributes.iter().for_each(|attribute| conceal(&attribute.value, context));
+                block.body.attributes.iter().for_each(|attribute| redact_literals(&attribute.value, context));
                 fields.unknown(Code::UnknownBlock, "block", name, span, context);
             }
         }
@@ -125,7 +125,7 @@ impl<'a> Fields<'a> {
                 );
             }
         }
-        let message = format!("{} has no {kind} {}", schema.what, quoted(name));
+        let message = format!("{} has no {kind} {}", schema.description, quoted(name));
         let issue = Issue::error(code, span, message).label("not known here");
         context.report(issue.help(help.trim_end_matches("; ")));
     }
@@ -185,7 +185,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Decodes an optional integer attribute that must be within `range`.
-    pub(crate) fn whole(
+    pub(crate) fn integer(
         &self,
         name: &str,
         range: RangeInclusive<u64>,

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use hcl_reader::Span;
 
 use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Related, Severity};
-use crate::exposed;
+use crate::secret_scan;
 use crate::sources::Sources;
 use crate::suggest::quoted;
 
 /// The maximum number of diagnostics shown per severity. The rest are only counted, because so many imply a common
 /// cause or crafted input.
-const MOST: usize = 1_000;
+const MAX_DIAGNOSTICS: usize = 1_000;
 
 /// A diagnostic under construction, to be added to [`Findings`].
 #[derive(Debug)]
@@ -71,10 +71,10 @@ impl Issue {
     }
 
     /// Masks API tokens, because a message may quote one that was pasted into the wrong setting.
-    fn without_tokens(&mut self) {
+    fn redact_tokens(&mut self) {
         let labels = self.related.iter_mut().map(|(_, label)| label);
         let texts = [&mut self.message, &mut self.label].into_iter().chain(&mut self.help).chain(labels);
-        texts.for_each(exposed::star_out_tokens);
+        texts.for_each(secret_scan::mask_tokens);
     }
 
     /// Replaces everything that may quote a key.
@@ -85,7 +85,7 @@ impl Issue {
     }
 
     fn locate(mut self, sources: &Sources) -> Diagnostic {
-        self.without_tokens();
+        self.redact_tokens();
         let source = sources.of(&self.span);
         let related = self.related.into_iter().map(|(span, label)| {
             let other = sources.of(&span);
@@ -140,7 +140,7 @@ impl Findings {
         if let Some(first) = self.repeats(&key, instance) {
             self.issues[first].repeated = true;
             self.silent += usize::from(issue.severity == Severity::Error);
-        } else if self.found.add(issue.severity) <= MOST {
+        } else if self.found.add(issue.severity) <= MAX_DIAGNOSTICS {
             if instance.is_some() {
                 self.shared.entry(key).or_insert(self.issues.len());
             }
@@ -155,7 +155,7 @@ impl Findings {
 
     /// Whether such an error would be shown, and not only counted.
     pub(crate) fn would_show(&self, code: Code, span: &Span, instance: Option<&str>) -> bool {
-        self.found.of(Severity::Error) < MOST
+        self.found.of(Severity::Error) < MAX_DIAGNOSTICS
             && self.repeats(&(span.clone(), code, Severity::Error), instance).is_none()
     }
 
@@ -175,15 +175,15 @@ impl Findings {
         let mut findings: Vec<_> =
             self.issues.into_iter().map(|recorded| recorded.into_issue().locate(&sources)).collect();
         findings.extend([Severity::Error, Severity::Warning].into_iter().filter_map(|severity| {
-            let more = self.found.of(severity).checked_sub(MOST).filter(|more| *more > 0)?;
-            Some(untold(severity, more, sources.main().file.name()))
+            let more = self.found.of(severity).checked_sub(MAX_DIAGNOSTICS).filter(|more| *more > 0)?;
+            Some(omitted_summary(severity, more, sources.main().file.name()))
         }));
         Diagnostics { findings, found: self.found, sources: Arc::new(sources), included }
     }
 }
 
 /// Builds the diagnostic that reports how many others were omitted.
-fn untold(severity: Severity, more: usize, file: &str) -> Diagnostic {
+fn omitted_summary(severity: Severity, more: usize, file: &str) -> Diagnostic {
     Diagnostic {
         code: Code::TooMany,
         severity,

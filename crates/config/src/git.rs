@@ -4,17 +4,17 @@ use std::path::Path;
 
 use url::Url;
 
-use crate::text::{Fault, FromText, resolve};
+use crate::text::{FromText, ValueError, resolve};
 
 /// A repository URL or path that `git clone` accepts.
 #[derive(Debug)]
 pub(crate) struct RepositoryUrl(pub(crate) String);
 
 impl FromText for RepositoryUrl {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         const FORMS: &str = "write \"https://host/path.git\", \"ssh://git@host/path.git\", \"git@host:path.git\", \
                              or a path that begins with `/`, `./` or `../`";
-        let fault = |what: &str| Err(Fault::new(what, FORMS));
+        let fault = |what: &str| Err(ValueError::new(what, FORMS));
         if text.starts_with('-') {
             return fault("it must not begin with `-`: git would take it for an option");
         }
@@ -35,8 +35,8 @@ impl FromText for RepositoryUrl {
             if host.starts_with('-') || host.is_empty() {
                 return fault("no host");
             }
-            if scheme.starts_with("http") && cuts_its_password(text, rest) {
-                return Err(Fault::new(
+            if scheme.starts_with("http") && has_unescaped_password(text, rest) {
+                return Err(ValueError::new(
                     "its user or password contains `/`, `?`, `#` or `@`, which git reads as a delimiter",
                     "percent-encode them: `/` as %2F, `?` as %3F, `#` as %23, `@` as %40",
                 ));
@@ -63,7 +63,7 @@ impl FromText for RepositoryUrl {
 }
 
 /// Whether part of the password could be parsed as the host, port or path, and so escape redaction.
-fn cuts_its_password(url: &str, after_scheme: &str) -> bool {
+fn has_unescaped_password(url: &str, after_scheme: &str) -> bool {
     let (authority, rest) =
         after_scheme.find(['/', '?', '#']).map_or((after_scheme, ""), |end| after_scheme.split_at(end));
     let cut = !authority.contains('@') && authority.contains(':') && rest.contains('@');
@@ -72,7 +72,7 @@ fn cuts_its_password(url: &str, after_scheme: &str) -> bool {
 
 impl RepositoryUrl {
     /// Whether the URL contains a password.
-    pub(crate) fn holds_password(&self) -> bool {
+    pub(crate) fn has_password(&self) -> bool {
         Url::parse(&self.0).is_ok_and(|url| url.password().is_some())
     }
 }
@@ -82,9 +82,9 @@ impl RepositoryUrl {
 pub(crate) struct Reference(pub(crate) String);
 
 impl FromText for Reference {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let fault = |what: String| {
-            Err(Fault::new(
+            Err(ValueError::new(
                 what,
                 "write a branch, a tag, a full ref such as \"refs/heads/main\", or a commit",
             ))
@@ -115,12 +115,12 @@ impl FromText for Reference {
 
 /// A `/`-separated relative directory that cannot escape its root. Empty for the root itself.
 #[derive(Debug)]
-pub(crate) struct InnerFolder(pub(crate) String);
+pub(crate) struct Subdirectory(pub(crate) String);
 
-impl FromText for InnerFolder {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+impl FromText for Subdirectory {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let fault =
-            |what: &str| Err(Fault::new(what, "write a relative directory, such as \"network/prod\""));
+            |what: &str| Err(ValueError::new(what, "write a relative directory, such as \"network/prod\""));
         if text.starts_with('/') {
             return fault("it must not be absolute");
         }
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn subdirectory_cannot_escape_source() {
-        let path = |text| InnerFolder::from_text(text, Path::new("")).ok().map(|path| path.0);
+        let path = |text| Subdirectory::from_text(text, Path::new("")).ok().map(|path| path.0);
         assert_eq!(path(""), Some(String::new()));
         assert_eq!(path("."), Some(String::new()));
         assert_eq!(path("./network//prod/"), Some("network/prod".into()));

@@ -12,7 +12,7 @@ use crate::diagnostic::Code;
 use crate::expression::{Mode, evaluate};
 use crate::host::SystemHost;
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText, resolve};
+use crate::text::{FromText, ValueError, resolve};
 
 /// The maximum number of included files. Hiding each one adds overhead to every step of every run.
 const MAX_FILES: usize = 1_000;
@@ -37,9 +37,12 @@ enum Include {
 }
 
 impl FromText for Include {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         if text.contains(['[', '{']) {
-            return Err(Fault::new("`[` and `{` are not supported", "the wildcards are `*`, `?` and `**`"));
+            return Err(ValueError::new(
+                "`[` and `{` are not supported",
+                "the wildcards are `*`, `?` and `**`",
+            ));
         }
         let Some(wildcard) = text.find(['*', '?']) else { return resolve(text, base).map(Self::File) };
         let (fixed, pattern) = text.split_at(text[..wildcard].rfind('/').map_or(0, |slash| slash + 1));

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// Whether runs are sandboxed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -17,12 +17,12 @@ pub enum IsolationMode {
 }
 
 impl FromText for IsolationMode {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         match text {
             "on" => Ok(Self::On),
             "required" => Ok(Self::Required),
             "off" => Ok(Self::Off),
-            _ => Err(Fault::new(
+            _ => Err(ValueError::new(
                 "not an isolation mode",
                 "write \"on\", \"required\" (the daemon does not start without kernel support) or \"off\"",
             )),

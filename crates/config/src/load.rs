@@ -44,7 +44,7 @@ pub struct Checked {
 }
 
 impl Checked {
-    fn usable(self) -> Result<Loaded, Diagnostics> {
+    fn into_result(self) -> Result<Loaded, Diagnostics> {
         match self.config {
             Some(config) if self.findings.count(Severity::Error) == 0 => {
                 Ok(Loaded { config, warnings: self.findings })
@@ -61,7 +61,7 @@ impl Config {
     ///
     /// Returns all errors and warnings if the configuration is invalid.
     pub fn load(path: &Path, host: &dyn Host) -> Result<Loaded, Diagnostics> {
-        Self::check(path, host).usable()
+        Self::check(path, host).into_result()
     }
 
     /// Checks a config file, and returns its diagnostics with the partial configuration.
@@ -81,7 +81,7 @@ impl Config {
         host: &dyn Host,
     ) -> Result<Loaded, Diagnostics> {
         Self::check_as(candidate.display().to_string(), installed, &Staged { host, candidate, installed })
-            .usable()
+            .into_result()
     }
 
     /// Checks the file at `path`, using `name` for it in diagnostics.
@@ -92,7 +92,7 @@ impl Config {
                 let message = format!("can't read the config file: {error}");
                 let help = "name a file that the daemon may read";
                 let source = SourceFile::new(name, String::new());
-                return alone(path, source, Code::Unreadable, message, help, None);
+                return fatal_error(path, source, Code::Unreadable, message, help, None);
             }
         };
         let error = match decode_text(&content).and_then(|text| check_line_endings(&content).map(|()| text)) {
@@ -107,7 +107,14 @@ impl Config {
             TextError::Encoding(_) | TextError::ByteOrderMark => (Code::InvalidUtf8, None),
         };
         let source = SourceFile::new(name, String::from_utf8_lossy(&content).into_owned());
-        alone(path, source, code, format!("can't read the config file: {}", error.problem()), error.fix(), at)
+        fatal_error(
+            path,
+            source,
+            code,
+            format!("can't read the config file: {}", error.problem()),
+            error.fix(),
+            at,
+        )
     }
 
     /// Parses `text` as the content of `file`. Only files that the text refers to are read.
@@ -116,12 +123,12 @@ impl Config {
     ///
     /// Returns all errors and warnings if the configuration is invalid.
     pub fn parse(text: &str, file: &Path, host: &dyn Host) -> Result<Loaded, Diagnostics> {
-        read(text, file.display().to_string(), file, host).usable()
+        read(text, file.display().to_string(), file, host).into_result()
     }
 }
 
 /// Builds the result for a single error that prevents further checks.
-fn alone(
+fn fatal_error(
     path: &Path,
     source: SourceFile,
     code: Code,

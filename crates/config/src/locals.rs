@@ -7,7 +7,7 @@ use indexmap::IndexMap;
 
 use crate::context::{Context, Issue};
 use crate::diagnostic::Code;
-use crate::expression::{Mode, conceal, evaluate, local_references};
+use crate::expression::{Mode, evaluate, local_references, redact_literals};
 use crate::node::{Node, Value};
 use crate::suggest::quoted;
 
@@ -62,12 +62,12 @@ fn definitions<'a>(files: &'a [Body<'a>], context: &mut Context<'_>) -> Definiti
             context.report(issue.help("write `locals { name = value }`"));
         }
         for inner in &block.body.blocks {
-            inner.body.attributes.iter().for_each(|attribute| conceal(&attribute.value, context));
+            inner.body.attributes.iter().for_each(|attribute| redact_literals(&attribute.value, context));
             let issue = Issue::error(Code::WrongForm, &inner.header(), "`locals` cannot contain blocks");
             context.report(issue.help("write `name = { … }`"));
         }
         for attribute in &block.body.attributes {
-            conceal(&attribute.value, context);
+            redact_literals(&attribute.value, context);
             let name = &attribute.name;
             let first = *definitions.entry(name.as_str()).or_insert(attribute);
             // The parser has reported a name that is repeated within one block.

@@ -413,7 +413,7 @@ impl PolicySetConfig {
 impl Config {
     /// Formats a location as `file:line`, without revealing the config directory. Omits the line for a snapshot's
     /// outline, which has none.
-    pub fn short_place(&self, DefinedAt(location, path): &DefinedAt) -> String {
+    pub fn short_location(&self, DefinedAt(location, path): &DefinedAt) -> String {
         let relative = self.file.parent().and_then(|directory| path.strip_prefix(directory).ok());
         let file = relative.unwrap_or_else(|| path.file_name().unwrap_or_default().as_ref());
         match location.line {

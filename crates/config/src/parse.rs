@@ -10,8 +10,8 @@ use crate::suggest::quoted;
 /// Parses the file at offset `start`, or reports a syntax error and returns `None`. Duplicate names are reported too,
 /// and marked in the tree.
 pub(crate) fn parse<'t>(text: &'t str, start: usize, context: &mut Context<'_>) -> Option<Body<'t>> {
-    let most = usize::try_from(SystemHost::FILE_LIMIT).unwrap_or(usize::MAX);
-    let (body, duplicates) = match hcl_reader::parse_from(text, start, most.saturating_add(start)) {
+    let max = usize::try_from(SystemHost::FILE_LIMIT).unwrap_or(usize::MAX);
+    let (body, duplicates) = match hcl_reader::parse_from(text, start, max.saturating_add(start)) {
         Ok(document) => (Some(document.body), document.duplicates),
         Err(broken) => {
             context.report(syntax_error(text, &broken.error));

@@ -22,7 +22,7 @@ impl Diagnostics {
             self.iter().flat_map(|finding| &finding.related).filter_map(|related| related.file.as_deref());
         let names: HashSet<&str> = self.iter().map(|finding| finding.file.as_str()).chain(related).collect();
         let files = self.sources.iter().map(|placed| &placed.file).filter(|file| names.contains(file.name()));
-        let shown: Texts<'_> = files.map(|file| (file.name(), file.shown())).collect();
+        let shown: Texts<'_> = files.map(|file| (file.name(), file.redacted())).collect();
         self.iter().map(|finding| renderer.render(&[group(finding, &shown)]) + "\n\n").collect()
     }
 }
@@ -49,15 +49,15 @@ fn group<'a>(finding: &'a Diagnostic, texts: &'a Texts<'_>) -> Group<'a> {
                 .map(|related| (AnnotationKind::Context, &related.location, related.label.as_str()));
             let marks: Vec<Mark<'_>> = std::iter::once(primary).chain(related).collect();
             match lines(&marks, source) {
-                Some(_) => title.element(picture(&finding.file, &marks, source)),
-                None => title.elements(marks.chunks(1).map(|mark| picture(&finding.file, mark, source))),
+                Some(_) => title.element(snippet(&finding.file, &marks, source)),
+                None => title.elements(marks.chunks(1).map(|mark| snippet(&finding.file, mark, source))),
             }
         }
     };
     for related in &finding.related {
         let Some(file) = &related.file else { continue };
         let mark = (AnnotationKind::Context, &related.location, related.label.as_str());
-        group = group.element(picture(file, &[mark], text_of(file)));
+        group = group.element(snippet(file, &[mark], text_of(file)));
     }
     if let Some(help) = &finding.help {
         group = group.element(Level::HELP.message(annotate_snippets::normalize_untrusted_str(help)));
@@ -83,7 +83,7 @@ fn lines(marks: &[Mark<'_>], source: &str) -> Option<Range<usize>> {
 }
 
 /// Builds the annotated snippet. If the lines are too long, shows only the first mark's location.
-fn picture<'a>(file: &'a str, marks: &[Mark<'a>], source: &'a str) -> Element<'a> {
+fn snippet<'a>(file: &'a str, marks: &[Mark<'a>], source: &'a str) -> Element<'a> {
     let Some((_, first, _)) = marks.iter().min_by_key(|(_, place, _)| place.span.start) else {
         return Origin::path(file).into();
     };

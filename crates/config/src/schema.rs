@@ -19,7 +19,7 @@ impl Entry {
 /// The attributes and blocks allowed in a body.
 pub(crate) struct Schema {
     /// Describes the block type in error messages, such as "a workspace".
-    pub(crate) what: &'static str,
+    pub(crate) description: &'static str,
     pub(crate) attributes: &'static [Entry],
     pub(crate) blocks: &'static [Entry],
 }
@@ -44,7 +44,7 @@ const fn entry(name: &'static str, example: &'static str) -> Entry {
 }
 
 pub(crate) const FILE: Schema = Schema {
-    what: "a config file",
+    description: "a config file",
     attributes: &[
         entry("organization", "\"acme\"").doc(
             "name",
@@ -77,10 +77,10 @@ pub(crate) const FILE: Schema = Schema {
 
 /// An included file has every block of the main file but the first, `server`.
 pub(crate) const INCLUDED_FILE: Schema =
-    Schema { what: "an included file", attributes: &[], blocks: FILE.blocks.split_at(1).1 };
+    Schema { description: "an included file", attributes: &[], blocks: FILE.blocks.split_at(1).1 };
 
 pub(crate) const SERVER: Schema = Schema {
-    what: "`server`",
+    description: "`server`",
     attributes: &[
         entry("listen", "\"127.0.0.1:8080\"").doc("IP:port", "`\"127.0.0.1:8080\"`", "API and web UI"),
         entry("data_dir", "\"./data\"").doc("path", "`\"./data\"`", "Stored data"),
@@ -201,7 +201,7 @@ pub(crate) const SERVER: Schema = Schema {
 };
 
 pub(crate) const CLUSTER: Schema = Schema {
-    what: "`cluster`",
+    description: "`cluster`",
     attributes: &[
         entry("address", "\"10.0.0.11:8080\"").doc(
             "host:port",
@@ -218,7 +218,7 @@ pub(crate) const CLUSTER: Schema = Schema {
 };
 
 pub(crate) const BUCKET: Schema = Schema {
-    what: "`bucket`",
+    description: "`bucket`",
     attributes: &[
         entry("url", "\"s3://example/signalbox\"").doc(
             "URL",
@@ -249,7 +249,7 @@ pub(crate) const BUCKET: Schema = Schema {
 };
 
 pub(crate) const OIDC: Schema = Schema {
-    what: "`oidc`",
+    description: "`oidc`",
     attributes: &[
         entry("issuer", "\"https://login.example.com\"").doc(
             "HTTPS URL",
@@ -279,7 +279,7 @@ pub(crate) const OIDC: Schema = Schema {
 };
 
 pub(crate) const TLS: Schema = Schema {
-    what: "`tls`",
+    description: "`tls`",
     attributes: &[
         entry("cert", "\"./signalbox.crt\"").doc("path", "required", "The PEM certificate chain"),
         entry("key", "\"./signalbox.key\"").doc("path", "required", "The PEM private key"),
@@ -288,7 +288,7 @@ pub(crate) const TLS: Schema = Schema {
 };
 
 pub(crate) const USER: Schema = Schema {
-    what: "a user",
+    description: "a user",
     attributes: &[
         entry("token_sha256", "\"…\"").doc(
             "one or more digests",
@@ -301,7 +301,7 @@ pub(crate) const USER: Schema = Schema {
 };
 
 pub(crate) const AGENT_POOL: Schema = Schema {
-    what: "an agent pool",
+    description: "an agent pool",
     attributes: &[entry("token_sha256", "\"…\"").doc(
         "one or more digests",
         "required without `kubernetes`",
@@ -311,7 +311,7 @@ pub(crate) const AGENT_POOL: Schema = Schema {
 };
 
 pub(crate) const KUBERNETES: Schema = Schema {
-    what: "`kubernetes`",
+    description: "`kubernetes`",
     attributes: &[
         entry("namespace", "\"signalbox-runs\"").doc("name", "required", "Where Jobs are created"),
         entry("pod_template", "\"pod-template.yaml\"").doc(
@@ -345,7 +345,7 @@ pub(crate) const KUBERNETES: Schema = Schema {
 };
 
 pub(crate) const TEAM: Schema = Schema {
-    what: "a team",
+    description: "a team",
     attributes: &[
         entry("members", "[\"name\"]").doc(
             "user names",
@@ -362,7 +362,7 @@ pub(crate) const TEAM: Schema = Schema {
 };
 
 pub(crate) const POLICY_SET: Schema = Schema {
-    what: "a policy set",
+    description: "a policy set",
     attributes: &[
         entry("path", "\"./policies/baseline\"").doc(
             "path",
@@ -405,7 +405,7 @@ pub(crate) const POLICY_SET: Schema = Schema {
 };
 
 pub(crate) const WORKSPACE: Schema = Schema {
-    what: "a workspace",
+    description: "a workspace",
     attributes: &[
         entry("description", "\"…\"").doc("string", "none", "Shown to users"),
         entry("working_directory", "\"network\"").doc(
@@ -544,13 +544,13 @@ pub(crate) const WORKSPACE: Schema = Schema {
 };
 
 pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
-    what: "`workspace_defaults`",
+    description: "`workspace_defaults`",
     attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 4).0,
     blocks: WORKSPACE.blocks,
 };
 
 pub(crate) const HOOK: Schema = Schema {
-    what: "a hook",
+    description: "a hook",
     attributes: &[
         entry("when", "\"before_plan\"").doc(
             "phase",
@@ -564,7 +564,7 @@ pub(crate) const HOOK: Schema = Schema {
 };
 
 pub(crate) const PROJECT: Schema = Schema {
-    what: "a project",
+    description: "a project",
     attributes: &[
         entry("description", "\"…\"").doc("string", "none", "Shown to users"),
         entry("tags", "{ team = \"shop\" }").doc("map of strings", "none", "Inherited by its workspaces"),
@@ -578,7 +578,7 @@ pub(crate) const PROJECT: Schema = Schema {
 };
 
 pub(crate) const VARIABLE_SET: Schema = Schema {
-    what: "a variable set",
+    description: "a variable set",
     attributes: &[
         entry("description", "\"…\"").doc("string", "none", "Shown to users"),
         entry("global", "false").doc("bool", "`false`", "Apply to every workspace"),
@@ -604,7 +604,7 @@ pub(crate) const VARIABLE_SET: Schema = Schema {
 };
 
 pub(crate) const NOTIFICATION: Schema = Schema {
-    what: "a notification",
+    description: "a notification",
     attributes: &[
         entry("type", "\"slack\"").doc("`\"slack\"`, `\"generic\"`", "required", "The message format"),
         entry("url", "file(\"slack.url\")").doc("URL", "required", "Where messages are sent"),
@@ -620,7 +620,7 @@ pub(crate) const NOTIFICATION: Schema = Schema {
 };
 
 pub(crate) const RUN_TASK: Schema = Schema {
-    what: "a run task",
+    description: "a run task",
     attributes: &[
         entry("stages", "[\"post_plan\"]").doc("stage names", "`[\"post_plan\"]`", "When it is called"),
         entry("enforcement_level", "\"mandatory\"").doc(
@@ -638,11 +638,14 @@ pub(crate) const RUN_TASK: Schema = Schema {
     blocks: &[],
 };
 
-pub(crate) const ATTACHED_TASK: Schema =
-    Schema { what: "a workspace's run task", attributes: RUN_TASK.attributes.split_at(2).0, blocks: &[] };
+pub(crate) const ATTACHED_TASK: Schema = Schema {
+    description: "a workspace's run task",
+    attributes: RUN_TASK.attributes.split_at(2).0,
+    blocks: &[],
+};
 
 pub(crate) const ENGINE: Schema = Schema {
-    what: "an engine",
+    description: "an engine",
     attributes: &[
         entry("install", "true").doc("bool", "`true`", "Let runs install missing versions"),
         entry("mirror", "\"https://mirror.example.com/terraform\"").doc(
@@ -660,7 +663,7 @@ pub(crate) const ENGINE: Schema = Schema {
 };
 
 pub(crate) const GIT_SOURCE: Schema = Schema {
-    what: "a git source",
+    description: "a git source",
     attributes: &[
         entry("url", "\"https://git.example.com/infra.git\"").doc(
             "HTTPS or SSH URL, or path",
@@ -674,7 +677,7 @@ pub(crate) const GIT_SOURCE: Schema = Schema {
 };
 
 pub(crate) const DIRECTORY_SOURCE: Schema = Schema {
-    what: "a directory source",
+    description: "a directory source",
     attributes: &[entry("path", "\"./infra/network\"").doc(
         "path",
         "required",
@@ -684,7 +687,7 @@ pub(crate) const DIRECTORY_SOURCE: Schema = Schema {
 };
 
 pub(crate) const POLICY_SOURCE: Schema = Schema {
-    what: "a git source",
+    description: "a git source",
     attributes: &[
         entry("url", "\"https://git.example.com/policies.git\"").doc(
             "HTTPS or SSH URL, or path",
@@ -700,7 +703,7 @@ pub(crate) const POLICY_SOURCE: Schema = Schema {
 };
 
 pub(crate) const MODULE: Schema = Schema {
-    what: "a module",
+    description: "a module",
     attributes: &[
         entry("tag_prefix", "\"vpc/\"").doc("string", "`\"\"`", "Precedes `1.2.0` or `v1.2.0` in its tags"),
         entry("exclude", "[\"docs/*\"]").doc("patterns with `*`", "none", "Paths that are not published"),
@@ -715,7 +718,7 @@ pub(crate) const MODULE: Schema = Schema {
 };
 
 pub(crate) const MODULE_SOURCE: Schema = Schema {
-    what: "a module's git source",
+    description: "a module's git source",
     attributes: &[
         entry("url", "\"https://git.example.com/modules.git\"").doc(
             "HTTPS or SSH URL, or path",
@@ -730,7 +733,7 @@ pub(crate) const MODULE_SOURCE: Schema = Schema {
 };
 
 pub(crate) const CONNECTION: Schema = Schema {
-    what: "a VCS connection",
+    description: "a VCS connection",
     attributes: &[
         entry("kind", "\"github\"").doc(
             "`\"github\"`, `\"gitlab\"`, `\"gitea\"`, `\"forgejo\"`",
@@ -761,7 +764,7 @@ pub(crate) const CONNECTION: Schema = Schema {
 };
 
 pub(crate) const VCS: Schema = Schema {
-    what: "`vcs`",
+    description: "`vcs`",
     attributes: &[
         entry("push", "true").doc("bool", "false; true with `tags`", "Start runs on push"),
         entry("tags", "[\"v*\"]").doc("patterns", "none", "Follow tags instead of the branch"),
@@ -791,7 +794,7 @@ pub(crate) const VCS: Schema = Schema {
 };
 
 pub(crate) const PULL_REQUESTS: Schema = Schema {
-    what: "`pull_requests`",
+    description: "`pull_requests`",
     attributes: &[
         entry("plan", "true").doc("bool", "`true`", "Plan pull requests"),
         entry("drafts", "false").doc("bool", "`false`", "Also plan drafts"),
@@ -827,7 +830,7 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
 };
 
 pub(crate) const SCHEDULE: Schema = Schema {
-    what: "a schedule",
+    description: "a schedule",
     attributes: &[
         entry("cron", "\"0 6 * * MON-FRI\"").doc(
             "five fields, or a nickname such as `@daily`",
@@ -845,7 +848,7 @@ pub(crate) const SCHEDULE: Schema = Schema {
 };
 
 pub(crate) const DRIFT_DETECTION: Schema = Schema {
-    what: "`drift_detection`",
+    description: "`drift_detection`",
     attributes: &[
         entry("cron", "\"0 0 * * *\"").doc(
             "five fields, or a nickname such as `@daily`",

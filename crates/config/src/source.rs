@@ -90,7 +90,7 @@ impl SourceFile {
 
     /// Returns the text with hidden spans masked. Whitespace and UTF-8 widths are preserved, so spans, lines and
     /// columns remain valid.
-    pub(crate) fn shown(&self) -> String {
+    pub(crate) fn redacted(&self) -> String {
         let mut shown = String::with_capacity(self.text.len());
         for span in self.hidden.iter() {
             let hidden = self.text.ceil_char_boundary(span.start)..self.text.ceil_char_boundary(span.end);
@@ -171,8 +171,8 @@ mod tests {
         let mut source = SourceFile::new("f".into(), text.into());
         let end = text.find(" #").unwrap();
         source.hide(&(4..end));
-        assert_eq!(source.shown(), "a = **×•🞄\n ** # s");
-        assert_eq!(source.shown().len(), text.len());
-        assert_eq!(source.shown().chars().count(), text.chars().count());
+        assert_eq!(source.redacted(), "a = **×•🞄\n ** # s");
+        assert_eq!(source.redacted().len(), text.len());
+        assert_eq!(source.redacted().chars().count(), text.chars().count());
     }
 }

@@ -26,7 +26,7 @@ impl Spans {
     }
 
     /// Whether `span` overlaps the set.
-    pub(crate) fn touch(&self, span: &Span) -> bool {
+    pub(crate) fn overlaps(&self, span: &Span) -> bool {
         self.ends.range(..span.end).next_back().is_some_and(|(_, end)| *end > span.start)
     }
 
@@ -53,7 +53,7 @@ mod tests {
             added.iter().for_each(|span| spans.add(span));
             let span = start..start + length;
             let by_definition = span.clone().any(|byte| added.iter().any(|span| span.contains(&byte)));
-            prop_assert_eq!(spans.touch(&span), by_definition);
+            prop_assert_eq!(spans.overlaps(&span), by_definition);
             let kept: Vec<Span> = spans.iter().collect();
             prop_assert!(kept.windows(2).all(|pair| pair[0].end < pair[1].start), "{:?}", kept);
             let bytes = |spans: &[Span]| -> std::collections::BTreeSet<usize> { spans.iter().cloned().flatten().collect() };

@@ -13,26 +13,26 @@ use crate::suggest::listed;
 
 /// An error from parsing a string setting. Neither message quotes the input, which may be a secret.
 #[derive(Debug)]
-pub(crate) struct Fault {
+pub(crate) struct ValueError {
     /// The problem as a sentence fragment, such as "not a duration".
-    pub(crate) what: String,
+    pub(crate) problem: String,
     /// The suggested fix.
     pub(crate) help: String,
 }
 
-impl Fault {
+impl ValueError {
     pub(crate) fn new(what: impl Into<String>, help: impl Into<String>) -> Self {
-        Self { what: what.into(), help: help.into() }
+        Self { problem: what.into(), help: help.into() }
     }
 }
 
 /// A value written as a string.
 pub(crate) trait FromText: Sized {
     /// Parses `text`. Relative paths are resolved against `base`, the config file's directory.
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault>;
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError>;
 
     /// Suggests a string to replace a bare number, such as `"90s"` for `90`.
-    fn of_number(_: &str) -> Option<String> {
+    fn suggest_for_number(_: &str) -> Option<String> {
         None
     }
 }
@@ -45,22 +45,22 @@ const NAME_LIMIT: usize = 90;
 pub(crate) struct Name(pub(crate) String);
 
 impl FromText for Name {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let help = "a name has letters, digits, `-` and `_`";
         if text.is_empty() {
-            return Err(Fault::new("a name must not be empty", help));
+            return Err(ValueError::new("a name must not be empty", help));
         }
         if let Some(char) = text.chars().find(|char| !char.is_ascii_alphanumeric() && !"-_".contains(*char)) {
-            return Err(Fault::new(format!("a name must not contain {}", shown(char)), help));
+            return Err(ValueError::new(format!("a name must not contain {}", describe_char(char)), help));
         }
         if text.starts_with('-') {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 "a name must not begin with `-`",
                 "the command line would take it for an option",
             ));
         }
         if text.len() > NAME_LIMIT {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 format!("a name must not be longer than {NAME_LIMIT} characters"),
                 format!("this one has {}", text.len()),
             ));
@@ -69,7 +69,7 @@ impl FromText for Name {
     }
 }
 
-fn shown(char: char) -> String {
+fn describe_char(char: char) -> String {
     match char {
         ' ' => "a space".into(),
         char if char.is_control() || char.is_whitespace() => format!("U+{:04X}", u32::from(char)),
@@ -82,16 +82,16 @@ fn shown(char: char) -> String {
 pub(crate) struct Line(pub(crate) String);
 
 impl FromText for Line {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         if text.chars().any(char::is_control) {
-            return Err(Fault::new("must be one line, without control characters", "leave them out"));
+            return Err(ValueError::new("must be one line, without control characters", "leave them out"));
         }
         Ok(Self(text.to_owned()))
     }
 }
 
 impl FromText for SocketAddr {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         // Accept `localhost` as an alias for the loopback address.
         let address = match text.split_once(':') {
             Some(("localhost", port)) => format!("127.0.0.1:{port}"),
@@ -105,15 +105,15 @@ impl FromText for SocketAddr {
                 }
                 _ => "write it as \"127.0.0.1:8080\" or \"[::1]:8080\"".into(),
             };
-            Fault::new("not an IP address with a port", help)
+            ValueError::new("not an IP address with a port", help)
         })
     }
 }
 
 impl FromText for Url {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str = "write it as \"https://signalbox.example.com\"";
-        let fault = |what: &str| Err(Fault::new(what, HELP));
+        let fault = |what: &str| Err(ValueError::new(what, HELP));
         let url = match Self::parse(text) {
             Ok(url) if matches!(url.scheme(), "http" | "https") => url,
             Ok(_) => return fault("the scheme must be http or https"),
@@ -131,21 +131,21 @@ impl FromText for Url {
 
 /// Parses a duration of up to 24 hours.
 impl FromText for Duration {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str = "write it as \"90s\", \"2m\" or \"1h30m\"";
         let Ok(duration) = text.parse::<SignedDuration>() else {
-            return Err(Fault::new("not a duration", HELP));
+            return Err(ValueError::new("not a duration", HELP));
         };
         match Self::try_from(duration) {
-            Err(_) => Err(Fault::new("a duration can't be negative", HELP)),
+            Err(_) => Err(ValueError::new("a duration can't be negative", HELP)),
             Ok(duration) if duration > Self::from_secs(24 * 60 * 60) => {
-                Err(Fault::new("longer than a day", "the maximum is \"24h\""))
+                Err(ValueError::new("longer than a day", "the maximum is \"24h\""))
             }
             Ok(duration) => Ok(duration),
         }
     }
 
-    fn of_number(number: &str) -> Option<String> {
+    fn suggest_for_number(number: &str) -> Option<String> {
         Some(format!("{number}s"))
     }
 }
@@ -155,9 +155,9 @@ impl FromText for Duration {
 pub(crate) struct Size(pub(crate) u64);
 
 impl FromText for Size {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const UNITS: [(&str, u32); 4] = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
-        let fault = |what: &str| Fault::new(what, "write it as \"64 MiB\" or \"2 GiB\"");
+        let fault = |what: &str| ValueError::new(what, "write it as \"64 MiB\" or \"2 GiB\"");
         let (number, shift) = UNITS
             .into_iter()
             .find_map(|(unit, shift)| Some((text.strip_suffix(unit)?, shift)))
@@ -170,7 +170,7 @@ impl FromText for Size {
         }
     }
 
-    fn of_number(number: &str) -> Option<String> {
+    fn suggest_for_number(number: &str) -> Option<String> {
         Some(format!("{number} MiB"))
     }
 }
@@ -180,30 +180,30 @@ impl FromText for Size {
 pub(crate) struct Days(pub(crate) Option<u32>);
 
 impl FromText for Days {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str = "write it as \"90d\", or \"forever\"";
         if text == "forever" {
             return Ok(Self(None));
         }
         let days = text.strip_suffix('d').and_then(|days| days.trim_end().parse().ok());
         match days {
-            Some(0) => Err(Fault::new("nothing would be retained", HELP)),
+            Some(0) => Err(ValueError::new("nothing would be retained", HELP)),
             Some(days @ ..=36_500) => Ok(Self(Some(days))),
-            Some(_) => Err(Fault::new("longer than a hundred years", HELP)),
-            None => Err(Fault::new("not a number of days", HELP)),
+            Some(_) => Err(ValueError::new("longer than a hundred years", HELP)),
+            None => Err(ValueError::new("not a number of days", HELP)),
         }
     }
 
-    fn of_number(number: &str) -> Option<String> {
+    fn suggest_for_number(number: &str) -> Option<String> {
         Some(format!("{number}d"))
     }
 }
 
 /// Parses an encryption key. Callers must mark the attribute as secret, so that diagnostics never quote it.
 impl FromText for seal::Key {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         Self::parse(text).map_err(|_| {
-            Fault::new(
+            ValueError::new(
                 "not a key",
                 "a key is 32 bytes in base64: `signalbox encryption key` prints a new one",
             )
@@ -216,22 +216,22 @@ impl FromText for seal::Key {
 pub(crate) struct LocalPath(pub(crate) PathBuf);
 
 impl FromText for LocalPath {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         Ok(Self(resolve(text, base)?))
     }
 }
 
 /// Joins `text` to `base` and drops `.` components. Preserves `..`, whose meaning depends on symlinks.
-pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, Fault> {
+pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, ValueError> {
     const HELP: &str = "write an absolute path, or one relative to the config file's directory";
     if text.is_empty() {
-        return Err(Fault::new("a path must not be empty", HELP));
+        return Err(ValueError::new("a path must not be empty", HELP));
     }
     if text.contains('\0') {
-        return Err(Fault::new("a path must not contain a NUL", HELP));
+        return Err(ValueError::new("a path must not contain a NUL", HELP));
     }
     if text == "~" || text.starts_with("~/") {
-        return Err(Fault::new(
+        return Err(ValueError::new(
             "`~` is only expanded by a shell",
             "write the path in full, or as \"${env(\"HOME\")}/…\"",
         ));
@@ -244,10 +244,10 @@ pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, Fault> {
 pub(crate) struct Program(pub(crate) PathBuf);
 
 impl FromText for Program {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         let path = resolve(text, base)?;
         if path.ends_with("terragrunt") {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 "Terragrunt cannot be the engine",
                 "name Terraform or OpenTofu here, and set `terragrunt = true` in the workspace",
             ));
@@ -256,7 +256,7 @@ impl FromText for Program {
             return Ok(Self(path));
         }
         if matches!(text, "." | "..") || text.trim() != text || text.contains(char::is_whitespace) {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 "not the name of a binary",
                 "write a name such as \"terraform\", or a path, without arguments",
             ));
@@ -266,7 +266,7 @@ impl FromText for Program {
 }
 
 impl FromText for AccessLevel {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         if let Some(level) = Self::ALL.into_iter().find(|level| level.as_str() == text) {
             return Ok(level);
         }
@@ -276,6 +276,6 @@ impl FromText for AccessLevel {
             Some(near) => format!("did you mean \"{near}\"? {levels}"),
             None => levels,
         };
-        Err(Fault::new("not an access level", help))
+        Err(ValueError::new("not an access level", help))
     }
 }

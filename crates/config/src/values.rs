@@ -5,7 +5,7 @@ use std::fmt;
 use sha2::{Digest, Sha256};
 use url::Url;
 
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// The prefix of tokens from `signalbox token new`, which makes leaked tokens easy to detect.
 pub const TOKEN_PREFIX: &str = "signalbox_";
@@ -42,19 +42,19 @@ impl fmt::Display for TokenDigest {
 }
 
 impl FromText for TokenDigest {
-    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, ValueError> {
         const HELP: &str = "`signalbox token new USER` creates a token and prints the line to add here";
         match Self::parse(text) {
             Some(digest) if digest == Self::of("") => {
-                Err(Fault::new("this is the digest of an empty token", HELP))
+                Err(ValueError::new("this is the digest of an empty token", HELP))
             }
             Some(digest) => Ok(digest),
-            None if text.starts_with(TOKEN_PREFIX) => Err(Fault::new(
+            None if text.starts_with(TOKEN_PREFIX) => Err(ValueError::new(
                 "this is a token, not the SHA-256 of one",
                 "remove it and create a new one, because it was exposed here: `signalbox token new USER` prints the \
                  token and the line to add",
             )),
-            None => Err(Fault::new("a SHA-256 is 64 hexadecimal digits", HELP)),
+            None => Err(ValueError::new("a SHA-256 is 64 hexadecimal digits", HELP)),
         }
     }
 }
@@ -81,10 +81,10 @@ impl Pattern {
 }
 
 impl FromText for Pattern {
-    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, ValueError> {
         let legal = |char: char| char.is_ascii_alphanumeric() || "-_*?".contains(char);
         if text.is_empty() || !text.chars().all(legal) {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 "no workspace name can match this",
                 "names have letters, digits, `-` and `_`; in a pattern, `*` matches any number of them and `?` matches one",
             ));
@@ -110,12 +110,12 @@ impl std::str::FromStr for HttpHost {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Self::from_text(text, std::path::Path::new(""))
-            .map_err(|fault| format!("{}; {}", fault.what, fault.help))
+            .map_err(|fault| format!("{}; {}", fault.problem, fault.help))
     }
 }
 
 impl FromText for HttpHost {
-    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, ValueError> {
         const HELP: &str =
             "write \"api.example.com\", or \"api.example.com:8443\" for another port than the usual one";
         let url = Url::parse(&format!("http://{text}"));
@@ -132,7 +132,7 @@ impl FromText for HttpHost {
         };
         match url {
             Ok(url) if same(&url) => Ok(Self(text.to_ascii_lowercase())),
-            _ => Err(Fault::new("not a host", HELP)),
+            _ => Err(ValueError::new("not a host", HELP)),
         }
     }
 }

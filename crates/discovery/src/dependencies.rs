@@ -131,7 +131,7 @@ impl Graph<'_> {
                     let text = "it reads a state that matches no single workspace; set `depends_on` if one here writes it";
                     self.notes.check(directory, text);
                 }
-                if let Some(text) = obstacle(&backend) {
+                if let Some(text) = stale_read_warning(&backend) {
                     self.notes.check(directory, text);
                 }
             }
@@ -152,7 +152,7 @@ fn index_by<'w, K: Ord>(
 }
 
 /// Returns a warning if reads from this backend will be stale once Signalbox stores the state.
-fn obstacle(backend: &Backend) -> Option<String> {
+fn stale_read_warning(backend: &Backend) -> Option<String> {
     let host = backend.text("hostname").unwrap_or("app.terraform.io");
     match backend.kind.as_str() {
         "remote" => Some(format!(

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use lifecycle::CommandOptions;
 use lifecycle::command_options::check_terraform_workspace;
-use source::{StateKept, Survey, terraform_workspace_of};
+use source::{DetectedStorage, Survey, terraform_workspace_of};
 
 use crate::notes::Notes;
 use crate::paths::{environment_of, normal};
@@ -81,7 +81,7 @@ pub(crate) fn split(
         ..Workspace::default()
     };
 
-    let has_backend = matches!(survey.kept, StateKept::ByBackend { .. });
+    let has_backend = matches!(survey.storage, DetectedStorage::ByBackend { .. });
     let mut states = if has_backend { Vec::new() } else { survey.files.clone() };
     let local = states.iter().filter_map(|(path, _)| terraform_workspace_of(path));
     let mut workspaces = BTreeMap::new();
@@ -138,7 +138,7 @@ pub(crate) fn split(
 
 /// Gives declared workspaces the local states of their Terraform workspaces.
 pub(crate) fn assign_states(workspaces: &mut [Workspace], survey: &Survey, notes: &mut Notes) {
-    if survey.kept != StateKept::ByDaemon {
+    if survey.storage != DetectedStorage::ByDaemon {
         return;
     }
     let mut states = survey.files.clone();
@@ -177,9 +177,14 @@ mod tests {
         selected: Option<&str>,
     ) -> Vec<String> {
         let list = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
-        let kept = if backend { StateKept::ByBackend { kind: "s3".into() } } else { StateKept::ByDaemon };
+        let kept = if backend {
+            DetectedStorage::ByBackend { kind: "s3".into() }
+        } else {
+            DetectedStorage::ByDaemon
+        };
         let files = list(states).into_iter().map(|path| (path.into(), String::new())).collect();
-        let survey = Survey { kept, files, needs_pull: false, selected: selected.map(str::to_owned) };
+        let survey =
+            Survey { storage: kept, files, needs_pull: false, selected: selected.map(str::to_owned) };
         let (mut files, mut notes) = (RootFiles::default(), Notes::default());
         list(vars).into_iter().for_each(|path| files.variables.add(environment_of(&path), path));
         list(backends).into_iter().for_each(|path| files.backends.add(environment_of(&path), path));

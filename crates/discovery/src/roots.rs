@@ -42,7 +42,9 @@ pub(crate) fn find(
             notes.leave_out(path, "its backend cannot be read; check it with `terraform validate`");
             continue;
         };
-        if let Some(reason) = context.objection(path, module, &survey).filter(|_| !declared.contains(path)) {
+        if let Some(reason) =
+            context.exclusion_reason(path, module, &survey).filter(|_| !declared.contains(path))
+        {
             notes.leave_out(path, reason);
             continue;
         }
@@ -65,7 +67,7 @@ struct Context<'a> {
 
 impl Context<'_> {
     /// Returns the reason why the directory is not a root module, if any.
-    fn objection(&self, path: &Path, module: &Module, survey: &Survey) -> Option<&'static str> {
+    fn exclusion_reason(&self, path: &Path, module: &Module, survey: &Survey) -> Option<&'static str> {
         let tree = self.tree;
         let has = |kind| tree.below(path, kind).next().is_some();
         let has_units = !self.units.found.is_empty();

@@ -82,7 +82,7 @@ impl<'a> SettingsFiles<'a> {
         let mut files = RootFiles::default();
         for &(path, kind) in self.inside.get(root).into_iter().flatten() {
             let name = relative(root, path);
-            match objection(&name) {
+            match exclusion_reason(&name) {
                 Some(reason) => notes.leave_out(path, reason),
                 None if kind == FileKind::Backend => files.backends.add(environment_of(&name), name),
                 None => files.variables.add(environment_of(&name), name),
@@ -92,7 +92,7 @@ impl<'a> SettingsFiles<'a> {
         let candidates = self.outside.iter().filter(|file| {
             root.starts_with(file.scope)
                 && file.named_after.is_none_or(|name| name == file_name(root))
-                && objection(&relative(root, file.path)).is_none()
+                && exclusion_reason(&relative(root, file.path)).is_none()
         });
         let candidates: Vec<_> = candidates.collect();
         if let Some(mut backend) = module.backend.clone() {
@@ -212,7 +212,7 @@ impl<'a> SettingsFiles<'a> {
     }
 }
 
-fn objection(path: &str) -> Option<&'static str> {
+fn exclusion_reason(path: &str) -> Option<&'static str> {
     if words(path).any(|word| is_among(&word, EXAMPLES)) {
         return Some("an example file");
     }

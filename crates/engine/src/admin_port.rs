@@ -5,7 +5,7 @@ use std::sync::Arc;
 use authz::AuthorizerCache;
 use lifecycle::id::{AgentPoolId, NotificationId, OrganizationId, ProjectId, WorkspaceId};
 use store::{Notification, Store, Workspace};
-use webhooks::{Answer, Reach};
+use webhooks::{DeliveryResult, EgressPolicy};
 
 use crate::context::Context;
 use crate::workspaces::declare::FileManaged;
@@ -38,8 +38,8 @@ impl<'a> AdminPort<'a> {
     }
 
     /// The hosts that API users may make the daemon contact.
-    pub fn reach(self) -> Reach {
-        self.0.reach
+    pub fn egress_policy(self) -> EgressPolicy {
+        self.0.egress_policy
     }
 
     /// The size limits for uploaded archives.
@@ -78,7 +78,7 @@ impl<'a> AdminPort<'a> {
         self,
         id: NotificationId,
         notification: &Notification,
-    ) -> Result<(String, Answer), store::Error> {
+    ) -> Result<(String, DeliveryResult), store::Error> {
         let body = follow_up::verification().body(id, notification.destination);
         let response = follow_up::send(self.0, notification, &body).await?;
         Ok((body, response))
@@ -86,11 +86,12 @@ impl<'a> AdminPort<'a> {
 
     /// Checks that a run task's endpoint accepts a test request.
     pub async fn verify_run_task(self, url: &str, hmac_key: &str) -> Result<(), Refusal> {
-        let response = run_tasks::send(self.0, url, hmac_key, &run_tasks::trial()).await;
+        let response = run_tasks::send(self.0, url, hmac_key, &run_tasks::verification_payload()).await;
         if response.successful {
             return Ok(());
         }
-        let detail = format!("the URL did not accept the test request: {}", run_tasks::refusal(&response));
+        let detail =
+            format!("the URL did not accept the test request: {}", run_tasks::failure_message(&response));
         Err(Refusal::Invalid { pointer: "/data/attributes/url", detail })
     }
 }

@@ -4,20 +4,20 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use authz::{AuthorizerCache, Directory, Principal};
+use authz::{Authorizer, AuthorizerCache, Principal};
 use config::Config;
 use executor::Executor;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::waiting::LowSpace;
-use lifecycle::{Stage, WorkspaceRights};
+use lifecycle::{Stage, WorkspacePermissionSet};
 use runner::printed_state::PrintedStates;
 use runner::{HostEnvironment, RunDir, Runner};
 use store::{Run, Store, Workspace};
 use tokio::sync::watch;
 use url::{Host, Url};
-use webhooks::Reach;
+use webhooks::EgressPolicy;
 
 use crate::agents::board::Board;
 use crate::automation::ports::Connector;
@@ -26,7 +26,7 @@ use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
 use crate::runs::tokens::RunTokens;
-use crate::upkeep::clean_up::{Unclean, clean_up};
+use crate::upkeep::clean_up::{PendingCleanup, clean_up};
 use crate::workspaces::declare::FileManaged;
 
 /// The dependencies and options for starting an engine.
@@ -50,7 +50,7 @@ pub struct Parts {
     /// Whether retention runs hourly, rather than only through [`Engine::sweep`](crate::Engine::sweep).
     pub sweeps: bool,
     /// When the daemon started accepting connections.
-    pub hears_since: jiff::Timestamp,
+    pub listening_since: jiff::Timestamp,
     /// The current time.
     pub clock: fn() -> Timestamp,
 }
@@ -82,16 +82,16 @@ pub(crate) struct Context {
     /// Sends outgoing webhooks.
     pub(crate) webhooks: webhooks::Sender,
     /// The addresses that users of the API can make the daemon contact.
-    pub(crate) reach: Reach,
+    pub(crate) egress_policy: EgressPolicy,
     pub(crate) watched: Watched,
     /// When the daemon started accepting connections. Timeouts ignore earlier silence from agents and run tasks.
-    pub(crate) hears_since: Timestamp,
+    pub(crate) listening_since: Timestamp,
     /// The engine's start time, on the wall clock and the monotonic clock.
     began: (Timestamp, std::time::Instant),
     pub(crate) log_watch: LogWatch,
     /// The state dumps found in the apply logs of unfinished runs.
     printed_states: Mutex<HashMap<RunId, PrintedStates>>,
-    pub(crate) unclean: Unclean,
+    pub(crate) pending_cleanup: PendingCleanup,
     /// Whether retention runs automatically.
     pub(crate) sweeps: bool,
     /// Held during a retention sweep.
@@ -135,12 +135,13 @@ impl Context {
             host,
             public_url,
             sweeps,
-            hears_since,
+            listening_since,
             clock,
         } = parts;
         let address = public_url.as_str().trim_end_matches('/').to_owned();
         let slots = watch::Sender::new(Slots::new(slot_limits(&config)));
-        let reach = if is_on_loopback(&public_url) { Reach::ThisMachineToo } else { Reach::OtherMachines };
+        let reach =
+            if is_on_loopback(&public_url) { EgressPolicy::AllowLoopback } else { EgressPolicy::RemoteOnly };
         let runner =
             Runner::new(config.server.data_dir.clone(), program, host, machine_settings(&config, &hidden));
         Self {
@@ -161,13 +162,13 @@ impl Context {
             run_tokens: RunTokens::default(),
             signer: tokio::sync::OnceCell::new(),
             webhooks: webhooks::Sender::new(reach),
-            reach,
+            egress_policy: reach,
             watched: Watched::default(),
-            hears_since,
+            listening_since,
             began: (clock(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
             printed_states: Mutex::default(),
-            unclean: Unclean::default(),
+            pending_cleanup: PendingCleanup::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
             indexing: tokio::sync::Mutex::default(),
@@ -176,8 +177,8 @@ impl Context {
     }
 
     /// Updates the low disk space status. Returns whether space is low now, or was at the last check.
-    pub(crate) fn look_at_space(&self) -> bool {
-        let least = self.config().server.min_free_space;
+    pub(crate) fn check_disk_space(&self) -> bool {
+        let min = self.config().server.min_free_space;
         let free = match executor::space_left(&self.data_dir) {
             Ok(free) => free,
             Err(error) => {
@@ -185,7 +186,7 @@ impl Context {
                 return false;
             }
         };
-        let low = (free < least).then_some(LowSpace { free, least });
+        let low = (free < min).then_some(LowSpace { free, required: min });
         let before = self.low_space.send_replace(low);
         if low.is_some() && before.is_none() {
             tracing::warn!(free = %text::bytes(free), "disk space is low; no run starts until there is more");
@@ -194,7 +195,7 @@ impl Context {
     }
 
     /// Returns how far the wall clock has jumped forward since startup.
-    pub(crate) fn set_ahead(&self) -> SignedDuration {
+    pub(crate) fn clock_skew(&self) -> SignedDuration {
         let (at, instant) = self.began;
         let passed = SignedDuration::try_from(instant.elapsed()).unwrap_or_default();
         self.now().duration_since(at) - passed
@@ -210,7 +211,7 @@ impl Context {
     }
 
     pub(crate) fn local(&self) -> Local<'_> {
-        Local { store: &self.store, keys: self.cipher(), directory: self.directory() }
+        Local { store: &self.store, keys: self.cipher(), authorizer: self.authorizer() }
     }
 
     /// Names this machine in messages.
@@ -227,7 +228,7 @@ impl Context {
     }
 
     /// Returns the current snapshot of tokens and permissions.
-    pub(crate) fn directory(&self) -> Arc<Directory> {
+    pub(crate) fn authorizer(&self) -> Arc<Authorizer> {
         self.authz.current()
     }
 
@@ -238,8 +239,8 @@ impl Context {
     }
 
     /// Returns the user's current permissions in the workspace.
-    pub(crate) fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspaceRights {
-        self.authz.current().workspace_rights(caller, workspace)
+    pub(crate) fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspacePermissionSet {
+        self.authz.current().workspace_permissions(caller, workspace)
     }
 
     /// The states in the run's apply log.
@@ -252,11 +253,11 @@ impl Context {
 
     /// Revokes a finished run's tokens, and removes its temporary files.
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
-        self.run_tokens.take_back(run);
+        self.run_tokens.revoke(run);
         self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);
         let run_dir = RunDir::new(&self.data_dir, run);
-        self.runner.leave_place(run).await;
-        clean_up(&self.unclean, run_dir, run, logs).await;
+        self.runner.release_workdir(run).await;
+        clean_up(&self.pending_cleanup, run_dir, run, logs).await;
     }
 
     pub(crate) fn now(&self) -> Timestamp {

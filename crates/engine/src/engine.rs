@@ -3,12 +3,12 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use authz::Directory;
+use authz::Authorizer;
 use config::{Config, TokenDigest};
 use executor::ExecutionResult;
 use lifecycle::Stage;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::slots::SlotFacts;
+use lifecycle::slots::SlotUsage;
 use lifecycle::waiting::LowSpace;
 use ractor::ActorCell;
 use runner::{Log, Mask, RunDir};
@@ -46,7 +46,7 @@ impl Engine {
     ///
     /// # Errors
     /// If the store fails, a revoked token may still look valid, so reject the request.
-    pub async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
+    pub async fn refresh_stale_authorizer(&self) -> Result<(), store::Error> {
         self.context.authz.reload_if_stale().await
     }
 
@@ -76,13 +76,13 @@ impl Engine {
     }
 
     /// Returns the current snapshot of tokens and permissions.
-    pub fn directory(&self) -> Arc<Directory> {
-        self.context.directory()
+    pub fn authorizer(&self) -> Arc<Authorizer> {
+        self.context.authorizer()
     }
 
     /// Returns the principal that owns a valid token: a user, team, organization or active run.
-    pub fn who_has(&self, token: &TokenDigest, now: jiff::Timestamp) -> Option<String> {
-        self.directory().who_has(token, now).or_else(|| self.context.run_tokens.who_has(token))
+    pub fn authenticate(&self, token: &TokenDigest, now: jiff::Timestamp) -> Option<String> {
+        self.authorizer().authenticate(token, now).or_else(|| self.context.run_tokens.authenticate(token))
     }
 
     /// Returns the durations and outcomes of a stage's steps, or `None` if the result is absent or unreadable.
@@ -134,8 +134,8 @@ impl Engine {
     }
 
     /// Returns the slot usage that is relevant to `run`.
-    pub fn slots_beside(&self, run: RunId) -> SlotFacts {
-        self.context.slots.borrow().beside(run)
+    pub fn slot_facts(&self, run: RunId) -> SlotUsage {
+        self.context.slots.borrow().usage_for(run)
     }
 
     /// Returns the data directory's free space if it is too low to start runs.
@@ -155,7 +155,7 @@ impl Engine {
     pub fn reconfigure(&self, config: Arc<Config>) {
         self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
         self.context.authz.set_config(config);
-        ask_for_versions(&self.context);
+        prefetch_versions(&self.context);
     }
 
     /// Syncs a changed configuration to the store, and then [reconfigures](Self::reconfigure).
@@ -170,7 +170,7 @@ impl Engine {
     ///
     /// # Errors
     /// Returns the conflicts that would reject the reload, or a store error.
-    pub async fn preview_reload(&self, config: &Arc<Config>) -> Result<store::Synced, sync::SyncError> {
+    pub async fn preview_reload(&self, config: &Arc<Config>) -> Result<store::SyncReport, sync::SyncError> {
         sync::dry_run(&self.context, config).await
     }
 
@@ -181,7 +181,7 @@ impl Engine {
 }
 
 /// Caches the version of each configured Terraform binary in the background, so that runs and requests need not wait.
-pub(crate) fn ask_for_versions(context: &Arc<Context>) {
+pub(crate) fn prefetch_versions(context: &Arc<Context>) {
     let context = context.clone();
     tokio::spawn(async move {
         let config = context.config();

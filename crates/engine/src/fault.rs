@@ -9,14 +9,14 @@ use std::path::Path;
 #[inline]
 pub(crate) fn point(data_dir: &Path, name: &str) {
     #[cfg(feature = "fault-injection")]
-    strike(data_dir, name);
+    panic_if_armed(data_dir, name);
     #[cfg(not(feature = "fault-injection"))]
     let _ = (data_dir, name);
 }
 
 #[cfg(feature = "fault-injection")]
 #[expect(clippy::panic, reason = "panicking is what this is for")]
-fn strike(data_dir: &Path, name: &str) {
+fn panic_if_armed(data_dir: &Path, name: &str) {
     let armed = data_dir.join("faults").join(name);
     let taken = armed.with_extension("taken");
     // The rename is atomic, so only one task claims the fault.

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use authz::Directory;
+use authz::Authorizer;
 use config::{Config, IsolationMode, TokenDigest};
 use jiff::Timestamp;
 use lifecycle::StageError;
@@ -42,7 +42,7 @@ impl Cipher for BlobKeys<'_> {
 pub(crate) struct Local<'a> {
     pub(crate) store: &'a Store,
     pub(crate) keys: BlobKeys<'a>,
-    pub(crate) directory: Arc<Directory>,
+    pub(crate) authorizer: Arc<Authorizer>,
 }
 
 impl Owner for Local<'_> {
@@ -51,13 +51,12 @@ impl Owner for Local<'_> {
     }
 
     async fn input(&self, digest: &str, copy: PathBuf) -> Result<PathBuf, StageError> {
-        let digest = digest
-            .parse()
-            .map_err(|error: store::InvalidDigest| StageError::Impossible(error.to_string()))?;
-        Ok(self.store.blobs().in_clear(digest, copy).await?)
+        let digest =
+            digest.parse().map_err(|error: store::InvalidDigest| StageError::Permanent(error.to_string()))?;
+        Ok(self.store.blobs().plaintext_file(digest, copy).await?)
     }
 
-    async fn is_over(&self, run: RunId) -> Result<bool, StageError> {
+    async fn is_finished(&self, run: RunId) -> Result<bool, StageError> {
         match self.store.run(run).await {
             Ok(run) => Ok(run.state.is_final()),
             Err(store::Error::NotFound(_)) => Ok(true),
@@ -67,6 +66,7 @@ impl Owner for Local<'_> {
 
     fn is_daemon_token(&self, token: &str) -> bool {
         let (token, now) = (TokenDigest::of(token), Timestamp::now());
-        self.directory.who_has(&token, now).is_some() || self.directory.pool_with(&token, now).is_some()
+        self.authorizer.authenticate(&token, now).is_some()
+            || self.authorizer.authenticate_pool(&token, now).is_some()
     }
 }

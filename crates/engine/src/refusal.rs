@@ -1,6 +1,6 @@
 //! The error type for rejected requests.
 
-use lifecycle::{Contradiction, Illegal, WorkspaceRights};
+use lifecycle::{Contradiction, Illegal, WorkspacePermissionSet};
 
 /// The reason why a request was rejected. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
@@ -12,20 +12,20 @@ pub enum Refusal {
         what: String,
     },
     /// The caller can read the workspace, but lacks a required permission.
-    #[error("you are not authorized to do this in workspace {workspace}: it requires {}", needs.words())]
+    #[error("you are not authorized to do this in workspace {workspace}: it requires {}", needs.describe_required_access())]
     NotAuthorized {
         /// The workspace's name.
         workspace: String,
         /// The required permissions.
-        needs: WorkspaceRights,
+        needs: WorkspacePermissionSet,
     },
     /// The caller lacks a required organization or project permission.
-    #[error("you are not authorized to do this in {place}: it requires {takes}")]
+    #[error("you are not authorized to do this in {scope}: it requires {requires}")]
     Forbidden {
         /// The scope of the check, such as "organization acme".
-        place: String,
+        scope: String,
         /// A description of the required permission.
-        takes: String,
+        requires: String,
     },
     /// The action is not allowed in the run's current state.
     #[error(transparent)]
@@ -59,7 +59,7 @@ impl From<Refusal> for lifecycle::StageError {
     fn from(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Failed(error) => error.into(),
-            other => Self::Impossible(other.to_string()),
+            other => Self::Permanent(other.to_string()),
         }
     }
 }

@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 
 use crate::actors::Root;
 use crate::context::{Context, Parts};
-use crate::engine::{Engine, ask_for_versions};
+use crate::engine::{Engine, prefetch_versions};
 use crate::runs::{run_variables, shared_files};
 use crate::stage;
 use crate::workspaces::sync::{SyncError, sync};
@@ -52,12 +52,12 @@ impl Engine {
         context.store.finish_recovery().await?;
         shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;
-        ask_for_versions(&context);
+        prefetch_versions(&context);
         stage::recover_tokens(&context).await?;
         crate::identity::load_signer(&context).await?;
         let data_dir = context.data_dir.clone();
         // Reserve disk space now, so that no apply waits for it. A failure is retried later.
-        tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));
+        tokio::task::spawn_blocking(move || reserve::allocate(&data_dir));
         #[expect(
             clippy::disallowed_methods,
             reason = "the root has no supervisor: its end is the end of the daemon"

@@ -49,7 +49,7 @@ pub enum Isolation {
 
 impl Isolation {
     /// Detects the level that the running kernel supports.
-    pub fn of_this_kernel() -> Self {
+    pub fn detect() -> Self {
         use landlock::{ABI, AccessFs, BitFlags, LandlockStatus, Ruleset, RulesetAttr as _};
         // The only way to probe support is to restrict a throwaway thread.
         let tried = std::thread::spawn(|| {

@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use crate::directory::Directory;
 
 /// The request size limit, far above the size of any valid request.
-pub(crate) const LONGEST_REQUEST: usize = 4096;
+pub(crate) const MAX_REQUEST_BYTES: usize = 4096;
 
 /// The socket timeout, so that a stuck executor cannot block the caller.
-const PATIENCE: Duration = Duration::from_secs(10);
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request with its authentication key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -75,11 +75,11 @@ pub(crate) struct Status {
 }
 
 /// Sends `request` to the executor of `directory` and blocks until it replies or times out.
-pub(crate) fn ask(directory: &Directory, request: Request) -> io::Result<Reply> {
+pub(crate) fn send(directory: &Directory, request: Request) -> io::Result<Reply> {
     let socket = directory.control_socket()?;
     let mut stream = UnixStream::connect(socket.path())?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    stream.set_write_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(SOCKET_TIMEOUT))?;
+    stream.set_write_timeout(Some(SOCKET_TIMEOUT))?;
     stream.write_all(&line(directory, request)?)?;
     let mut answer = String::new();
     if BufReader::new(stream).read_line(&mut answer)? == 0 {

@@ -84,9 +84,9 @@ pub enum Error {
 
 impl Error {
     /// Whether the error is transient, so that a retry may succeed.
-    pub fn can_pass(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
-            Self::Io { source, .. } => files::can_pass(source),
+            Self::Io { source, .. } => files::is_transient(source),
             // Launch errors are only strings and cannot be classified. A stuck process may still exit or respond.
             Self::Launch { .. }
             | Self::Control { .. }

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::procfs::{self, Process};
 use crate::record::{Claim, CurrentStep};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const SWEEP_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// Kills all of the execution's processes and returns their count. On `Ok`, none is alive.
@@ -20,11 +20,11 @@ pub(crate) fn sweep(directory: &Directory, claim: &Claim, step: Option<&CurrentS
     let started = Instant::now();
     let mut killed = HashSet::new();
     loop {
-        let alive = belonging(directory, claim, step);
+        let alive = find_processes(directory, claim, step);
         if alive.is_empty() {
             return Ok(u32::try_from(killed.len()).unwrap_or(u32::MAX));
         }
-        if started.elapsed() > PATIENCE {
+        if started.elapsed() > SWEEP_TIMEOUT {
             let pids = alive.iter().map(|process| process.pid().to_string()).collect::<Vec<_>>().join(", ");
             return Err(Error::Leftovers { directory: directory.path().to_owned(), pids });
         }
@@ -37,7 +37,7 @@ pub(crate) fn sweep(directory: &Directory, claim: &Claim, step: Option<&CurrentS
     }
 }
 
-fn belonging(directory: &Directory, claim: &Claim, step: Option<&CurrentStep>) -> Vec<Process> {
+fn find_processes(directory: &Directory, claim: &Claim, step: Option<&CurrentStep>) -> Vec<Process> {
     let processes = procfs::processes();
     let own = std::process::id();
     let mark = claim.mark();

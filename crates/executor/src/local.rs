@@ -15,7 +15,7 @@ use crate::directory::{Directory, read_versioned, replace};
 use crate::error::Error;
 use crate::handshake::Handshake;
 use crate::observation::{BoxFuture, Delivery, Executor, Launched, Observation};
-use crate::observe::{Seen, is_locked, observe};
+use crate::observe::{Observed, is_locked, observe};
 use crate::procfs::Identity;
 use crate::record::Claim;
 use crate::revoke::revoke;
@@ -23,15 +23,15 @@ use crate::spec::{Spec, to_milliseconds};
 use crate::standby::Standby;
 
 /// A slower launch fails: either the disk is hung or the program is not an executor.
-const LAUNCH_PATIENCE: Duration = Duration::from_secs(30);
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Connections are retried because an executor writes its claim before it binds the control socket.
 const CONNECT_ATTEMPTS: u32 = 40;
 const CONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// How long to wait for a killed executor to exit.
-const DEATH_PATIENCE: Duration = Duration::from_secs(5);
-const DEATH_PAUSE: Duration = Duration::from_millis(5);
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
+const KILL_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Starts executors as processes of this machine.
 #[derive(Clone, Debug)]
@@ -90,7 +90,7 @@ impl LocalExecutor {
         // Reap the child even if this launch fails or is dropped.
         let reaper = tokio::spawn(async move { child.wait().await });
         let mut said = Vec::new();
-        let heard = tokio::time::timeout(LAUNCH_PATIENCE, async {
+        let heard = tokio::time::timeout(LAUNCH_TIMEOUT, async {
             match stdout {
                 Some(mut stdout) => stdout.read_to_end(&mut said).await,
                 None => Ok(0),
@@ -102,7 +102,7 @@ impl LocalExecutor {
             Err(_) => {
                 return Err(failed(format!(
                     "it did not respond within {} seconds",
-                    LAUNCH_PATIENCE.as_secs()
+                    LAUNCH_TIMEOUT.as_secs()
                 )));
             }
         }
@@ -125,12 +125,12 @@ impl LocalExecutor {
         }
     }
 
-    async fn ask(&self, directory: &Path, request: Request) -> Result<Delivery, Error> {
+    async fn send_request(&self, directory: &Path, request: Request) -> Result<Delivery, Error> {
         let directory = Directory::new(directory)?;
         for _ in 0..CONNECT_ATTEMPTS {
             let answer = blocking({
                 let directory = directory.clone();
-                move || control::ask(&directory, request)
+                move || control::send(&directory, request)
             });
             let error = match answer.await {
                 Ok(Reply::Accepted(_)) => return Ok(Delivery::Accepted),
@@ -140,10 +140,10 @@ impl LocalExecutor {
                 Err(error) => error,
             };
             // The usual cause is that the executor has exited.
-            match look(&directory).await? {
-                Seen::AtRest(_) => return Ok(Delivery::NotRunning),
-                Seen::Running(..) if is_not_there(&error) => tokio::time::sleep(CONNECT_PAUSE).await,
-                Seen::Running(..) => {
+            match observe_async(&directory).await? {
+                Observed::NotRunning(_) => return Ok(Delivery::NotRunning),
+                Observed::Running(..) if is_unbound(&error) => tokio::time::sleep(CONNECT_PAUSE).await,
+                Observed::Running(..) => {
                     return Err(Error::Control {
                         directory: directory.path().to_owned(),
                         why: error.to_string(),
@@ -180,9 +180,9 @@ impl Executor for LocalExecutor {
 
     fn attach<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Observation, Error>> {
         Box::pin(async move {
-            Ok(match look(&Directory::new(directory)?).await? {
-                Seen::Running(running, _) => Observation::Running(running),
-                Seen::AtRest(observation) => observation,
+            Ok(match observe_async(&Directory::new(directory)?).await? {
+                Observed::Running(running, _) => Observation::Running(running),
+                Observed::NotRunning(observation) => observation,
             })
         })
     }
@@ -199,11 +199,11 @@ impl Executor for LocalExecutor {
         directory: &'a Path,
         grace: Duration,
     ) -> BoxFuture<'a, Result<Delivery, Error>> {
-        Box::pin(self.ask(directory, Request::Interrupt { grace_ms: to_milliseconds(grace) }))
+        Box::pin(self.send_request(directory, Request::Interrupt { grace_ms: to_milliseconds(grace) }))
     }
 
     fn kill<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Delivery, Error>> {
-        Box::pin(self.ask(directory, Request::Kill))
+        Box::pin(self.send_request(directory, Request::Kill))
     }
 
     fn destroy<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<(), Error>> {
@@ -224,11 +224,11 @@ impl Executor for LocalExecutor {
         Box::pin(async move {
             let directory = Directory::new(directory)?;
             loop {
-                match look(&directory).await? {
-                    Seen::AtRest(observation) => return Ok(observation),
-                    Seen::Running(_, executor) => tokio::select! {
-                        () = told_of_the_end(&directory) => {}
-                        ended = end_of(executor) => ended?,
+                match observe_async(&directory).await? {
+                    Observed::NotRunning(observation) => return Ok(observation),
+                    Observed::Running(_, executor) => tokio::select! {
+                        () = result_ready(&directory) => {}
+                        ended = wait_for_exit(executor) => ended?,
                     },
                 }
             }
@@ -240,7 +240,7 @@ impl Executor for LocalExecutor {
             let directory = Directory::new(directory)?;
             let executor = blocking(move || read_versioned::<Claim>(&directory.claim())).await?;
             match executor {
-                Some(claim) if claim.is_of_this_boot()? => end_of(claim.executor).await,
+                Some(claim) if claim.is_from_current_boot()? => wait_for_exit(claim.executor).await,
                 _ => Ok(()),
             }
         })
@@ -268,25 +268,25 @@ fn sync_all(directories: &[PathBuf]) -> Result<(), Error> {
 /// Kills the executor, then observes the directory to kill any leftover processes.
 fn destroy(directory: &Directory) -> Result<(), Error> {
     if let Some(claim) = read_versioned::<Claim>(&directory.claim())?
-        && claim.is_of_this_boot()?
+        && claim.is_from_current_boot()?
     {
         claim.executor.kill();
         let started = Instant::now();
-        while claim.executor.is_alive() && started.elapsed() < DEATH_PATIENCE {
-            std::thread::sleep(DEATH_PAUSE);
+        while claim.executor.is_alive() && started.elapsed() < KILL_TIMEOUT {
+            std::thread::sleep(KILL_POLL_INTERVAL);
         }
     }
     observe(directory).map(drop)
 }
 
-async fn look(directory: &Directory) -> Result<Seen, Error> {
+async fn observe_async(directory: &Directory) -> Result<Observed, Error> {
     let directory = directory.clone();
     blocking(move || observe(&directory)).await
 }
 
 /// Resolves when the executor reports that its result is readable, which precedes the sync. Never resolves if the
 /// executor dies first or is too old to support the request.
-async fn told_of_the_end(directory: &Directory) {
+async fn result_ready(directory: &Directory) {
     let told = async {
         let socket = directory.control_socket()?;
         let mut stream = UnixStream::connect(socket.path()).await?;
@@ -301,7 +301,7 @@ async fn told_of_the_end(directory: &Directory) {
 }
 
 /// Waits for a process to exit. It need not be a child of this one.
-async fn end_of(process: Identity) -> Result<(), Error> {
+async fn wait_for_exit(process: Identity) -> Result<(), Error> {
     let cannot = |error| Error::io("wait for the process of", format!("/proc/{}", process.pid))(error);
     let Some(handle) = process.open().map_err(cannot)? else { return Ok(()) };
     #[expect(
@@ -326,6 +326,6 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 }
 
 /// Whether `error` means that the socket is not bound.
-fn is_not_there(error: &std::io::Error) -> bool {
+fn is_unbound(error: &std::io::Error) -> bool {
     matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::ConnectionRefused)
 }

@@ -16,36 +16,36 @@ use crate::result::ExecutionResult;
 use crate::salvage::salvage_durably;
 
 /// How many times to recheck a lock that has no visible owner.
-const LOCK_LOOKS: u32 = 20;
+const LOCK_ATTEMPTS: u32 = 20;
 const LOCK_PAUSE: Duration = Duration::from_millis(50);
 
 /// An observation, with the process to wait for if the execution is running.
-pub(crate) enum Seen {
+pub(crate) enum Observed {
     Running(Running, Identity),
-    AtRest(Observation),
+    NotRunning(Observation),
 }
 
 /// Returns the execution's status. If its executor is dead, kills leftover processes and salvages files.
-pub(crate) fn observe(directory: &Directory) -> Result<Seen, Error> {
-    for _ in 0..LOCK_LOOKS {
+pub(crate) fn observe(directory: &Directory) -> Result<Observed, Error> {
+    for _ in 0..LOCK_ATTEMPTS {
         let claim = match read_versioned::<Claim>(&directory.claim())? {
             Some(claim) => claim,
             None => {
                 let result = directory.unclaimed_result()?;
-                return Ok(Seen::AtRest(result.map_or(Observation::NotStarted, finished)));
+                return Ok(Observed::NotRunning(result.map_or(Observation::NotStarted, finished)));
             }
         };
-        let this_boot = claim.is_of_this_boot()?;
+        let this_boot = claim.is_from_current_boot()?;
         // Check liveness before the result, so that an executor exiting in between is not reported as lost.
         let alive = this_boot && claim.executor.is_alive();
         match result(directory) {
-            Ok(Some(finished)) => return Ok(Seen::AtRest(finished)),
+            Ok(Some(finished)) => return Ok(Observed::NotRunning(finished)),
             // The result is incomplete or could not be written.
             Ok(None) | Err(Error::Damaged { .. } | Error::Io { .. }) => {}
             Err(error) => return Err(error),
         }
         if alive {
-            return Ok(Seen::Running(running(directory, &claim), claim.executor));
+            return Ok(Observed::Running(running(directory, &claim), claim.executor));
         }
         // Probe the lock only after seeing a claim, or the probe could block a starting executor.
         if is_locked(directory)? {
@@ -54,10 +54,10 @@ pub(crate) fn observe(directory: &Directory) -> Result<Seen, Error> {
         }
         // The executor may have written its result just before releasing the lock.
         return match result(directory) {
-            Ok(Some(finished)) => Ok(Seen::AtRest(finished)),
-            Ok(None) => lost(directory, &claim, this_boot, None).map(Seen::AtRest),
+            Ok(Some(finished)) => Ok(Observed::NotRunning(finished)),
+            Ok(None) => lost(directory, &claim, this_boot, None).map(Observed::NotRunning),
             Err(Error::Damaged { why, .. }) => {
-                lost(directory, &claim, this_boot, Some(&why)).map(Seen::AtRest)
+                lost(directory, &claim, this_boot, Some(&why)).map(Observed::NotRunning)
             }
             Err(error) => Err(error),
         };

@@ -58,7 +58,7 @@ impl Claim {
     }
 
     /// Whether the claim was written since the last reboot.
-    pub(crate) fn is_of_this_boot(&self) -> Result<bool, Error> {
+    pub(crate) fn is_from_current_boot(&self) -> Result<bool, Error> {
         let boot_id = procfs::boot_id().map_err(Error::io("read", "/proc/sys/kernel/random/boot_id"))?;
         Ok(boot_id == self.boot_id)
     }

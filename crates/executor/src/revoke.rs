@@ -50,14 +50,14 @@ pub(crate) fn revoke(directory: &Directory) -> Result<bool, Error> {
 mod tests {
     use super::*;
     use crate::observation::Observation;
-    use crate::observe::{Seen, observe};
+    use crate::observe::{Observed, observe};
 
     #[test]
     fn revoked_execution_finishes_as_interrupted() {
         let dir = tempfile::tempdir().unwrap();
         let directory = Directory::new(&dir.path().join("execution")).unwrap();
         assert!(revoke(&directory).unwrap());
-        let Seen::AtRest(Observation::Finished(result)) = observe(&directory).unwrap() else {
+        let Observed::NotRunning(Observation::Finished(result)) = observe(&directory).unwrap() else {
             panic!("it is not over");
         };
         assert_eq!(result.outcome, Outcome::Interrupted);

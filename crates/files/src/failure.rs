@@ -9,7 +9,7 @@ use rustix::io::Errno;
 /// permissions and wrong file types are not.
 ///
 /// All crates share this classification. Unknown errors count as transient, because retries are bounded.
-pub fn can_pass(error: &io::Error) -> bool {
+pub fn is_transient(error: &io::Error) -> bool {
     match Errno::from_io_error(error) {
         Some(errno) => !matches!(
             errno,
@@ -53,29 +53,29 @@ pub fn can_pass(error: &io::Error) -> bool {
     }
 }
 
-/// A cloneable I/O error: its message, and whether it is [transient](can_pass).
+/// A cloneable I/O error: its message, and whether it is [transient](is_transient).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    words: String,
-    can_pass: bool,
+    message: String,
+    is_transient: bool,
 }
 
 impl Failure {
     /// Whether a retry may succeed.
-    pub const fn can_pass(&self) -> bool {
-        self.can_pass
+    pub const fn is_transient(&self) -> bool {
+        self.is_transient
     }
 }
 
 impl From<&io::Error> for Failure {
     fn from(error: &io::Error) -> Self {
-        Self { words: error.to_string(), can_pass: can_pass(error) }
+        Self { message: error.to_string(), is_transient: is_transient(error) }
     }
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.words)
+        f.write_str(&self.message)
     }
 }
 
@@ -101,12 +101,12 @@ mod tests {
             (Errno::NAMETOOLONG, false),
         ] {
             let error = io::Error::from(errno);
-            assert_eq!(can_pass(&error), passes, "{error}");
-            assert_eq!(Failure::from(&error).can_pass(), passes);
+            assert_eq!(is_transient(&error), passes, "{error}");
+            assert_eq!(Failure::from(&error).is_transient(), passes);
             // Adding context drops the errno, but preserves the kind.
             let told = io::Error::new(error.kind(), format!("x: {error}"));
             if !passes {
-                assert!(!can_pass(&told), "{told}");
+                assert!(!is_transient(&told), "{told}");
             }
         }
     }

@@ -4,7 +4,7 @@
 //! [`open`] never follows a final symlink or blocks. A [`Replacement`] is atomic, and readable only by its owner. A
 //! failed one removes its temporary file, although a power failure may leave a `.tmp` file behind.
 //!
-//! Errors are plain [`std::io::Error`]s, to which callers add the path. [`can_pass`] classifies them for retries.
+//! Errors are plain [`std::io::Error`]s, to which callers add the path. [`is_transient`] classifies them for retries.
 
 mod failure;
 mod hashed;
@@ -13,7 +13,7 @@ mod remove_tree;
 mod replace;
 pub mod text;
 
-pub use failure::{Failure, can_pass};
+pub use failure::{Failure, is_transient};
 pub use hashed::Hashed;
 pub use open::{Found, open, open_at};
 pub use remove_tree::{empty_directory, remove_tree, rename_directory};

@@ -22,12 +22,12 @@ use rustix::io::Errno;
 pub fn remove_tree(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => {}
-        Ok(_) => return insist(path, || fs::remove_file(path)),
+        Ok(_) => return retry_without_flags(path, || fs::remove_file(path)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
     }
     empty_directory(path)?;
-    match insist(path, || fs::remove_dir(path)) {
+    match retry_without_flags(path, || fs::remove_dir(path)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,
     }
@@ -39,7 +39,7 @@ pub fn remove_tree(path: &Path) -> io::Result<()> {
 /// See [`remove_tree`].
 pub fn empty_directory(path: &Path) -> io::Result<()> {
     let directory = open_directory(CWD, path.as_os_str())?;
-    let mut left = Left::default();
+    let mut left = Leftovers::default();
     loop {
         let before = left.skip.len();
         let mut nested = false;
@@ -67,7 +67,7 @@ pub fn empty_directory(path: &Path) -> io::Result<()> {
 
 /// Tracks the entries that could not be removed.
 #[derive(Default)]
-struct Left {
+struct Leftovers {
     /// Top-level entries to skip in later passes.
     skip: BTreeSet<CString>,
     first: Option<(CString, io::Error)>,
@@ -76,7 +76,7 @@ struct Left {
     moved: u64,
 }
 
-impl Left {
+impl Leftovers {
     fn note(&mut self, name: &CString, error: io::Error) {
         self.count += 1;
         self.first.get_or_insert_with(|| (name.clone(), error));
@@ -94,7 +94,7 @@ impl Left {
 }
 
 /// Removes a child directory of `above`, first deleting its files and moving its non-empty subdirectories to `above`.
-fn flatten(above: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
+fn flatten(above: &OwnedFd, name: &CString, left: &mut Leftovers) -> io::Result<()> {
     if unlink(above, name, AtFlags::REMOVEDIR).is_ok() {
         return Ok(());
     }
@@ -113,7 +113,7 @@ fn flatten(above: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
     unlink(above, name, AtFlags::REMOVEDIR)
 }
 
-fn move_up(above: &OwnedFd, directory: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
+fn move_up(above: &OwnedFd, directory: &OwnedFd, name: &CString, left: &mut Leftovers) -> io::Result<()> {
     // Moving a directory updates its `..` entry, which requires write permission.
     drop(open_directory(directory, OsStr::from_bytes(name.to_bytes()))?);
     left.moved += 1;
@@ -195,7 +195,7 @@ fn make_changeable(_: impl AsFd) -> rustix::io::Result<()> {
 }
 
 /// Runs `change`. If permission is denied, clears the path's `chattr` flags and retries.
-fn insist(path: &Path, change: impl Fn() -> io::Result<()>) -> io::Result<()> {
+fn retry_without_flags(path: &Path, change: impl Fn() -> io::Result<()>) -> io::Result<()> {
     match change() {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             open_any(CWD, path).and_then(make_changeable).map_err(|_| error)?;

@@ -7,7 +7,7 @@ use reqwest::header::HeaderValue;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use vcs::{Connection, Credentials, ForgeKind, Secret};
-use webhooks::Reach;
+use webhooks::EgressPolicy;
 
 use crate::documents::PullRequest;
 use crate::error::Error;
@@ -17,7 +17,7 @@ use crate::transport::{Request, Response, Transport};
 
 const MAX_PAGES: usize = 100;
 /// How long a redirect is remembered. Another repository can take the old name, and git then fetches that one.
-const REDIRECT_KEPT: Duration = Duration::from_mins(10);
+const REDIRECT_TTL: Duration = Duration::from_mins(10);
 
 /// One repository on a forge.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ pub(crate) struct Page<T> {
 impl Forge {
     /// Creates a client. `identifier` must have passed [`vcs::check_identifier`]. `reach` restricts the destinations of
     /// a connection that the operator did not configure.
-    pub fn new(connection: &Connection, identifier: &str, reach: Option<Reach>) -> Self {
+    pub fn new(connection: &Connection, identifier: &str, reach: Option<EgressPolicy>) -> Self {
         let kind = connection.site.kind;
         let transport =
             Transport::new(&connection.site.api_url, reach, Quota::of_repository(connection, identifier));
@@ -129,7 +129,7 @@ impl Forge {
     }
 
     async fn send_below_root(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
-        let moved = lock(&self.moved).clone().filter(|(_, at)| at.elapsed() < REDIRECT_KEPT);
+        let moved = lock(&self.moved).clone().filter(|(_, at)| at.elapsed() < REDIRECT_TTL);
         let root = moved.as_ref().map_or(&self.root, |(root, _)| root);
         let response = self.send_to(request, &format!("{root}{path}")).await?;
         if let Some(root) = response.moved_to.as_ref().and_then(|to| to.strip_suffix(path.split('?').next()?))

@@ -33,7 +33,7 @@ impl Error {
     }
 
     /// Whether the forge refused the request, and will do so again until a setting changes.
-    pub const fn is_lasting(&self) -> bool {
+    pub const fn is_permanent(&self) -> bool {
         matches!(self, Self::Status { status: status @ 300..=499, .. } if !matches!(status, 408 | 409 | 429))
     }
 }

@@ -45,7 +45,7 @@ impl Forge {
                 ForgeKind::Gitea => Ok(None),
             };
             // The merge itself must be reported even if, for example, its target branch is gone.
-            let commit = commit.or_else(|error| if error.is_lasting() { Ok(None) } else { Err(error) })?;
+            let commit = commit.or_else(|error| if error.is_permanent() { Ok(None) } else { Err(error) })?;
             found.state = PullRequestState::Merged { commit, at };
         }
         Ok(Some(found))

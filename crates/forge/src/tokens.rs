@@ -62,7 +62,9 @@ impl Installation {
             old => match (self.create(purpose).await, old) {
                 (Ok(new), _) => Ok(current.insert(new).secret.clone()),
                 // The old token lasts through a short outage.
-                (Err(error), Some(old)) if !(old.is_suspect && error.is_lasting()) => Ok(old.secret.clone()),
+                (Err(error), Some(old)) if !(old.is_suspect && error.is_permanent()) => {
+                    Ok(old.secret.clone())
+                }
                 (Err(error), _) => Err(error),
             },
         }

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use url::Url;
 use vcs::Secret;
-use webhooks::Reach;
+use webhooks::EgressPolicy;
 
 use crate::error::Error;
 use crate::quota::{Limit, Quota};
@@ -72,7 +72,7 @@ impl Response {
 }
 
 impl Transport {
-    pub(crate) fn new(base: &Url, reach: Option<Reach>, quota: Arc<Quota>) -> Self {
+    pub(crate) fn new(base: &Url, reach: Option<EgressPolicy>, quota: Arc<Quota>) -> Self {
         let http = http_client::build(|builder| {
             let builder = builder.redirect(redirect::Policy::none()).timeout(TIMEOUT);
             match reach {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::error::{Error, ErrorKind, What};
+use crate::error::{Construct, Error, ErrorKind};
 use crate::tree::{Entry, Expression, Kind};
 
 /// The outermost level of a literal.
@@ -41,11 +41,13 @@ impl<'t> Expression<'t> {
             Kind::String(text) => Constant::String(text),
             Kind::List(items) => Constant::List(items),
             Kind::Map(entries) => Constant::Map(entries),
-            Kind::Template(_) => return Err(self.error(ErrorKind::NotConstant(What::Interpolation))),
-            Kind::Call(_) => return Err(self.error(ErrorKind::NotConstant(What::Function))),
-            Kind::Variable(_) => return Err(self.error(ErrorKind::NotConstant(What::Variable))),
-            Kind::Computed(computed) => return Err(self.error(ErrorKind::NotConstant(computed.what))),
-            Kind::Operation(operation) => return Err(self.error(ErrorKind::NotConstant(operation.what()))),
+            Kind::Template(_) => return Err(self.error(ErrorKind::NotConstant(Construct::Interpolation))),
+            Kind::Call(_) => return Err(self.error(ErrorKind::NotConstant(Construct::Function))),
+            Kind::Variable(_) => return Err(self.error(ErrorKind::NotConstant(Construct::Variable))),
+            Kind::Computed(computed) => return Err(self.error(ErrorKind::NotConstant(computed.construct))),
+            Kind::Operation(operation) => {
+                return Err(self.error(ErrorKind::NotConstant(operation.construct())));
+            }
         })
     }
 

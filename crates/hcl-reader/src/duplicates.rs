@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-use crate::place::Span;
+use crate::location::Span;
 use crate::tree::{Attribute, Body, Duplicate, DuplicateOf, Entry, Kind};
 
 /// Up to this many names, pairwise comparison is faster than hashing.
-const FEW: usize = 8;
+const MAX_LINEAR_SCAN: usize = 8;
 
 pub(crate) fn in_body<'t>(body: &mut Body<'t>, found: &mut Vec<Duplicate<'t>>) {
     let name = |attribute: &Attribute<'t>| Some((attribute.name.text.clone(), attribute.name.span.clone()));
@@ -41,7 +41,7 @@ fn repeated<'t, T>(
     name: impl Fn(&T) -> Option<(Cow<'t, str>, Span)>,
 ) -> Vec<(usize, Duplicate<'t>)> {
     let duplicate = |name, first, again| Duplicate { name, first, again, of };
-    if items.len() <= FEW {
+    if items.len() <= MAX_LINEAR_SCAN {
         let first = |at: usize, name_at: &str| {
             items[..at].iter().filter_map(&name).find(|(other, _)| other == name_at).map(|(_, span)| span)
         };

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::place::{Position, Span, position};
+use crate::location::{Position, Span, position};
 
 /// A parse or conversion error. Quotes at most one character of the input, which may be secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -38,7 +38,7 @@ pub enum ErrorKind {
     #[error("nested more than {} deep", crate::MAX_DEPTH)]
     TooDeep,
     /// An unexpected character.
-    #[error("unexpected `{}`", shown(*.0))]
+    #[error("unexpected `{}`", escape_char(*.0))]
     Character(char),
     /// A string that doesn't end on its line.
     #[error("a quoted string must end on the line it begins on")]
@@ -71,7 +71,7 @@ pub enum ErrorKind {
     },
     /// An expression that isn't a literal.
     #[error("{0} cannot be used here: the value must be a constant")]
-    NotConstant(What),
+    NotConstant(Construct),
     /// A number that cannot be stored in 64 bits without rounding.
     #[error("this number has too many digits")]
     Precision,
@@ -140,7 +140,7 @@ impl ErrorKind {
 }
 
 /// Escapes line breaks and terminal control characters for an error message.
-fn shown(char: char) -> String {
+fn escape_char(char: char) -> String {
     match char {
         '\'' | '"' | '\\' => char.to_string(),
         _ => char.escape_debug().to_string(),
@@ -212,7 +212,7 @@ impl fmt::Display for Expected {
 
 /// The construct that makes an expression non-constant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum What {
+pub enum Construct {
     /// `name`, `name.attribute`
     Variable,
     /// `name(…)`
@@ -233,7 +233,7 @@ pub enum What {
     Access,
 }
 
-impl What {
+impl Construct {
     const fn help(self) -> &'static str {
         match self {
             Self::Variable => "for a string, put it in quotes",
@@ -244,7 +244,7 @@ impl What {
     }
 }
 
-impl fmt::Display for What {
+impl fmt::Display for Construct {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Variable => "a variable",

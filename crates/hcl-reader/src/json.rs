@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 #[derive(Debug)]
 pub enum Node {
     /// `null`.
-    Nothing,
+    Null,
     /// A number or a bool.
     Scalar,
     /// A string.
@@ -25,7 +25,7 @@ impl Node {
         match self {
             Self::Object(properties) => Box::new(properties.iter()),
             Self::Array(items) => Box::new(items.iter().flat_map(Self::properties)),
-            Self::Nothing | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
+            Self::Null | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
         }
     }
 
@@ -34,7 +34,7 @@ impl Node {
         match self {
             Self::Object(_) => Box::new(std::iter::once(self)),
             Self::Array(items) => Box::new(items.iter().flat_map(Self::bodies)),
-            Self::Nothing | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
+            Self::Null | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
         }
     }
 }
@@ -55,7 +55,7 @@ impl<'de> Visitor<'de> for NodeVisitor {
     }
 
     fn visit_unit<E>(self) -> Result<Node, E> {
-        Ok(Node::Nothing)
+        Ok(Node::Null)
     }
 
     fn visit_bool<E>(self, _: bool) -> Result<Node, E> {

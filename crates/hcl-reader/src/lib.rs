@@ -4,7 +4,7 @@
 //!            ┌─ parse ───────> Document (blocks, attributes, expressions, with spans)
 //!  text ─────┼─ literal ─────> a value, exact or refused
 //!            ├─ expression ──> one expression for terraform to evaluate
-//!            └─ cut_blocks ──> the blocks of one type, by their brackets alone
+//!            └─ extract_blocks ──> the blocks of one type, by their brackets alone
 //!  a value ─── literal_of ──> HCL source
 //! ```
 //!
@@ -33,14 +33,14 @@
 //! panic.
 
 mod constant;
-mod cut;
 mod duplicates;
 mod error;
+mod extract;
 pub mod json;
 mod lexer;
+mod location;
 mod number;
 mod parser;
-mod place;
 mod standalone;
 #[cfg(test)]
 mod steps;
@@ -49,10 +49,10 @@ mod tree;
 mod write;
 
 pub use constant::Constant;
-pub use cut::{Fragment, cut_blocks, cut_labelled_blocks};
-pub use error::{Error, ErrorKind, Expected, What};
+pub use error::{Construct, Error, ErrorKind, Expected};
+pub use extract::{Fragment, extract_blocks, extract_labelled_blocks};
+pub use location::{Position, Span, position};
 pub use number::Number;
-pub use place::{Position, Span, position};
 pub use tree::{
     Attribute, Block, Body, Call, Computed, Document, Duplicate, DuplicateOf, Entry, Expression, Kind, Loop,
     Operation, Operator, Output, Part, Step, Word,
@@ -65,7 +65,7 @@ pub const MAX_DEPTH: usize = 100;
 /// An error from parsing an HCL file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{error}")]
-pub struct Broken<'t> {
+pub struct ParseFailure<'t> {
     /// The error that stopped the parser.
     pub error: Error,
     /// The duplicates found before the error.
@@ -84,7 +84,7 @@ pub struct Broken<'t> {
 /// # Errors
 ///
 /// Fails if the input exceeds `max_bytes` or [`MAX_DEPTH`], or is not valid HCL.
-pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, ParseFailure<'_>> {
     document(text, 0, max_bytes, false)
 }
 
@@ -93,7 +93,7 @@ pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
 /// # Errors
 ///
 /// As for [`parse`], and if an operation is malformed.
-pub fn parse_with_operations(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+pub fn parse_with_operations(text: &str, max_bytes: usize) -> Result<Document<'_>, ParseFailure<'_>> {
     document(text, 0, max_bytes, true)
 }
 
@@ -108,7 +108,7 @@ pub fn parse_with_operations(text: &str, max_bytes: usize) -> Result<Document<'_
 /// # Errors
 ///
 /// As for [`parse_with_operations`].
-pub fn parse_from(text: &str, start: usize, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+pub fn parse_from(text: &str, start: usize, max_bytes: usize) -> Result<Document<'_>, ParseFailure<'_>> {
     document(text, start, max_bytes, true)
 }
 
@@ -117,9 +117,9 @@ fn document(
     start: usize,
     max_bytes: usize,
     operations: bool,
-) -> Result<Document<'_>, Broken<'_>> {
+) -> Result<Document<'_>, ParseFailure<'_>> {
     if let Some(error) = too_large(text, max_bytes) {
-        return Err(Broken { error, duplicates: Vec::new() });
+        return Err(ParseFailure { error, duplicates: Vec::new() });
     }
     let mut parser = parser::Parser::starting_at(text, start);
     parser.operations = operations;
@@ -128,7 +128,7 @@ fn document(
     duplicates.sort_by_key(|duplicate| duplicate.again.start);
     match body {
         Ok(body) => Ok(Document { body, duplicates }),
-        Err(error) => Err(Broken { error, duplicates }),
+        Err(error) => Err(ParseFailure { error, duplicates }),
     }
 }
 

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::lexer::{Kind, Lexer};
 use crate::parser::Parser;
-use crate::{cut_blocks, literal, parse};
+use crate::{extract_blocks, literal, parse};
 
 /// The maximum number of reads per byte, including the per-token cost.
 const STEPS_PER_BYTE: usize = 8;
@@ -83,7 +83,7 @@ const PIECES: &[&str] = &[
 /// Repeats random fragments many times, to expose superlinear behaviour.
 fn adversarial() -> impl Strategy<Value = String> {
     let pieces =
-        |most| prop::collection::vec(prop::sample::select(PIECES), 0..most).prop_map(|some| some.concat());
+        |max| prop::collection::vec(prop::sample::select(PIECES), 0..max).prop_map(|some| some.concat());
     (pieces(4), pieces(5), 1..2_000_usize, pieces(4), 0..2_000_usize, pieces(4)).prop_map(
         |(before, first, firsts, second, seconds, after)| {
             [before, first.repeat(firsts), second.repeat(seconds), after].concat()
@@ -110,7 +110,7 @@ fn is_linear(text: &str) -> Result<(), TestCaseError> {
     // An unterminated string yields two tokens for its opening quote.
     prop_assert!(tokens <= 2 * text.len(), "{tokens} tokens: {text:.200}");
     prop_assert!(lexer.steps() <= bound(text), "{} steps: {text:.200}", lexer.steps());
-    cut_blocks(text, "a");
+    extract_blocks(text, "a");
     Ok(())
 }
 

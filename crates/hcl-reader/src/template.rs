@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::place::Span;
+use crate::location::Span;
 use crate::tree::{Expression, Kind, Part};
 
 /// A raw segment of a string or heredoc.
@@ -126,7 +126,7 @@ pub(crate) fn heredoc(pieces: Vec<Piece<'_>>, indented: bool) -> Vec<Part<'_>> {
 
 /// Returns the minimum indentation of the non-blank lines, in characters.
 fn common_indent(pieces: &[Piece<'_>]) -> usize {
-    let mut least = usize::MAX;
+    let mut min = usize::MAX;
     let mut fresh = true;
     for piece in pieces {
         match piece {
@@ -136,14 +136,14 @@ fn common_indent(pieces: &[Piece<'_>]) -> usize {
                 for line in text.split_inclusive('\n') {
                     if fresh && !is_blank(line) {
                         let indent = line.chars().take_while(|char| char.is_whitespace()).count();
-                        least = least.min(indent);
+                        min = min.min(indent);
                     }
                     fresh = line.ends_with('\n');
                 }
             }
         }
     }
-    if least == usize::MAX { 0 } else { least }
+    if min == usize::MAX { 0 } else { min }
 }
 
 fn is_blank(line: &str) -> bool {

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use crate::error::What;
+use crate::error::Construct;
+use crate::location::Span;
 use crate::number::Number;
-use crate::place::Span;
 
 /// A parsed file.
 #[derive(Debug, Clone, PartialEq)]
@@ -176,7 +176,7 @@ pub struct Call<'t> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Computed<'t> {
     /// The kind of construct.
-    pub what: What,
+    pub construct: Construct,
     /// The token that identifies the construct, such as an operator, `for` or `?`.
     pub sign: &'t str,
 }
@@ -233,12 +233,12 @@ pub enum Operation<'t> {
 }
 
 impl Operation<'_> {
-    pub(crate) const fn what(&self) -> What {
+    pub(crate) const fn construct(&self) -> Construct {
         match self {
-            Self::Not(_) | Self::Negate(_) | Self::Binary { .. } => What::Operator,
-            Self::Conditional { .. } => What::Conditional,
-            Self::Access { .. } => What::Access,
-            Self::For(..) => What::For,
+            Self::Not(_) | Self::Negate(_) | Self::Binary { .. } => Construct::Operator,
+            Self::Conditional { .. } => Construct::Conditional,
+            Self::Access { .. } => Construct::Access,
+            Self::For(..) => Construct::For,
         }
     }
 }

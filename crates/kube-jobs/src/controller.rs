@@ -10,24 +10,24 @@ use tokio::task::{Id, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, Failure};
-use crate::reconcile::{Memory, Pass};
+use crate::reconcile::{Pass, PassState};
 
 /// The pauses between passes. A change in the daemon ends a pause early.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 const BUSY_PAUSE: Duration = Duration::from_secs(2);
 const IDLE_PAUSE: Duration = Duration::from_secs(60);
 /// How long a cluster that is no longer configured may be unavailable before its Jobs are left to Kubernetes.
-const RETIRED_PATIENCE: Duration = Duration::from_secs(600);
+const RETIRED_CLUSTER_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A pool in one namespace.
 #[derive(Clone)]
-struct Place {
+struct PoolNamespace {
     pool: String,
     /// Only the kubeconfig and the namespace are current.
     settings: KubernetesConfig,
 }
 
-impl Place {
+impl PoolNamespace {
     fn matches(&self, pool: &str, other: &KubernetesConfig) -> bool {
         self.pool == pool
             && self.settings.namespace == other.namespace
@@ -37,14 +37,14 @@ impl Place {
 
 /// Manages the Jobs of all Kubernetes pools. Dropping the future does not affect running pods.
 pub async fn run(engine: Engine) {
-    let (mut tasks, mut places) = (JoinSet::new(), HashMap::<Id, Place>::new());
+    let (mut tasks, mut places) = (JoinSet::new(), HashMap::<Id, PoolNamespace>::new());
     let mut changes = engine.job_changes();
     loop {
         for (name, pool) in &engine.config().agent_pools {
             if let Some(settings) = &pool.kubernetes
                 && !places.values().any(|place| place.matches(name, settings))
             {
-                let place = Place { pool: name.clone(), settings: settings.clone() };
+                let place = PoolNamespace { pool: name.clone(), settings: settings.clone() };
                 places.insert(tasks.spawn(manage(engine.clone(), place.clone())).id(), place);
             }
         }
@@ -63,9 +63,9 @@ pub async fn run(engine: Engine) {
 }
 
 /// Reconciles a pool's namespace until it is no longer configured and has no Jobs.
-async fn manage(engine: Engine, place: Place) {
+async fn manage(engine: Engine, place: PoolNamespace) {
     let (pool, mut changes) = (place.pool.as_str(), engine.job_changes());
-    let (mut connection, mut memory, mut failing_since) = (None, Memory::default(), None::<Instant>);
+    let (mut connection, mut memory, mut failing_since) = (None, PassState::default(), None::<Instant>);
     loop {
         let config = engine.config();
         let configured = config.agent_pools.get(pool).and_then(|pool| pool.kubernetes.as_ref());
@@ -109,11 +109,11 @@ async fn manage(engine: Engine, place: Place) {
                 });
                 if settings.is_some() {
                     explain_outage(&engine, pool, &failure).await;
-                } else if since.elapsed() > RETIRED_PATIENCE {
+                } else if since.elapsed() > RETIRED_CLUSTER_TIMEOUT {
                     return;
                 }
                 // An outage does not count towards `start_time_limit`.
-                memory = Memory::default();
+                memory = PassState::default();
                 sleep(BUSY_PAUSE).await;
             }
         }

@@ -23,7 +23,7 @@ const OWN_OPTIONS: [&str; 6] =
 const UPLOAD_SECONDS: u64 = 60;
 const MIN_GRACE_SECONDS: i64 = 15;
 /// The TTL of finished Jobs. It cleans up those that the daemon no longer tracks, such as a removed pool's.
-const KEEP_SECONDS: u64 = 24 * 3600;
+const FINISHED_TTL_SECONDS: u64 = 24 * 3600;
 
 /// The per-Job parameters of a manifest.
 pub(crate) struct Launch<'a> {
@@ -179,7 +179,7 @@ impl Template {
             "spec": {
                 "backoffLimit": 0,
                 "podReplacementPolicy": "Failed",
-                "ttlSecondsAfterFinished": KEEP_SECONDS,
+                "ttlSecondsAfterFinished": FINISHED_TTL_SECONDS,
                 "template": pod,
             },
         })

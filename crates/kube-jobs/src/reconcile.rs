@@ -18,7 +18,7 @@ use crate::manifest::{self, JOB_LABEL, Launch, Template};
 
 /// State carried between passes. Losing it only restarts the time limits.
 #[derive(Default)]
-pub(crate) struct Memory {
+pub(crate) struct PassState {
     /// When each offered job became eligible to start.
     since: HashMap<Ticket, Instant>,
     /// The UIDs of the Jobs whose Secrets were created.
@@ -45,7 +45,7 @@ pub(crate) struct Pass<'a> {
     pub(crate) pool: &'a str,
     /// `None` if the pool no longer uses this namespace. Its remaining Jobs are then only removed.
     pub(crate) settings: Option<&'a KubernetesConfig>,
-    pub(crate) memory: &'a mut Memory,
+    pub(crate) memory: &'a mut PassState,
 }
 
 fn internal(error: impl std::fmt::Display) -> Failure {
@@ -107,7 +107,7 @@ impl Pass<'_> {
             let (ticket, found) = (job.ticket, found.get(&job.ticket));
             let name = format!("Kubernetes Job {}/{}", settings.namespace, manifest::name(ticket));
             if job.state != JobState::Offered {
-                notes.extend(silence(job, found, &name).map(|note| (ticket.run, note)));
+                notes.extend(stall_reason(job, found, &name).map(|note| (ticket.run, note)));
                 continue;
             }
             if found.is_none() && taken >= settings.max_jobs {
@@ -133,7 +133,7 @@ impl Pass<'_> {
                 Attempt::Waiting(why) => {
                     format!(
                         "{name} did not start within {} (start_time_limit): {why}",
-                        shown(settings.start_time_limit)
+                        format_duration(settings.start_time_limit)
                     )
                 }
                 Attempt::Failed(why) => {
@@ -213,7 +213,7 @@ impl Pass<'_> {
 }
 
 /// Explains a started job whose pod is unlikely to report.
-fn silence(job: &PoolJob, found: Option<&Found>, name: &str) -> Option<String> {
+fn stall_reason(job: &PoolJob, found: Option<&Found>, name: &str) -> Option<String> {
     let JobState::Started(_, lease) = job.state else { return None };
     let why = match found.map(|found| &found.diagnosis) {
         Some(Diagnosis::Failed(why)) => why,
@@ -230,6 +230,6 @@ fn silence(job: &PoolJob, found: Option<&Found>, name: &str) -> Option<String> {
     Some(format!("the result of {name}: {why}{advice}"))
 }
 
-fn shown(duration: Duration) -> String {
+fn format_duration(duration: Duration) -> String {
     format!("{:#}", SignedDuration::try_from(duration).unwrap_or(SignedDuration::MAX))
 }

@@ -30,12 +30,12 @@ impl AccessLevel {
     pub const ALL: [Self; 4] = [Self::Read, Self::Plan, Self::Write, Self::Admin];
 
     /// Returns the permissions that this level grants.
-    pub const fn rights(self) -> WorkspaceRights {
+    pub const fn permissions(self) -> WorkspacePermissionSet {
         match self {
-            Self::Read => WorkspaceRights::READ,
-            Self::Plan => WorkspaceRights::PLAN,
-            Self::Write => WorkspaceRights::WRITE,
-            Self::Admin => WorkspaceRights::ADMIN,
+            Self::Read => WorkspacePermissionSet::READ,
+            Self::Plan => WorkspacePermissionSet::PLAN,
+            Self::Write => WorkspacePermissionSet::WRITE,
+            Self::Admin => WorkspacePermissionSet::ADMIN,
         }
     }
 
@@ -53,7 +53,7 @@ impl AccessLevel {
 bitflags! {
     /// Permissions on a workspace. Organization-level and workspace-level grants are combined.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-    pub struct WorkspaceRights: u32 {
+    pub struct WorkspacePermissionSet: u32 {
         /// View the workspace and its runs, plans and logs.
         const READ_RUNS = 1;
         /// Queue runs.
@@ -93,7 +93,7 @@ bitflags! {
     }
 }
 
-impl WorkspaceRights {
+impl WorkspacePermissionSet {
     /// No access: the workspace is invisible.
     pub const NONE: Self = Self::empty();
     /// The level `read`.
@@ -136,8 +136,8 @@ impl WorkspaceRights {
     }
 
     /// Describes the lowest access level that grants all these permissions.
-    pub fn words(self) -> &'static str {
-        match AccessLevel::ALL.into_iter().find(|level| level.rights().contains(self)) {
+    pub fn describe_required_access(self) -> &'static str {
+        match AccessLevel::ALL.into_iter().find(|level| level.permissions().contains(self)) {
             Some(AccessLevel::Read) => "read access",
             Some(AccessLevel::Plan) => "plan access",
             Some(AccessLevel::Write) => "write access",
@@ -150,7 +150,7 @@ impl WorkspaceRights {
 bitflags! {
     /// Permissions on an organization: a team's `organization-access` keys, and owner-only permissions.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-    pub struct OrganizationRights: u32 {
+    pub struct OrganizationPermissionSet: u32 {
         /// `read` in every workspace.
         const READ_WORKSPACES = 1;
         /// `admin` on every workspace, and permission to create workspaces.
@@ -194,34 +194,34 @@ bitflags! {
     }
 }
 
-const READ_WORKSPACES: OrganizationRights =
-    OrganizationRights::READ_WORKSPACES.union(OrganizationRights::READ_VARIABLE_SETS);
-const READ_PROJECTS: OrganizationRights =
-    OrganizationRights::READ_PROJECTS.union(OrganizationRights::READ_VARIABLE_SETS);
-const MANAGE_SETS: OrganizationRights =
-    OrganizationRights::MANAGE_VARIABLE_SETS.union(OrganizationRights::READ_VARIABLE_SETS);
+const READ_WORKSPACES: OrganizationPermissionSet =
+    OrganizationPermissionSet::READ_WORKSPACES.union(OrganizationPermissionSet::READ_VARIABLE_SETS);
+const READ_PROJECTS: OrganizationPermissionSet =
+    OrganizationPermissionSet::READ_PROJECTS.union(OrganizationPermissionSet::READ_VARIABLE_SETS);
+const MANAGE_SETS: OrganizationPermissionSet =
+    OrganizationPermissionSet::MANAGE_VARIABLE_SETS.union(OrganizationPermissionSet::READ_VARIABLE_SETS);
 
 /// The keys of a team's `organization-access`, with the permissions that each grants.
-pub const ORGANIZATION_ACCESS: [(&str, OrganizationRights); 16] = [
-    ("manage-policies", OrganizationRights::MANAGE_POLICIES),
-    ("manage-policy-overrides", OrganizationRights::MANAGE_POLICY_OVERRIDES),
-    ("manage-workspaces", OrganizationRights::MANAGE_WORKSPACES.union(MANAGE_SETS)),
+pub const ORGANIZATION_ACCESS: [(&str, OrganizationPermissionSet); 16] = [
+    ("manage-policies", OrganizationPermissionSet::MANAGE_POLICIES),
+    ("manage-policy-overrides", OrganizationPermissionSet::MANAGE_POLICY_OVERRIDES),
+    ("manage-workspaces", OrganizationPermissionSet::MANAGE_WORKSPACES.union(MANAGE_SETS)),
     ("read-workspaces", READ_WORKSPACES),
-    ("manage-projects", OrganizationRights::MANAGE_PROJECTS.union(MANAGE_SETS)),
+    ("manage-projects", OrganizationPermissionSet::MANAGE_PROJECTS.union(MANAGE_SETS)),
     ("read-projects", READ_PROJECTS),
-    ("manage-vcs-settings", OrganizationRights::MANAGE_VCS_SETTINGS),
-    ("manage-run-tasks", OrganizationRights::MANAGE_RUN_TASKS),
-    ("manage-agent-pools", OrganizationRights::MANAGE_AGENT_POOLS),
-    ("manage-membership", OrganizationRights::MANAGE_MEMBERSHIP),
-    ("manage-teams", OrganizationRights::MANAGE_TEAMS),
-    ("manage-organization-access", OrganizationRights::MANAGE_ORGANIZATION_ACCESS),
-    ("access-secret-teams", OrganizationRights::ACCESS_SECRET_TEAMS),
-    ("manage-modules", OrganizationRights::MANAGE_MODULES),
-    ("manage-providers", OrganizationRights::MANAGE_PROVIDERS),
-    ("delegate-policy-overrides", OrganizationRights::DELEGATE_POLICY_OVERRIDES),
+    ("manage-vcs-settings", OrganizationPermissionSet::MANAGE_VCS_SETTINGS),
+    ("manage-run-tasks", OrganizationPermissionSet::MANAGE_RUN_TASKS),
+    ("manage-agent-pools", OrganizationPermissionSet::MANAGE_AGENT_POOLS),
+    ("manage-membership", OrganizationPermissionSet::MANAGE_MEMBERSHIP),
+    ("manage-teams", OrganizationPermissionSet::MANAGE_TEAMS),
+    ("manage-organization-access", OrganizationPermissionSet::MANAGE_ORGANIZATION_ACCESS),
+    ("access-secret-teams", OrganizationPermissionSet::ACCESS_SECRET_TEAMS),
+    ("manage-modules", OrganizationPermissionSet::MANAGE_MODULES),
+    ("manage-providers", OrganizationPermissionSet::MANAGE_PROVIDERS),
+    ("delegate-policy-overrides", OrganizationPermissionSet::DELEGATE_POLICY_OVERRIDES),
 ];
 
-impl OrganizationRights {
+impl OrganizationPermissionSet {
     /// No access: the organization is invisible.
     pub const NONE: Self = Self::empty();
     /// The permissions of a member who is in no team.
@@ -230,25 +230,29 @@ impl OrganizationRights {
     pub const OWNER: Self = Self::all();
 
     /// Returns the implied permissions on every workspace.
-    pub fn in_workspaces(self) -> WorkspaceRights {
-        let of = |right, rights| if self.intersects(right) { rights } else { WorkspaceRights::NONE };
-        of(Self::READ_WORKSPACES | Self::READ_PROJECTS, WorkspaceRights::READ)
-            | of(Self::MANAGE_WORKSPACES | Self::MANAGE_PROJECTS, WorkspaceRights::ADMIN)
-            | of(Self::MANAGE_POLICY_OVERRIDES, WorkspaceRights::OVERRIDE_POLICIES)
+    pub fn in_workspaces(self) -> WorkspacePermissionSet {
+        let of = |right, permissions| {
+            if self.intersects(right) { permissions } else { WorkspacePermissionSet::NONE }
+        };
+        of(Self::READ_WORKSPACES | Self::READ_PROJECTS, WorkspacePermissionSet::READ)
+            | of(Self::MANAGE_WORKSPACES | Self::MANAGE_PROJECTS, WorkspacePermissionSet::ADMIN)
+            | of(Self::MANAGE_POLICY_OVERRIDES, WorkspacePermissionSet::OVERRIDE_POLICIES)
     }
 
     /// Returns the implied permissions on every project.
-    pub fn in_projects(self) -> ProjectRights {
-        let of = |right, rights| if self.intersects(right) { rights } else { ProjectRights::NONE };
-        of(Self::SEE, ProjectRights::READ)
-            | of(Self::MANAGE_WORKSPACES, ProjectRights::CREATE_WORKSPACES)
-            | of(Self::READ_VARIABLE_SETS, ProjectRights::READ_VARIABLE_SETS)
-            | of(Self::MANAGE_VARIABLE_SETS, ProjectRights::MANAGE_VARIABLE_SETS)
-            | of(Self::MANAGE_PROJECTS, ProjectRights::ADMIN)
+    pub fn in_projects(self) -> ProjectPermissionSet {
+        let of = |right, permissions| {
+            if self.intersects(right) { permissions } else { ProjectPermissionSet::NONE }
+        };
+        of(Self::SEE, ProjectPermissionSet::READ)
+            | of(Self::MANAGE_WORKSPACES, ProjectPermissionSet::CREATE_WORKSPACES)
+            | of(Self::READ_VARIABLE_SETS, ProjectPermissionSet::READ_VARIABLE_SETS)
+            | of(Self::MANAGE_VARIABLE_SETS, ProjectPermissionSet::MANAGE_VARIABLE_SETS)
+            | of(Self::MANAGE_PROJECTS, ProjectPermissionSet::ADMIN)
     }
 
     /// Describes the membership that grants these permissions.
-    pub fn words(self) -> String {
+    pub fn describe_required_access(self) -> String {
         let names = ORGANIZATION_ACCESS.iter().filter(|(_, right)| self.intersects(*right));
         let names: Vec<_> = names.map(|(name, _)| *name).collect();
         match names.as_slice() {
@@ -262,7 +266,7 @@ impl OrganizationRights {
 bitflags! {
     /// Permissions on a project itself, as opposed to its workspaces.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-    pub struct ProjectRights: u32 {
+    pub struct ProjectPermissionSet: u32 {
         /// View the project.
         const READ = 1;
         /// Update the project's settings.
@@ -282,7 +286,7 @@ bitflags! {
     }
 }
 
-impl ProjectRights {
+impl ProjectPermissionSet {
     /// No access: the project is invisible.
     pub const NONE: Self = Self::empty();
     /// The levels `read` and `write`.
@@ -293,7 +297,7 @@ impl ProjectRights {
     pub const ADMIN: Self = Self::all();
 
     /// Describes the membership that grants these permissions.
-    pub fn words(self) -> &'static str {
+    pub fn describe_required_access(self) -> &'static str {
         if Self::READ.contains(self) {
             "a member of the organization"
         } else if Self::MAINTAIN.contains(self) {
@@ -368,26 +372,26 @@ impl Action {
     }
 
     /// Returns the required permission.
-    pub const fn needs(self) -> WorkspaceRights {
+    pub const fn needs(self) -> WorkspacePermissionSet {
         match self {
-            Self::Read => WorkspaceRights::READ_RUNS,
-            Self::QueueRun => WorkspaceRights::PLAN_RUNS,
-            Self::Apply => WorkspaceRights::APPLY_RUNS,
-            Self::Discard | Self::Cancel => WorkspaceRights::STOP_RUNS,
-            Self::Lock => WorkspaceRights::LOCK,
-            Self::ForceCancel => WorkspaceRights::FORCE_CANCEL,
-            Self::ForceUnlock => WorkspaceRights::FORCE_UNLOCK,
-            Self::ReadPlanJson => WorkspaceRights::READ_PLAN_JSON,
-            Self::WriteState => WorkspaceRights::WRITE_STATE,
-            Self::OverridePolicies => WorkspaceRights::OVERRIDE_POLICIES,
-            Self::ReadState => WorkspaceRights::READ_STATE,
-            Self::ReadOutputs => WorkspaceRights::READ_OUTPUTS,
-            Self::ReadVariables => WorkspaceRights::READ_VARIABLES,
-            Self::WriteVariables => WorkspaceRights::WRITE_VARIABLES,
-            Self::ManageRunTasks => WorkspaceRights::MANAGE_RUN_TASKS,
-            Self::Manage => WorkspaceRights::MANAGE,
-            Self::Delete => WorkspaceRights::DELETE,
-            Self::Move => WorkspaceRights::MOVE,
+            Self::Read => WorkspacePermissionSet::READ_RUNS,
+            Self::QueueRun => WorkspacePermissionSet::PLAN_RUNS,
+            Self::Apply => WorkspacePermissionSet::APPLY_RUNS,
+            Self::Discard | Self::Cancel => WorkspacePermissionSet::STOP_RUNS,
+            Self::Lock => WorkspacePermissionSet::LOCK,
+            Self::ForceCancel => WorkspacePermissionSet::FORCE_CANCEL,
+            Self::ForceUnlock => WorkspacePermissionSet::FORCE_UNLOCK,
+            Self::ReadPlanJson => WorkspacePermissionSet::READ_PLAN_JSON,
+            Self::WriteState => WorkspacePermissionSet::WRITE_STATE,
+            Self::OverridePolicies => WorkspacePermissionSet::OVERRIDE_POLICIES,
+            Self::ReadState => WorkspacePermissionSet::READ_STATE,
+            Self::ReadOutputs => WorkspacePermissionSet::READ_OUTPUTS,
+            Self::ReadVariables => WorkspacePermissionSet::READ_VARIABLES,
+            Self::WriteVariables => WorkspacePermissionSet::WRITE_VARIABLES,
+            Self::ManageRunTasks => WorkspacePermissionSet::MANAGE_RUN_TASKS,
+            Self::Manage => WorkspacePermissionSet::MANAGE,
+            Self::Delete => WorkspacePermissionSet::DELETE,
+            Self::Move => WorkspacePermissionSet::MOVE,
         }
     }
 }
@@ -398,12 +402,12 @@ mod tests {
 
     #[test]
     fn actions_require_minimum_access_level() {
-        const R: WorkspaceRights = WorkspaceRights::READ;
-        const P: WorkspaceRights = WorkspaceRights::PLAN;
-        const W: WorkspaceRights = WorkspaceRights::WRITE;
-        const A: WorkspaceRights = WorkspaceRights::ADMIN;
+        const R: WorkspacePermissionSet = WorkspacePermissionSet::READ;
+        const P: WorkspacePermissionSet = WorkspacePermissionSet::PLAN;
+        const W: WorkspacePermissionSet = WorkspacePermissionSet::WRITE;
+        const A: WorkspacePermissionSet = WorkspacePermissionSet::ADMIN;
         let table = [
-            (Action::Read, R, WorkspaceRights::NONE, "read access"),
+            (Action::Read, R, WorkspacePermissionSet::NONE, "read access"),
             (Action::QueueRun, P, R, "plan access"),
             (Action::Apply, W, P, "write access"),
             (Action::Discard, W, P, "write access"),
@@ -413,21 +417,21 @@ mod tests {
             (Action::ForceUnlock, A, W, "admin access"),
             (Action::ReadPlanJson, A, W, "admin access"),
             (Action::WriteState, W, P, "write access"),
-            (Action::ReadState, R, WorkspaceRights::NONE, "read access"),
-            (Action::ReadOutputs, R, WorkspaceRights::NONE, "read access"),
-            (Action::ReadVariables, R, WorkspaceRights::NONE, "read access"),
+            (Action::ReadState, R, WorkspacePermissionSet::NONE, "read access"),
+            (Action::ReadOutputs, R, WorkspacePermissionSet::NONE, "read access"),
+            (Action::ReadVariables, R, WorkspacePermissionSet::NONE, "read access"),
             (Action::WriteVariables, W, P, "write access"),
             (Action::ManageRunTasks, A, W, "admin access"),
             (Action::Manage, A, W, "admin access"),
             (Action::Delete, A, W, "admin access"),
             (Action::Move, A, W, "admin access"),
             // Workspace admin access is not enough to override policies.
-            (Action::OverridePolicies, WorkspaceRights::OWNER, A, "a member of the owners team"),
+            (Action::OverridePolicies, WorkspacePermissionSet::OWNER, A, "a member of the owners team"),
         ];
         for (action, enough, too_little, words) in table {
-            assert!(enough.allows(action) && WorkspaceRights::OWNER.allows(action), "{action:?}");
+            assert!(enough.allows(action) && WorkspacePermissionSet::OWNER.allows(action), "{action:?}");
             assert!(!too_little.allows(action), "{action:?}");
-            assert_eq!(action.needs().words(), words, "{action:?}");
+            assert_eq!(action.needs().describe_required_access(), words, "{action:?}");
         }
     }
 
@@ -435,29 +439,29 @@ mod tests {
     fn creator_can_stop_run_before_apply() {
         for state in State::all() {
             for own in [true, false] {
-                let rights = WorkspaceRights::PLAN.on_run(own, state);
+                let permissions = WorkspacePermissionSet::PLAN.on_run(own, state);
                 let may = own && state.stage() != Stage::Apply;
-                assert_eq!(rights.allows(Action::Cancel), may, "{state:?}");
-                assert_eq!(rights.allows(Action::Discard), may, "{state:?}");
-                assert!(!rights.allows(Action::Apply), "{state:?}");
+                assert_eq!(permissions.allows(Action::Cancel), may, "{state:?}");
+                assert_eq!(permissions.allows(Action::Discard), may, "{state:?}");
+                assert!(!permissions.allows(Action::Apply), "{state:?}");
             }
-            assert!(!WorkspaceRights::READ.on_run(true, state).allows(Action::Cancel));
+            assert!(!WorkspacePermissionSet::READ.on_run(true, state).allows(Action::Cancel));
         }
     }
 
     #[test]
     fn access_levels_are_cumulative() {
         for pair in AccessLevel::ALL.windows(2) {
-            let [lower, higher] = [pair[0].rights(), pair[1].rights()];
+            let [lower, higher] = [pair[0].permissions(), pair[1].permissions()];
             assert!(higher.contains(lower) && higher != lower, "{pair:?}");
         }
     }
 
     #[test]
     fn organization_permissions_apply_to_workspaces() {
-        assert_eq!(OrganizationRights::MEMBER.in_workspaces(), WorkspaceRights::NONE);
-        assert_eq!(OrganizationRights::OWNER.in_workspaces(), WorkspaceRights::OWNER);
-        let overrides = OrganizationRights::MANAGE_POLICY_OVERRIDES.in_workspaces();
+        assert_eq!(OrganizationPermissionSet::MEMBER.in_workspaces(), WorkspacePermissionSet::NONE);
+        assert_eq!(OrganizationPermissionSet::OWNER.in_workspaces(), WorkspacePermissionSet::OWNER);
+        let overrides = OrganizationPermissionSet::MANAGE_POLICY_OVERRIDES.in_workspaces();
         assert!(overrides.allows(Action::OverridePolicies) && !overrides.allows(Action::Apply));
     }
 }

@@ -12,7 +12,7 @@ use crate::id::RunId;
 pub enum Backing {
     /// The data is available.
     #[default]
-    Kept,
+    Available,
     /// The data is inaccessible, but can be restored.
     SoftDeleted,
     /// The data is permanently deleted.
@@ -79,11 +79,11 @@ impl Backing {
         match (self, change) {
             (Self::Deleted, Archive | Delete) => Ok(Self::Deleted),
             (Self::Deleted, SoftDelete | Restore) => Err(BackingRefused::Gone),
-            (_, Restore) => Ok(Self::Kept),
-            (Self::Kept, Delete) => Err(BackingRefused::NotDeleted),
+            (_, Restore) => Ok(Self::Available),
+            (Self::Available, Delete) => Err(BackingRefused::NotDeleted),
             (Self::SoftDeleted, SoftDelete) => Ok(Self::SoftDeleted),
             (Self::SoftDeleted, Delete | Archive) => Ok(Self::Deleted),
-            (Self::Kept, SoftDelete | Archive) => match used {
+            (Self::Available, SoftDelete | Archive) => match used {
                 Some(BackingUse::Current) => {
                     let done = if change == Archive { "archived" } else { "deleted" };
                     Err(BackingRefused::Current { what, done })
@@ -98,7 +98,7 @@ impl Backing {
     /// The name used in storage.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Kept => "kept",
+            Self::Available => "kept",
             Self::SoftDeleted => "soft_deleted",
             Self::Deleted => "deleted",
         }
@@ -114,7 +114,7 @@ impl FromStr for Backing {
     type Err = UnknownBacking;
 
     fn from_str(text: &str) -> Result<Self, UnknownBacking> {
-        let all = [Self::Kept, Self::SoftDeleted, Self::Deleted];
+        let all = [Self::Available, Self::SoftDeleted, Self::Deleted];
         all.into_iter().find(|one| one.as_str() == text).ok_or_else(|| UnknownBacking(text.to_owned()))
     }
 }
@@ -125,21 +125,21 @@ mod tests {
 
     #[test]
     fn backing_data_transitions_match_table() {
-        use Backing::{Deleted, Kept, SoftDeleted};
+        use Backing::{Available, Deleted, SoftDeleted};
         use BackingChange::{Archive, Delete, Restore, SoftDelete};
         let run = RunId::from_entropy([1; 16]);
         let current = |done| Err(BackingRefused::Current { what: "state", done });
         let (by_run, next) = (Some(BackingUse::Run(run)), Some(BackingUse::Current));
         let table = [
-            (Kept, SoftDelete, None, Ok(SoftDeleted)),
-            (Kept, SoftDelete, next, current("deleted")),
-            (Kept, SoftDelete, by_run, Err(BackingRefused::InUse(run))),
-            (Kept, Archive, None, Ok(Deleted)),
-            (Kept, Archive, next, current("archived")),
-            (Kept, Archive, by_run, Err(BackingRefused::InUse(run))),
-            (Kept, Delete, None, Err(BackingRefused::NotDeleted)),
-            (Kept, Restore, None, Ok(Kept)),
-            (SoftDeleted, Restore, None, Ok(Kept)),
+            (Available, SoftDelete, None, Ok(SoftDeleted)),
+            (Available, SoftDelete, next, current("deleted")),
+            (Available, SoftDelete, by_run, Err(BackingRefused::InUse(run))),
+            (Available, Archive, None, Ok(Deleted)),
+            (Available, Archive, next, current("archived")),
+            (Available, Archive, by_run, Err(BackingRefused::InUse(run))),
+            (Available, Delete, None, Err(BackingRefused::NotDeleted)),
+            (Available, Restore, None, Ok(Available)),
+            (SoftDeleted, Restore, None, Ok(Available)),
             (SoftDeleted, Delete, None, Ok(Deleted)),
             (SoftDeleted, Archive, None, Ok(Deleted)),
             (Deleted, Restore, None, Err(BackingRefused::Gone)),

@@ -63,7 +63,7 @@ pub enum ConfigurationOrigin {
 
 /// The current conditions that auto-apply consent is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Circumstances {
+pub struct ConsentContext {
     /// Whether the run's creator had the permission to apply when queueing it, and still has it.
     pub creator_may_apply: bool,
     /// The settings as they are now.
@@ -120,7 +120,7 @@ impl Consent {
     ///
     /// # Errors
     /// The reason why confirmation is required.
-    pub const fn check(self, now: Circumstances) -> Result<(), Withheld> {
+    pub const fn check(self, now: ConsentContext) -> Result<(), Withheld> {
         use ConfigurationOrigin::{Accepted, Chosen, Undecided};
         match (self, now.configuration) {
             (Self::None, _) => Err(Withheld::Off),
@@ -181,7 +181,7 @@ mod tests {
                 for [a, b, c, d, creator_may_apply, destroys, restored] in flags() {
                     let queued = AutoApplySettings { user_runs: a, triggered_runs: b };
                     let settings = AutoApplySettings { user_runs: c, triggered_runs: d };
-                    let now = Circumstances {
+                    let now = ConsentContext {
                         creator_may_apply,
                         settings,
                         configuration,
@@ -208,7 +208,7 @@ mod tests {
     #[test]
     fn matching_review_replaces_only_auto_apply_setting() {
         let check = |user_runs, matches, destroys, restored| {
-            Consent::WorkspaceSetting.check(Circumstances {
+            Consent::WorkspaceSetting.check(ConsentContext {
                 creator_may_apply: true,
                 settings: AutoApplySettings { user_runs, triggered_runs: false },
                 configuration: ConfigurationOrigin::Chosen,

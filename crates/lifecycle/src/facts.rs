@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Action, WorkspaceRights};
+use crate::access::{Action, WorkspacePermissionSet};
 use crate::{Consent, State, TaskStage, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
@@ -16,7 +16,7 @@ pub struct Facts {
     /// The authorization to apply without confirmation.
     pub consent: Consent,
     /// Whether the creator had permission to apply when queueing the run. It is checked again before applying: see
-    /// [`Facts::held_by`].
+    /// [`Facts::with_creator_permissions`].
     pub queued_with_apply_right: bool,
     /// Whether a plan without changes may be applied, for example to upgrade the state format.
     pub allow_empty_apply: bool,
@@ -139,7 +139,7 @@ impl Facts {
     }
 
     /// Whether a run in this state is outside of its workspace's queue: it waits for no other run, and none waits for it.
-    pub const fn is_beside_queue(self, state: State) -> bool {
+    pub const fn bypasses_queue(self, state: State) -> bool {
         self.plan_only || (self.save_plan && !Self::is_confirmed(state))
     }
 
@@ -150,8 +150,8 @@ impl Facts {
 
     /// Re-evaluates the permission to apply against the creator's current permissions.
     #[must_use]
-    pub fn held_by(self, rights: WorkspaceRights) -> Self {
-        let queued_with_apply_right = self.queued_with_apply_right && rights.allows(Action::Apply);
+    pub fn with_creator_permissions(self, permissions: WorkspacePermissionSet) -> Self {
+        let queued_with_apply_right = self.queued_with_apply_right && permissions.allows(Action::Apply);
         Self { queued_with_apply_right, ..self }
     }
 }
@@ -188,14 +188,18 @@ mod tests {
             ..Facts::default()
         };
         let table = [
-            (true, WorkspaceRights::WRITE, true),
-            (true, WorkspaceRights::OWNER, true),
-            (true, WorkspaceRights::PLAN, false),
-            (true, WorkspaceRights::NONE, false),
-            (false, WorkspaceRights::OWNER, false),
+            (true, WorkspacePermissionSet::WRITE, true),
+            (true, WorkspacePermissionSet::OWNER, true),
+            (true, WorkspacePermissionSet::PLAN, false),
+            (true, WorkspacePermissionSet::NONE, false),
+            (false, WorkspacePermissionSet::OWNER, false),
         ];
         for (then, now, applied) in table {
-            assert_eq!(queued(then).held_by(now).can_be_auto_applied(), applied, "{then} {now:?}");
+            assert_eq!(
+                queued(then).with_creator_permissions(now).can_be_auto_applied(),
+                applied,
+                "{then} {now:?}"
+            );
         }
     }
 

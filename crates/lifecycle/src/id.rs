@@ -166,7 +166,7 @@ impl<K: Kind> Id<K> {
 
 impl Id<Organization> {
     /// The config file's organization, regardless of its current name.
-    pub const OF_FILE: Self = Self { suffix: [ALPHABET[0]; LENGTH], kind: PhantomData };
+    pub const CONFIG_FILE: Self = Self { suffix: [ALPHABET[0]; LENGTH], kind: PhantomData };
 
     /// The ID of the organization's default project.
     pub const fn default_project(self) -> ProjectId {

@@ -242,16 +242,16 @@ impl Job {
     }
 
     /// Returns the event that the daemon must apply now, given the run's cancellation status.
-    pub fn due(self, wish: Execution, now: Timestamp, listening_since: Timestamp) -> Option<JobEvent> {
+    pub fn due(self, requested: Execution, now: Timestamp, listening_since: Timestamp) -> Option<JobEvent> {
         let has_expired = self.has_expired(now, listening_since);
-        match (self.state, self.stage, wish) {
+        match (self.state, self.stage, requested) {
             (
                 JobState::Offered | JobState::Claimed(..),
                 _,
                 Execution::Canceling | Execution::ForceCanceling,
             ) => Some(JobEvent::Revoke),
             (JobState::Claimed(..), ..) if has_expired => Some(JobEvent::Expire),
-            (JobState::Started(..), stage, wish) if has_expired => match (stage, wish) {
+            (JobState::Started(..), stage, requested) if has_expired => match (stage, requested) {
                 (_, Execution::ForceCanceling) => Some(JobEvent::Abandon),
                 (Stage::Apply, _) => None,
                 (_, Execution::Running) if self.epoch < MAX_CLAIMS => Some(JobEvent::Expire),
@@ -281,7 +281,7 @@ mod tests {
 
     /// Returns the maximum number of claims started by any event sequence. Each event occurs after the lease has
     /// expired.
-    fn most_starts(job: Job, now: Timestamp, starts: &HashSet<u32>, depth: u32) -> usize {
+    fn max_starts(job: Job, now: Timestamp, starts: &HashSet<u32>, depth: u32) -> usize {
         let claims = [claim(1, 1), claim(1, 2), claim(2, 1), claim(2, 2)];
         let of_agents = claims.into_iter().flat_map(|one| {
             [JobEvent::Claim(one.agent), JobEvent::Renew(one), JobEvent::Start(one), JobEvent::End(one)]
@@ -292,15 +292,15 @@ mod tests {
             let next = job.after(event, now)?;
             let mut starts = starts.clone();
             starts.extend(matches!(event, JobEvent::Start(_)).then_some(next.epoch));
-            Some(most_starts(next, now + LEASE, &starts, depth - 1))
+            Some(max_starts(next, now + LEASE, &starts, depth - 1))
         });
         outcomes.max().unwrap_or(starts.len())
     }
 
     #[test]
     fn apply_never_starts_twice() {
-        assert_eq!(most_starts(Job::offered(Stage::Apply), START, &HashSet::new(), 7), 1);
-        assert_eq!(most_starts(Job::offered(Stage::Plan), START, &HashSet::new(), 7), 2);
+        assert_eq!(max_starts(Job::offered(Stage::Apply), START, &HashSet::new(), 7), 1);
+        assert_eq!(max_starts(Job::offered(Stage::Plan), START, &HashSet::new(), 7), 2);
     }
 
     #[test]

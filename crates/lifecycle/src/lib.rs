@@ -59,7 +59,7 @@ mod task_stage;
 pub mod waiting;
 pub mod wire;
 
-pub use access::{AccessLevel, OrganizationRights, WorkspaceRights};
+pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};
 pub use backing::{Backing, BackingChange, BackingRefused, BackingUse, UnknownBacking};
 pub use command_options::CommandOptions;
 pub use consent::Consent;

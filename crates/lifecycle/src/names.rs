@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 pub const MAX_LITERAL_BYTES: usize = 1 << 20;
 
 /// The maximum size of a tag's key or value, in bytes.
-pub const LONGEST_TAG: usize = 256;
+pub const MAX_TAG_BYTES: usize = 256;
 
 /// Whether `key` is a valid tag key or tag name.
 pub fn is_tag_key(key: &str) -> bool {
-    !key.is_empty() && !key.contains(',') && key.len() <= LONGEST_TAG
+    !key.is_empty() && !key.contains(',') && key.len() <= MAX_TAG_BYTES
 }
 
 /// Whether a tag may have this value.
 pub const fn is_tag_value(value: &str) -> bool {
-    value.len() <= LONGEST_TAG
+    value.len() <= MAX_TAG_BYTES
 }
 
 /// Validates a project name, which may contain spaces.

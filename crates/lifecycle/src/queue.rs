@@ -12,9 +12,9 @@ pub struct Entry {
     pub run: RunId,
     /// The run's state.
     pub state: State,
-    /// Whether the run bypasses the queue ([`Facts::is_beside_queue`](crate::Facts::is_beside_queue)): a plan-only run,
+    /// Whether the run bypasses the queue ([`Facts::bypasses_queue`](crate::Facts::bypasses_queue)): a plan-only run,
     /// or an unconfirmed saved plan.
-    pub beside: bool,
+    pub bypasses_queue: bool,
     /// The fetch status of the run's configuration.
     pub fetch: Fetch,
     /// See [`Facts::on_agent`](crate::Facts::on_agent).
@@ -26,7 +26,7 @@ pub struct Entry {
 impl Entry {
     /// Whether the run waits for upstream workspaces before it starts.
     pub const fn is_ordered(&self) -> bool {
-        !self.beside && !self.priority.is_interactive()
+        !self.bypasses_queue && !self.priority.is_interactive()
     }
 
     /// The stage that stays queued until an agent starts it, if there is one.
@@ -55,7 +55,10 @@ pub enum Fetch {
 ///
 /// `entries` are in the order in which they were queued.
 pub fn holder(entries: &[Entry]) -> Option<RunId> {
-    entries.iter().find(|e| !e.beside && !e.state.is_final() && e.state != State::Pending).map(|e| e.run)
+    entries
+        .iter()
+        .find(|e| !e.bypasses_queue && !e.state.is_final() && e.state != State::Pending)
+        .map(|e| e.run)
 }
 
 /// Returns the runs that may leave Pending (T1), ignoring slots: the head of the queue if the workspace is neither held
@@ -64,18 +67,18 @@ pub fn holder(entries: &[Entry]) -> Option<RunId> {
 /// `entries` must be in queue order. Finished runs are skipped.
 pub fn startable(entries: &[Entry], locked: bool) -> Vec<RunId> {
     let held = holder(entries).is_some();
-    let first = entries.iter().find(|e| !e.beside && !e.state.is_final());
+    let first = entries.iter().find(|e| !e.bypasses_queue && !e.state.is_final());
     entries
         .iter()
         .filter(|e| e.state == State::Pending)
-        .filter(|e| e.beside || (!locked && !held && first.is_some_and(|first| first.run == e.run)))
+        .filter(|e| e.bypasses_queue || (!locked && !held && first.is_some_and(|first| first.run == e.run)))
         .map(|e| e.run)
         .collect()
 }
 
 /// Whether a saved plan may be applied now, which requires that the workspace is neither held nor locked. It goes ahead
 /// of pending runs, since none has started.
-pub fn lets_saved_plan_in(entries: &[Entry], locked: bool) -> bool {
+pub fn can_apply_saved_plan(entries: &[Entry], locked: bool) -> bool {
     !locked && holder(entries).is_none()
 }
 
@@ -85,19 +88,22 @@ pub fn runs_ahead(entries: &[Entry], run: RunId) -> usize {
 }
 
 fn ahead(entries: &[Entry], run: RunId) -> impl Iterator<Item = &Entry> {
-    let queued = entries.iter().any(|e| e.run == run && !e.beside);
-    entries.iter().take_while(move |e| queued && e.run != run).filter(|e| !e.beside && !e.state.is_final())
+    let queued = entries.iter().any(|e| e.run == run && !e.bypasses_queue);
+    entries
+        .iter()
+        .take_while(move |e| queued && e.run != run)
+        .filter(|e| !e.bypasses_queue && !e.state.is_final())
 }
 
 /// The reason why a run cannot be force-executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub enum NoWay {
+pub enum ForceExecuteError {
     /// The run is not pending.
     #[error("only a pending run can be force-executed")]
     NotPending,
     /// The run is already first in the queue.
     #[error("no run is ahead of this one; it is waiting for a lock or a free slot, and starts automatically")]
-    NobodyAhead,
+    AlreadyFirst,
     /// An earlier run is applying, or has been approved.
     #[error("{0} is being applied, and is not stopped for another run; this one starts when it has finished")]
     Applying(RunId),
@@ -107,22 +113,22 @@ pub enum NoWay {
 /// are being stopped. An apply is never preempted.
 ///
 /// # Errors
-/// [`NoWay`] if `run` cannot be force-executed.
-pub fn making_way(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, NoWay> {
+/// [`ForceExecuteError`] if `run` cannot be force-executed.
+pub fn runs_to_preempt(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, ForceExecuteError> {
     let is_pending = entries.iter().any(|e| e.run == run && e.state == State::Pending);
     if !is_pending {
-        return Err(NoWay::NotPending);
+        return Err(ForceExecuteError::NotPending);
     }
-    if let Some(applying) = ahead(entries, run).find(|e| is_applied(e.state)) {
-        return Err(NoWay::Applying(applying.run));
+    if let Some(applying) = ahead(entries, run).find(|e| is_in_apply_phase(e.state)) {
+        return Err(ForceExecuteError::Applying(applying.run));
     }
     let mut ahead: Vec<_> = ahead(entries, run).map(|e| e.run).collect();
     ahead.reverse();
-    if ahead.is_empty() { Err(NoWay::NobodyAhead) } else { Ok(ahead) }
+    if ahead.is_empty() { Err(ForceExecuteError::AlreadyFirst) } else { Ok(ahead) }
 }
 
 /// Whether a run in this state has been approved and has not finished.
-pub const fn is_applied(state: State) -> bool {
+pub const fn is_in_apply_phase(state: State) -> bool {
     matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
 }
 
@@ -135,7 +141,7 @@ mod tests {
         Entry {
             run: RunId::from_entropy([n; 16]),
             state,
-            beside,
+            bypasses_queue: beside,
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
@@ -197,13 +203,16 @@ mod tests {
             ]
         };
         let waiting = queue(State::NeedsConfirmation);
-        assert_eq!(making_way(&waiting, waiting[3].run), Ok(vec![waiting[2].run, waiting[0].run]));
-        assert_eq!(making_way(&waiting, waiting[0].run), Err(NoWay::NotPending));
-        assert_eq!(making_way(&waiting[2..], waiting[2].run), Err(NoWay::NobodyAhead));
+        assert_eq!(runs_to_preempt(&waiting, waiting[3].run), Ok(vec![waiting[2].run, waiting[0].run]));
+        assert_eq!(runs_to_preempt(&waiting, waiting[0].run), Err(ForceExecuteError::NotPending));
+        assert_eq!(runs_to_preempt(&waiting[2..], waiting[2].run), Err(ForceExecuteError::AlreadyFirst));
         let applies = [State::Applying(Work::Queued), State::Tasks(TaskStage::PreApply)];
         for state in applies {
             let applying = queue(state);
-            assert_eq!(making_way(&applying, applying[3].run), Err(NoWay::Applying(applying[0].run)));
+            assert_eq!(
+                runs_to_preempt(&applying, applying[3].run),
+                Err(ForceExecuteError::Applying(applying[0].run))
+            );
         }
     }
 
@@ -211,8 +220,8 @@ mod tests {
     fn saved_plan_applies_only_in_idle_workspace() {
         let saved = entry(1, State::PlannedAndSaved, true);
         assert_eq!(holder(&[saved]), None);
-        assert!(lets_saved_plan_in(&[saved, entry(2, State::Pending, false)], false));
-        assert!(!lets_saved_plan_in(&[saved], true));
-        assert!(!lets_saved_plan_in(&[saved, entry(2, State::NeedsConfirmation, false)], false));
+        assert!(can_apply_saved_plan(&[saved, entry(2, State::Pending, false)], false));
+        assert!(!can_apply_saved_plan(&[saved], true));
+        assert!(!can_apply_saved_plan(&[saved, entry(2, State::NeedsConfirmation, false)], false));
     }
 }

@@ -3,14 +3,14 @@
 use jiff::{SignedDuration, Timestamp};
 
 /// The number of newest items per workspace that never expire by age, so that recent history stays visible.
-pub const ALWAYS: usize = 20;
+pub const MIN_RETAINED: usize = 20;
 
 /// The retention limits for one kind of item in a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Keep {
+pub struct RetentionLimit {
     /// The maximum number of items.
     pub newest: usize,
-    /// The maximum age, which does not apply to the newest [`ALWAYS`] items. `None` means unlimited.
+    /// The maximum age, which does not apply to the newest [`MIN_RETAINED`] items. `None` means unlimited.
     pub days: Option<u32>,
 }
 
@@ -18,15 +18,15 @@ pub struct Keep {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retention {
     /// The limits for finished runs, with their logs, plans and configurations.
-    pub runs: Keep,
+    pub runs: RetentionLimit,
     /// The limits for state versions.
-    pub states: Keep,
+    pub states: RetentionLimit,
 }
 
 impl Retention {
     /// The policy for a deleted workspace that has no readers left: retain nothing.
     pub const DELETED: Self = {
-        let nothing = Keep { newest: 0, days: Some(0) };
+        let nothing = RetentionLimit { newest: 0, days: Some(0) };
         Self { runs: nothing, states: nothing }
     };
 }
@@ -35,13 +35,13 @@ impl Default for Retention {
     /// A thousand runs and two hundred states, each for a year.
     fn default() -> Self {
         let days = Some(365);
-        Self { runs: Keep { newest: 1000, days }, states: Keep { newest: 200, days } }
+        Self { runs: RetentionLimit { newest: 1000, days }, states: RetentionLimit { newest: 200, days } }
     }
 }
 
 /// A run or state version that is subject to retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Kept {
+pub struct RetainedItem {
     /// When the item finished.
     pub at: Timestamp,
     /// Whether the item is still in use, and must be retained.
@@ -49,13 +49,13 @@ pub struct Kept {
 }
 
 /// Returns the indexes of the items that may be deleted.
-pub fn expired(keep: Keep, newest_first: &[Kept], now: Timestamp) -> Vec<usize> {
+pub fn expired(keep: RetentionLimit, newest_first: &[RetainedItem], now: Timestamp) -> Vec<usize> {
     let too_old = |at: Timestamp| {
         let age = now.duration_since(at);
         keep.days.is_some_and(|days| age > SignedDuration::from_hours(24 * i64::from(days)))
     };
-    let goes = |(place, kept): (usize, &Kept)| {
-        let goes = place >= keep.newest || (place >= ALWAYS && too_old(kept.at));
+    let goes = |(place, kept): (usize, &RetainedItem)| {
+        let goes = place >= keep.newest || (place >= MIN_RETAINED && too_old(kept.at));
         (goes && !kept.needed).then_some(place)
     };
     newest_first.iter().enumerate().filter_map(goes).collect()
@@ -71,14 +71,14 @@ mod tests {
         Timestamp::UNIX_EPOCH + SignedDuration::from_hours(24 * day)
     }
 
-    fn kept(days: impl IntoIterator<Item = i64>) -> Vec<Kept> {
-        days.into_iter().map(|day| Kept { at: at(day), needed: false }).collect()
+    fn items(days: impl IntoIterator<Item = i64>) -> Vec<RetainedItem> {
+        days.into_iter().map(|day| RetainedItem { at: at(day), needed: false }).collect()
     }
 
     #[test]
     fn items_expire_by_count_and_age() {
-        let of = |newest, days| Keep { newest, days };
-        let daily = kept((0..40).rev());
+        let of = |newest, days| RetentionLimit { newest, days };
+        let daily = items((0..40).rev());
         let now = at(40);
         let table = [
             (of(1000, Some(365)), 0),
@@ -96,9 +96,9 @@ mod tests {
 
     #[test]
     fn needed_items_never_expire() {
-        let mut all = kept((0..5).rev());
+        let mut all = items((0..5).rev());
         all[4].needed = true;
-        assert_eq!(expired(Keep { newest: 2, days: None }, &all, at(9)), [2, 3]);
+        assert_eq!(expired(RetentionLimit { newest: 2, days: None }, &all, at(9)), [2, 3]);
     }
 
     proptest! {
@@ -109,9 +109,9 @@ mod tests {
         ) {
             let mut days = days;
             days.sort_unstable_by(|a, b| b.cmp(a));
-            let all = kept(days);
-            let less = expired(Keep { newest, days: age }, &all, at(1000));
-            let keep = Keep { newest: newest + more, days: age.map(|age| age + older) };
+            let all = items(days);
+            let less = expired(RetentionLimit { newest, days: age }, &all, at(1000));
+            let keep = RetentionLimit { newest: newest + more, days: age.map(|age| age + older) };
             let fewer = expired(keep, &all, at(1000));
             prop_assert!(fewer.iter().all(|place| less.contains(place)));
             prop_assert!(all.len() - fewer.len() <= keep.newest);

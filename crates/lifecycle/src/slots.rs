@@ -76,7 +76,7 @@ pub enum Urgency {
 }
 
 impl Urgency {
-    /// Ranks an execution. For the flag, see [`Entry::beside`].
+    /// Ranks an execution. For the flag, see [`Entry::bypasses_queue`].
     pub const fn of(stage: Stage, beside: bool, priority: Priority) -> Self {
         match (stage, beside, priority) {
             (Stage::Apply, false, _) => Self::Apply,
@@ -106,7 +106,7 @@ pub struct Demand {
 /// ([`queue::startable`](crate::queue::startable)).
 pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
     // The run that holds the workspace inherits the priority of those behind it.
-    let of_queue = entries.iter().filter(|entry| !entry.beside).map(|entry| entry.priority).min();
+    let of_queue = entries.iter().filter(|entry| !entry.bypasses_queue).map(|entry| entry.priority).min();
     let demand = |entry: &Entry| {
         let (stage, executing) = match (entry.state, entry.state.execution()) {
             // Only the driver knows whether these have started, and it waits for the slot first.
@@ -118,8 +118,11 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
             (State::Pending, _) if startable.contains(&entry.run) => (Stage::Plan, false),
             _ => return None,
         };
-        let urgency =
-            Urgency::of(stage, entry.beside, of_queue.filter(|_| !entry.beside).unwrap_or(entry.priority));
+        let urgency = Urgency::of(
+            stage,
+            entry.bypasses_queue,
+            of_queue.filter(|_| !entry.bypasses_queue).unwrap_or(entry.priority),
+        );
         let pool = match (stage, entry.fetch) {
             (Stage::PolicyCheck, _) => Pool::PolicyCheck,
             (Stage::Plan, Fetch::Due) => Pool::Fetch,
@@ -133,7 +136,7 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
 
 /// Slot usage from one run's perspective.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SlotFacts {
+pub struct SlotUsage {
     /// The pool that the run needs.
     pub pool: Pool,
     /// The number of slots held by other runs.
@@ -146,12 +149,12 @@ pub struct SlotFacts {
 
 /// The daemon's in-memory slot allocator. After a restart, running executions must be registered first.
 #[derive(Debug, Clone)]
-pub struct Slots(BTreeMap<Pool, Line>);
+pub struct Slots(BTreeMap<Pool, PoolState>);
 
 impl Slots {
     /// Creates an allocator with all slots free.
     pub fn new(limits: SlotLimits) -> Self {
-        Self(Pool::ALL.into_iter().map(|pool| (pool, Line::new(limits.of(pool)))).collect())
+        Self(Pool::ALL.into_iter().map(|pool| (pool, PoolState::new(limits.of(pool)))).collect())
     }
 
     /// Replaces a workspace's demands, and returns the workspaces whose runs received a slot (see [`Slots::granted`]).
@@ -190,7 +193,7 @@ impl Slots {
 
     /// Whether an apply is waiting for a slot.
     pub fn apply_waits(&self) -> bool {
-        self.0.get(&Pool::Terraform).is_some_and(Line::apply_waits)
+        self.0.get(&Pool::Terraform).is_some_and(PoolState::apply_waits)
     }
 
     /// Lets applies use the slot of a run that is still downloading. The run must not plan until [`Slots::reclaim`] succeeds.
@@ -211,14 +214,14 @@ impl Slots {
     }
 
     /// Returns the usage of the pool that `run` needs, defaulting to the Terraform pool.
-    pub fn beside(&self, run: RunId) -> SlotFacts {
+    pub fn usage_for(&self, run: RunId) -> SlotUsage {
         let needed = self
             .0
             .iter()
             .find(|(_, line)| line.runs.get(&run).is_some_and(|(_, place)| !line.is_paused(place)));
         match needed.or_else(|| self.0.get_key_value(&Pool::Terraform)) {
-            Some((pool, line)) => line.beside(run, *pool),
-            None => SlotFacts { pool: Pool::Terraform, held: 0, limit: 0, waits: false },
+            Some((pool, line)) => line.usage_for(run, *pool),
+            None => SlotUsage { pool: Pool::Terraform, held: 0, limit: 0, waits: false },
         }
     }
 
@@ -229,20 +232,20 @@ impl Slots {
 
     /// The number of runs waiting for a slot.
     pub fn waiting(&self) -> usize {
-        self.0.values().map(Line::waiting).sum()
+        self.0.values().map(PoolState::waiting).sum()
     }
 }
 
 /// One pool's slots and wait queue.
 #[derive(Debug, Clone)]
-struct Line {
+struct PoolState {
     limit: usize,
     /// The slot holders, and whether each is executing.
     held: HashMap<RunId, bool>,
     /// Holders whose slot an apply may use.
     lent: HashSet<RunId>,
-    line: BTreeMap<Place, RunId>,
-    runs: HashMap<RunId, (WorkspaceId, Place)>,
+    queue: BTreeMap<QueuePosition, RunId>,
+    runs: HashMap<RunId, (WorkspaceId, QueuePosition)>,
     workspaces: HashMap<WorkspaceId, Vec<RunId>>,
     arrivals: u64,
     /// Runs of this urgency or a lower one get no slot. Otherwise a wide push would check out every run long before its plan.
@@ -250,15 +253,15 @@ struct Line {
 }
 
 /// A queue position, ordered by urgency and then arrival.
-type Place = (Urgency, u64);
+type QueuePosition = (Urgency, u64);
 
-impl Line {
+impl PoolState {
     fn new(limit: usize) -> Self {
         Self {
             limit,
             held: HashMap::new(),
             lent: HashSet::new(),
-            line: BTreeMap::new(),
+            queue: BTreeMap::new(),
             runs: HashMap::new(),
             workspaces: HashMap::new(),
             arrivals: 0,
@@ -272,12 +275,12 @@ impl Line {
                 self.held.remove(&gone);
                 self.lent.remove(&gone);
                 if let Some((_, place)) = self.runs.remove(&gone) {
-                    self.line.remove(&place);
+                    self.queue.remove(&place);
                 }
             }
         }
         for demand in demands {
-            self.take(workspace, demand);
+            self.register(workspace, demand);
         }
         if !demands.is_empty() {
             self.workspaces.insert(workspace, demands.iter().map(|demand| demand.run).collect());
@@ -285,12 +288,12 @@ impl Line {
         self.grant()
     }
 
-    fn take(&mut self, workspace: WorkspaceId, demand: &Demand) {
+    fn register(&mut self, workspace: WorkspaceId, demand: &Demand) {
         let place = match self.runs.get(&demand.run) {
             Some((_, place)) if place.0 == demand.urgency => *place,
             other => {
                 if let Some((_, old)) = other {
-                    self.line.remove(old);
+                    self.queue.remove(old);
                 }
                 self.lent.remove(&demand.run);
                 self.arrivals += 1;
@@ -300,12 +303,12 @@ impl Line {
         self.runs.insert(demand.run, (workspace, place));
         if demand.executing {
             // Running executions keep their slots even if the daemon restarted with a lower limit.
-            self.line.remove(&place);
+            self.queue.remove(&place);
             self.held.insert(demand.run, true);
         } else if let Some(executing) = self.held.get_mut(&demand.run) {
             *executing = false;
         } else {
-            self.line.insert(place, demand.run);
+            self.queue.insert(place, demand.run);
         }
     }
 
@@ -316,11 +319,11 @@ impl Line {
 
     /// Returns the urgency from which automatic runs have at least `limit` other runs queued ahead of them.
     fn backlog(&self) -> Option<Urgency> {
-        self.line.keys().nth(self.limit).map(|(urgency, _)| Urgency::AutomaticPlan.max(*urgency))
+        self.queue.keys().nth(self.limit).map(|(urgency, _)| Urgency::AutomaticPlan.max(*urgency))
     }
 
-    fn is_paused(&self, place: &Place) -> bool {
-        self.paused_from.is_some_and(|from| place.0 >= from) && self.line.contains_key(place)
+    fn is_paused(&self, place: &QueuePosition) -> bool {
+        self.paused_from.is_some_and(|from| place.0 >= from) && self.queue.contains_key(place)
     }
 
     fn in_use(&self) -> usize {
@@ -328,17 +331,17 @@ impl Line {
     }
 
     fn apply_waits(&self) -> bool {
-        self.line.first_key_value().is_some_and(|((urgency, _), _)| *urgency == Urgency::Apply)
+        self.queue.first_key_value().is_some_and(|((urgency, _), _)| *urgency == Urgency::Apply)
     }
 
     /// Grants free slots to the runs at the front of the queue.
     fn grant(&mut self) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
         while self.held.len() < self.limit || self.apply_waits() && self.in_use() < self.limit {
-            if self.line.keys().next().is_some_and(|place| self.is_paused(place)) {
+            if self.queue.keys().next().is_some_and(|place| self.is_paused(place)) {
                 break;
             }
-            let Some((_, run)) = self.line.pop_first() else { break };
+            let Some((_, run)) = self.queue.pop_first() else { break };
             self.held.insert(run, false);
             granted.extend(self.runs.get(&run).map(|(workspace, _)| *workspace));
         }
@@ -350,10 +353,10 @@ impl Line {
         runs.iter().filter(|run| self.held.get(run) == Some(&false)).copied().collect()
     }
 
-    fn beside(&self, run: RunId, pool: Pool) -> SlotFacts {
+    fn usage_for(&self, run: RunId, pool: Pool) -> SlotUsage {
         let own = self.held.contains_key(&run);
         let waits = !own && self.runs.contains_key(&run);
-        SlotFacts { pool, held: self.held.len() - usize::from(own), limit: self.limit, waits }
+        SlotUsage { pool, held: self.held.len() - usize::from(own), limit: self.limit, waits }
     }
 
     fn held(&self) -> usize {
@@ -361,7 +364,7 @@ impl Line {
     }
 
     fn waiting(&self) -> usize {
-        self.line.len()
+        self.queue.len()
     }
 }
 
@@ -377,22 +380,26 @@ mod tests {
     }
 
     /// Each run of these tests has a workspace of its own.
-    fn home(n: u8) -> WorkspaceId {
+    fn workspace_id(n: u8) -> WorkspaceId {
         WorkspaceId::from_entropy([n; 16])
     }
 
-    fn wants(slots: &mut Line, n: u8, urgency: Urgency) -> bool {
-        slots.set(home(n), &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }]);
-        slots.granted(home(n)) == [run(n)]
+    fn request_slot(slots: &mut PoolState, n: u8, urgency: Urgency) -> bool {
+        slots.set(
+            workspace_id(n),
+            &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }],
+        );
+        slots.granted(workspace_id(n)) == [run(n)]
     }
 
-    fn executes(slots: &mut Line, n: u8, urgency: Urgency) {
-        slots.set(home(n), &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: true }]);
+    fn mark_executing(slots: &mut PoolState, n: u8, urgency: Urgency) {
+        slots
+            .set(workspace_id(n), &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: true }]);
     }
 
     /// Releases run `n`'s slot, and returns the workspaces that received one.
-    fn ends(slots: &mut Line, n: u8) -> Vec<WorkspaceId> {
-        slots.set(home(n), &[]).into_iter().collect()
+    fn release_slot(slots: &mut PoolState, n: u8) -> Vec<WorkspaceId> {
+        slots.set(workspace_id(n), &[]).into_iter().collect()
     }
 
     #[test]
@@ -407,7 +414,7 @@ mod tests {
         }
         assert!(demand(4, Pool::Fetch, Urgency::AutomaticPlan).is_empty());
         assert!(demand(5, Pool::Fetch, Urgency::PlanOnly).contains(&id(5)));
-        assert_eq!(slots.beside(run(4)).pool, Pool::Terraform);
+        assert_eq!(slots.usage_for(run(4)).pool, Pool::Terraform);
         assert!(slots.set(id(5), &[]).is_empty());
         assert_eq!(slots.set(id(1), &[]), [id(2), id(4)].into());
     }
@@ -417,7 +424,7 @@ mod tests {
         let entry = |number, beside, priority| Entry {
             run: run(number),
             state: State::Pending,
-            beside,
+            bypasses_queue: beside,
             fetch: Fetch::None,
             on_agent: false,
             priority,
@@ -435,93 +442,93 @@ mod tests {
     fn lent_slot_serves_only_applies() {
         let mut slots = Slots::new(SlotLimits::all(1));
         let needs = |n, urgency| [Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }];
-        slots.set(home(1), &needs(1, Urgency::Plan));
-        slots.set(home(2), &needs(2, Urgency::Plan));
+        slots.set(workspace_id(1), &needs(1, Urgency::Plan));
+        slots.set(workspace_id(2), &needs(2, Urgency::Plan));
         assert!(!slots.apply_waits());
-        slots.set(home(3), &needs(3, Urgency::Apply));
+        slots.set(workspace_id(3), &needs(3, Urgency::Apply));
         assert!(slots.apply_waits());
         slots.lend(run(1));
         assert!(slots.has(run(3), Pool::Terraform) && !slots.reclaim(run(1)));
-        slots.set(home(3), &[]);
+        slots.set(workspace_id(3), &[]);
         assert!(!slots.has(run(2), Pool::Terraform) && slots.reclaim(run(1)));
-        slots.set(home(4), &needs(4, Urgency::Apply));
+        slots.set(workspace_id(4), &needs(4, Urgency::Apply));
         assert!(!slots.has(run(4), Pool::Terraform));
     }
 
     #[test]
     fn no_more_executions_than_slots() {
-        let mut slots = Line::new(2);
-        assert!(wants(&mut slots, 1, Urgency::Plan));
-        assert!(wants(&mut slots, 2, Urgency::Plan));
-        assert!(!wants(&mut slots, 3, Urgency::Plan));
-        assert!(wants(&mut slots, 1, Urgency::Plan), "asking twice takes no second slot");
+        let mut slots = PoolState::new(2);
+        assert!(request_slot(&mut slots, 1, Urgency::Plan));
+        assert!(request_slot(&mut slots, 2, Urgency::Plan));
+        assert!(!request_slot(&mut slots, 3, Urgency::Plan));
+        assert!(request_slot(&mut slots, 1, Urgency::Plan), "asking twice takes no second slot");
         assert_eq!((slots.held(), slots.waiting()), (2, 1));
-        let beside = |n| slots.beside(run(n), Pool::Terraform);
-        assert_eq!(beside(3), SlotFacts { pool: Pool::Terraform, held: 2, limit: 2, waits: true });
-        let own = SlotFacts { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
+        let beside = |n| slots.usage_for(run(n), Pool::Terraform);
+        assert_eq!(beside(3), SlotUsage { pool: Pool::Terraform, held: 2, limit: 2, waits: true });
+        let own = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
         assert_eq!(beside(1), own, "its own is in nobody's way");
     }
 
     #[test]
     fn applies_precede_plans_and_speculative_plans() {
-        let mut slots = Line::new(1);
-        assert!(wants(&mut slots, 1, Urgency::Plan));
-        assert!(!wants(&mut slots, 2, Urgency::PlanOnly));
-        assert!(!wants(&mut slots, 3, Urgency::Plan));
-        assert!(!wants(&mut slots, 4, Urgency::Apply));
-        assert_eq!(ends(&mut slots, 1), [home(4)]);
-        assert_eq!(ends(&mut slots, 4), [home(3)]);
-        assert_eq!(ends(&mut slots, 3), [home(2)]);
+        let mut slots = PoolState::new(1);
+        assert!(request_slot(&mut slots, 1, Urgency::Plan));
+        assert!(!request_slot(&mut slots, 2, Urgency::PlanOnly));
+        assert!(!request_slot(&mut slots, 3, Urgency::Plan));
+        assert!(!request_slot(&mut slots, 4, Urgency::Apply));
+        assert_eq!(release_slot(&mut slots, 1), [workspace_id(4)]);
+        assert_eq!(release_slot(&mut slots, 4), [workspace_id(3)]);
+        assert_eq!(release_slot(&mut slots, 3), [workspace_id(2)]);
     }
 
     #[test]
     fn equal_urgency_is_fifo() {
-        let mut slots = Line::new(1);
-        assert!(wants(&mut slots, 1, Urgency::Plan));
+        let mut slots = PoolState::new(1);
+        assert!(request_slot(&mut slots, 1, Urgency::Plan));
         for n in 2..5 {
-            assert!(!wants(&mut slots, n, Urgency::Plan));
+            assert!(!request_slot(&mut slots, n, Urgency::Plan));
         }
-        assert!(!wants(&mut slots, 2, Urgency::Plan), "asking again keeps the place");
-        assert_eq!(ends(&mut slots, 1), [home(2)]);
+        assert!(!request_slot(&mut slots, 2, Urgency::Plan), "asking again keeps the place");
+        assert_eq!(release_slot(&mut slots, 1), [workspace_id(2)]);
     }
 
     #[test]
     fn withdrawn_demand_leaves_queue() {
-        let mut slots = Line::new(1);
+        let mut slots = PoolState::new(1);
         for n in 1..4 {
-            wants(&mut slots, n, Urgency::Plan);
+            request_slot(&mut slots, n, Urgency::Plan);
         }
-        assert_eq!(ends(&mut slots, 2), []);
-        assert_eq!(ends(&mut slots, 1), [home(3)]);
+        assert_eq!(release_slot(&mut slots, 2), []);
+        assert_eq!(release_slot(&mut slots, 1), [workspace_id(3)]);
         assert_eq!(slots.waiting(), 0);
     }
 
     #[test]
     fn running_executions_may_exceed_limit() {
-        let mut slots = Line::new(1);
-        executes(&mut slots, 1, Urgency::Apply);
-        executes(&mut slots, 2, Urgency::Apply);
-        assert!(!wants(&mut slots, 3, Urgency::Plan));
-        assert_eq!(ends(&mut slots, 1), [], "still one too many");
-        assert_eq!(ends(&mut slots, 2), [home(3)]);
+        let mut slots = PoolState::new(1);
+        mark_executing(&mut slots, 1, Urgency::Apply);
+        mark_executing(&mut slots, 2, Urgency::Apply);
+        assert!(!request_slot(&mut slots, 3, Urgency::Plan));
+        assert_eq!(release_slot(&mut slots, 1), [], "still one too many");
+        assert_eq!(release_slot(&mut slots, 2), [workspace_id(3)]);
     }
 
     #[test]
     fn run_keeps_slot_from_plan_to_apply() {
-        let mut slots = Line::new(1);
-        executes(&mut slots, 1, Urgency::Plan);
-        assert!(!wants(&mut slots, 2, Urgency::Apply));
-        assert!(wants(&mut slots, 1, Urgency::Apply), "it had one, and was never out of it");
+        let mut slots = PoolState::new(1);
+        mark_executing(&mut slots, 1, Urgency::Plan);
+        assert!(!request_slot(&mut slots, 2, Urgency::Apply));
+        assert!(request_slot(&mut slots, 1, Urgency::Apply), "it had one, and was never out of it");
         assert_eq!(slots.waiting(), 1);
     }
 
     #[test]
     fn raising_limit_grants_waiting_runs() {
-        let mut slots = Line::new(1);
+        let mut slots = PoolState::new(1);
         for n in 1..4 {
-            wants(&mut slots, n, Urgency::Plan);
+            request_slot(&mut slots, n, Urgency::Plan);
         }
-        assert_eq!(Vec::from_iter(slots.set_limit(3)), [home(2), home(3)]);
+        assert_eq!(Vec::from_iter(slots.set_limit(3)), [workspace_id(2), workspace_id(3)]);
         assert_eq!(Vec::from_iter(slots.set_limit(0)), [], "what has one keeps it");
         assert_eq!(slots.held(), 3);
     }
@@ -555,15 +562,21 @@ mod tests {
             (State::Applied, false, Fetch::None, None),
         ];
         for (state, beside, fetch, expected) in table {
-            let entry =
-                Entry { run: run(1), state, beside, fetch, on_agent: false, priority: Default::default() };
+            let entry = Entry {
+                run: run(1),
+                state,
+                bypasses_queue: beside,
+                fetch,
+                on_agent: false,
+                priority: Default::default(),
+            };
             let needed = demands(&[entry], &[]).first().map(|d| (d.pool, d.urgency, d.executing));
             assert_eq!(needed, expected, "{state:?} {fetch:?}");
         }
         let pending = Entry {
             run: run(1),
             state: State::Pending,
-            beside: false,
+            bypasses_queue: false,
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
@@ -578,19 +591,19 @@ mod tests {
         let demand = |n, pool| Demand { run: run(n), pool, urgency: Urgency::Plan, executing: false };
         for pool in Pool::ALL {
             let n = pool as u8;
-            slots.set(home(n), &[demand(n, pool)]);
+            slots.set(workspace_id(n), &[demand(n, pool)]);
             assert!(slots.has(run(n), pool), "{pool:?}");
         }
-        slots.set(home(9), &[demand(9, Pool::Fetch)]);
-        assert!(slots.beside(run(9)).waits);
+        slots.set(workspace_id(9), &[demand(9, Pool::Fetch)]);
+        assert!(slots.usage_for(run(9)).waits);
         // A run that moves to another pool frees its slot.
         let fetching = Pool::Fetch as u8;
         assert_eq!(
-            Vec::from_iter(slots.set(home(fetching), &[demand(fetching, Pool::Terraform)])),
-            [home(9)]
+            Vec::from_iter(slots.set(workspace_id(fetching), &[demand(fetching, Pool::Terraform)])),
+            [workspace_id(9)]
         );
-        assert!(slots.has(run(9), Pool::Fetch) && slots.beside(run(fetching)).waits);
-        assert_eq!(slots.beside(run(fetching)).pool, Pool::Terraform);
+        assert!(slots.has(run(9), Pool::Fetch) && slots.usage_for(run(fetching)).waits);
+        assert_eq!(slots.usage_for(run(fetching)).pool, Pool::Terraform);
     }
 
     proptest! {
@@ -601,21 +614,21 @@ mod tests {
             limit in 0_usize..4,
             said in prop::collection::vec((0_u8..6, prop::option::of((0_u8..3, any::<bool>()))), 0..60),
         ) {
-            let mut slots = Line::new(limit);
+            let mut slots = PoolState::new(limit);
             let mut now: BTreeMap<u8, Demand> = BTreeMap::new();
             for (n, demand) in said {
                 let before = slots.held() + usize::from(demand.is_some_and(|(_, executing)| executing));
                 match demand {
-                    None => { now.remove(&n); slots.set(home(n), &[]); }
+                    None => { now.remove(&n); slots.set(workspace_id(n), &[]); }
                     Some((urgency, executing)) => {
                         let urgency = [Urgency::Apply, Urgency::Plan, Urgency::PlanOnly][usize::from(urgency)];
                         let demand = Demand { run: run(n), pool: Pool::Terraform, urgency, executing };
                         now.insert(n, demand);
-                        slots.set(home(n), &[demand]);
+                        slots.set(workspace_id(n), &[demand]);
                     }
                 }
                 let executing = now.values().filter(|demand| demand.executing).count();
-                let granted: usize = now.keys().map(|n| slots.granted(home(*n)).len()).sum();
+                let granted: usize = now.keys().map(|n| slots.granted(workspace_id(*n)).len()).sum();
                 prop_assert_eq!(slots.held(), executing + granted);
                 prop_assert!(slots.held() <= limit || slots.held() <= before, "given beyond the limit");
                 prop_assert_eq!(slots.held() + slots.waiting(), now.len());

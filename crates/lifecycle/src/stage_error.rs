@@ -9,26 +9,26 @@ use std::path::Path;
 pub enum StageError {
     /// A permanent error: the stage has failed.
     #[error("{0}")]
-    Impossible(String),
+    Permanent(String),
     /// A transient error: the attempt is repeated.
     #[error("{0}")]
-    NotNow(String),
+    Transient(String),
 }
 
 impl StageError {
-    /// A failed file operation. [`files::can_pass`] decides whether it is transient.
+    /// A failed file operation. [`files::is_transient`] decides whether it is transient.
     pub fn file(what: &str, path: &Path, error: &io::Error) -> Self {
         let words = format!("can't {what} {}: {error}", path.display());
-        if files::can_pass(error) { Self::NotNow(words) } else { Self::Impossible(words) }
+        if files::is_transient(error) { Self::Transient(words) } else { Self::Permanent(words) }
     }
 
     /// Whether repeating the attempt may help.
     pub const fn is_transient(&self) -> bool {
-        matches!(self, Self::NotNow(_))
+        matches!(self, Self::Transient(_))
     }
 
     /// Wraps the join error of a background task as a transient error.
-    pub fn broken_off(error: &impl Display) -> Self {
-        Self::NotNow(error.to_string())
+    pub fn from_join_error(error: &impl Display) -> Self {
+        Self::Transient(error.to_string())
     }
 }

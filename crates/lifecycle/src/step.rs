@@ -100,11 +100,11 @@ impl fmt::Display for Rule {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Due {
     /// Wait for earlier runs, a lock or a slot. The workspace actor handles this.
-    Turn,
+    WaitInQueue,
     /// Launch the stage, forward any cancel request, and record the outcome.
     Execute(Stage, Execution),
     /// Call the run tasks, and record their results.
-    AskOthers(TaskStage),
+    RunTasks(TaskStage),
     /// Record [`Event::AutoApply`].
     AutoApply,
     /// Clean up after the finished run.
@@ -183,11 +183,13 @@ impl Illegal {
 /// irrelevant.
 pub const fn due(state: State, facts: Facts) -> Option<Due> {
     match state {
-        State::Pending | State::Planning(Work::Queued) | State::Applying(Work::Queued) => Some(Due::Turn),
-        State::Planning(Work::Executing(wish)) => Some(Due::Execute(Stage::Plan, wish)),
-        State::PolicyCheck(wish) => Some(Due::Execute(Stage::PolicyCheck, wish)),
-        State::Applying(Work::Executing(wish)) => Some(Due::Execute(Stage::Apply, wish)),
-        State::Tasks(stage) => Some(Due::AskOthers(stage)),
+        State::Pending | State::Planning(Work::Queued) | State::Applying(Work::Queued) => {
+            Some(Due::WaitInQueue)
+        }
+        State::Planning(Work::Executing(requested)) => Some(Due::Execute(Stage::Plan, requested)),
+        State::PolicyCheck(requested) => Some(Due::Execute(Stage::PolicyCheck, requested)),
+        State::Applying(Work::Executing(requested)) => Some(Due::Execute(Stage::Apply, requested)),
+        State::Tasks(stage) => Some(Due::RunTasks(stage)),
         State::PolicyChecked if facts.can_be_auto_applied() => Some(Due::AutoApply),
         State::NeedsConfirmation | State::PolicyOverride | State::PolicyChecked | State::PlannedAndSaved => {
             None

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use crate::consent::Withheld;
 use crate::id::RunId;
 use crate::queue::{Entry, holder, startable};
-use crate::slots::{Pool, SlotFacts};
+use crate::slots::{Pool, SlotUsage};
 use crate::{Stage, State, Work};
 
 /// A workspace's lock.
@@ -27,7 +27,7 @@ pub struct LowSpace {
     /// The free space, in bytes.
     pub free: u64,
     /// The required free space, in bytes.
-    pub least: u64,
+    pub required: u64,
 }
 
 /// A fault that keeps a run from making progress.
@@ -54,7 +54,7 @@ pub enum WaitsFor<'a> {
     /// The run is next, but disk space is low.
     Space(LowSpace),
     /// The run is next, but all slots are in use.
-    Slot(SlotFacts),
+    Slot(SlotUsage),
     /// The plan needs confirmation, regardless of auto-apply settings.
     Review(Withheld),
     /// A machine has a fault.
@@ -75,7 +75,7 @@ pub fn waits_for<'a>(
     entries: &[Entry],
     run: RunId,
     lock: Option<LockFacts<'a>>,
-    slots: SlotFacts,
+    slots: SlotUsage,
     space: Option<LowSpace>,
 ) -> Option<WaitsFor<'a>> {
     let entry = entries.iter().find(|entry| entry.run == run)?;
@@ -94,7 +94,7 @@ pub fn waits_for<'a>(
                 return Some(WaitsFor::Lock(lock));
             }
             let first = |e: &&Entry| {
-                holds.map_or(!e.beside && !e.state.is_final() && e.run != run, |holds| e.run == holds)
+                holds.map_or(!e.bypasses_queue && !e.state.is_final() && e.run != run, |holds| e.run == holds)
             };
             entries.iter().find(first).map(|first| WaitsFor::Run { run: first.run, state: first.state })
         }
@@ -117,13 +117,13 @@ impl fmt::Display for WaitsFor<'_> {
                 write!(f, "an override of the failed policies of {run}")
             }
             Self::Run { run, state } => write!(f, "{run} to end ({})", state.name()),
-            Self::Space(LowSpace { free, least }) => {
+            Self::Space(LowSpace { free, required: min }) => {
                 let mib = |bytes: u64| bytes >> 20;
                 write!(
                     f,
                     "free space: {} MiB are left, and {} MiB are required (min_free_space)",
                     mib(free),
-                    mib(least)
+                    mib(min)
                 )
             }
             Self::Recovery(Stall { machine, cause }) => write!(f, "{machine}: {cause}"),
@@ -132,7 +132,7 @@ impl fmt::Display for WaitsFor<'_> {
                 write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
             }
             Self::Agent { pool, .. } => write!(f, "an agent in pool {pool}"),
-            Self::Slot(SlotFacts { pool, held, limit, .. }) => {
+            Self::Slot(SlotUsage { pool, held, limit, .. }) => {
                 let what = match pool {
                     Pool::Terraform | Pool::Agent => "a free execution slot",
                     Pool::Fetch => "a free slot to fetch its configuration",
@@ -150,8 +150,8 @@ mod tests {
     use crate::Execution;
     use crate::queue::Fetch;
 
-    const FREE: SlotFacts = SlotFacts { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
-    const FULL: SlotFacts = SlotFacts { held: 2, ..FREE };
+    const FREE: SlotUsage = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
+    const FULL: SlotUsage = SlotUsage { held: 2, ..FREE };
     const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 
     fn id(n: u8) -> RunId {
@@ -163,11 +163,11 @@ mod tests {
     }
 
     /// Returns the wait reason of the last run in `states`.
-    fn words(states: &[State], lock: Option<LockFacts<'_>>, slots: SlotFacts) -> Option<String> {
+    fn wait_reason(states: &[State], lock: Option<LockFacts<'_>>, slots: SlotUsage) -> Option<String> {
         let entry = |(n, state): (u8, &State)| Entry {
             run: id(n),
             state: *state,
-            beside: false,
+            bypasses_queue: false,
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
@@ -198,19 +198,19 @@ mod tests {
             (&[State::Applied], None, None),
         ];
         for (states, lock, expected) in table {
-            assert_eq!(words(states, lock, FULL), expected, "{states:?} {lock:?}");
+            assert_eq!(wait_reason(states, lock, FULL), expected, "{states:?} {lock:?}");
         }
     }
 
     #[test]
     fn startable_run_has_no_blocker() {
-        assert_eq!(words(&[State::Pending], None, FREE), None);
-        assert_eq!(words(&[State::Planning(Work::Queued)], None, FREE), None);
+        assert_eq!(wait_reason(&[State::Pending], None, FREE), None);
+        assert_eq!(wait_reason(&[State::Planning(Work::Queued)], None, FREE), None);
     }
 
     #[test]
     fn wait_reason_names_slot_pool() {
-        let line = |pool| SlotFacts { pool, waits: true, ..FULL };
+        let line = |pool| SlotUsage { pool, waits: true, ..FULL };
         let checking = State::PolicyCheck(Execution::Running);
         let table = [
             (PLANNING, Pool::Terraform, "a free execution slot: 2 of 2 are in use"),
@@ -222,9 +222,9 @@ mod tests {
             (checking, Pool::PolicyCheck, "a free slot for its policy check: 2 of 2 are in use"),
         ];
         for (state, pool, expected) in table {
-            assert_eq!(words(&[state], None, line(pool)).as_deref(), Some(expected));
+            assert_eq!(wait_reason(&[state], None, line(pool)).as_deref(), Some(expected));
         }
-        assert_eq!(words(&[checking], None, FULL), None, "it has one");
+        assert_eq!(wait_reason(&[checking], None, FULL), None, "it has one");
     }
 
     #[test]
@@ -233,7 +233,7 @@ mod tests {
             Entry {
                 run: id(1),
                 state: State::NeedsConfirmation,
-                beside: false,
+                bypasses_queue: false,
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
@@ -241,7 +241,7 @@ mod tests {
             Entry {
                 run: id(2),
                 state: State::Pending,
-                beside: true,
+                bypasses_queue: true,
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
@@ -260,7 +260,7 @@ mod tests {
                     Entry {
                         run: id(1),
                         state: first,
-                        beside: false,
+                        bypasses_queue: false,
                         fetch: Fetch::None,
                         on_agent: false,
                         priority: Default::default(),
@@ -268,7 +268,7 @@ mod tests {
                     Entry {
                         run: id(2),
                         state: State::Pending,
-                        beside: false,
+                        bypasses_queue: false,
                         fetch: Fetch::None,
                         on_agent: false,
                         priority: Default::default(),

@@ -23,7 +23,7 @@ pub struct Access {
 impl Mirror {
     /// Fetches all branches and tags. Finding the default branch costs another request.
     pub async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, Error> {
-        let _alone = self.writing.lock().await;
+        let _guard = self.writing.lock().await;
         if !self.is_damaged.load(Ordering::SeqCst) {
             let fetched = self.try_fetch(access, with_default_branch).await;
             if !fetched.as_ref().is_err_and(Error::shows_damage) {
@@ -100,7 +100,7 @@ impl Mirror {
 
     /// Fetches the commits of one ref, without storing the ref. Git keeps them for two weeks.
     pub async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), Error> {
-        let _alone = self.writing.lock().await;
+        let _guard = self.writing.lock().await;
         self.fetch_refs(access, &[reference]).await
     }
 
@@ -116,7 +116,7 @@ impl Mirror {
 
     /// Packs objects and removes old unreachable ones, if there are many.
     pub async fn compact(&self) -> Result<(), Error> {
-        let _alone = self.writing.lock().await;
+        let _guard = self.writing.lock().await;
         self.text(&["gc", "--auto", "--quiet"]).await.map(drop)
     }
 

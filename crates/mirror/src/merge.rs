@@ -33,7 +33,7 @@ impl Mirror {
 
     /// Git before 2.38 merges only in a work tree. This one is sparse, and includes no path.
     async fn merge_in_work_tree(&self, base: &str, head: &str) -> Result<Option<String>, Error> {
-        let _alone = self.writing.lock().await;
+        let _guard = self.writing.lock().await;
         let scratch = self.path().join("merge");
         remove(&scratch).await?;
         let (git_dir, work_tree) = (scratch.join("git"), scratch.join("tree"));

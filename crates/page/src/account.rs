@@ -20,26 +20,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::claims::{Claims, omits_groups};
 use crate::problem::{Problem, Result};
-use crate::session::{self, LASTS, Next, own};
+use crate::session::{self, Next, SESSION_TTL, safe_redirect};
 use crate::{Account, Provider, Site};
 
 /// The cookie that binds a sign-in to the browser that started it, which prevents login CSRF.
 const COOKIE: &str = "signalbox-account";
 /// How long a user has to authenticate with the provider.
-const PATIENCE: Duration = Duration::from_secs(600);
+const SIGN_IN_TIMEOUT: Duration = Duration::from_secs(600);
 /// The timeout for each request to the provider.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The state of a pending sign-in. It lives in a cookie, so anonymous requests use no server memory.
 #[derive(Serialize, Deserialize)]
-struct SetOut {
+struct PendingSignIn {
     state: String,
     nonce: Nonce,
     verifier: PkceCodeVerifier,
     next: String,
 }
 
-impl SetOut {
+impl PendingSignIn {
     fn to_cookie(&self) -> String {
         BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
@@ -54,7 +54,7 @@ impl SetOut {
 
 /// Builds the `Set-Cookie` value, with a lifetime of `time`.
 fn cookie(site: &Site, value: &str, time: Duration) -> String {
-    let only_encrypted = if site.is_encrypted() { "; Secure" } else { "" };
+    let only_encrypted = if site.is_https() { "; Secure" } else { "" };
     let time = time.as_secs();
     format!("{COOKIE}={value}; Path=/app/account; HttpOnly; SameSite=Lax; Max-Age={time}{only_encrypted}")
 }
@@ -108,11 +108,13 @@ impl<'c> AsyncHttpClient<'c> for Http {
 async fn discover(site: &Site, provider: Provider) -> Result<Oidc> {
     let http = Http::new()?;
     let issuer = IssuerUrl::new(provider.issuer).map_err(|error| failed(&error))?;
-    let metadata = match site.described().lately(&issuer) {
+    let metadata = match site.discovery_cache().get(&issuer) {
         Some(metadata) => metadata,
         None => {
             let asked = CoreProviderMetadata::discover_async(issuer, &http).await;
-            asked.inspect(|metadata| site.described().keep(metadata)).map_err(|error| failed(&error))?
+            asked
+                .inspect(|metadata| site.discovery_cache().insert(metadata))
+                .map_err(|error| failed(&error))?
         }
     };
     let back = RedirectUrl::new(site.address("app/account/back")).map_err(|error| failed(&error))?;
@@ -138,14 +140,14 @@ pub(crate) async fn begin(State(site): State<Site>, Query(Next { next }): Query<
     let scopes = std::iter::once("email".to_owned()).chain(provider.scopes);
     let request = request.add_scopes(scopes.map(Scope::new)).set_pkce_challenge(challenge);
     let (to, state, nonce) = request.url();
-    let out = SetOut { state: state.into_secret(), nonce, verifier, next };
-    let cookie = cookie(&site, &out.to_cookie(), PATIENCE);
+    let out = PendingSignIn { state: state.into_secret(), nonce, verifier, next };
+    let cookie = cookie(&site, &out.to_cookie(), SIGN_IN_TIMEOUT);
     Ok(([(header::SET_COOKIE, cookie)], Redirect::to(to.as_str())).into_response())
 }
 
 /// The query parameters of the provider's callback.
 #[derive(Deserialize)]
-pub(crate) struct Back {
+pub(crate) struct CallbackQuery {
     #[serde(default)]
     code: String,
     #[serde(default)]
@@ -155,13 +157,14 @@ pub(crate) struct Back {
 }
 
 /// Handles the provider's callback, and starts a session.
-pub(crate) async fn back(
+pub(crate) async fn callback(
     State(site): State<Site>,
-    Query(back): Query<Back>,
+    Query(back): Query<CallbackQuery>,
     headers: HeaderMap,
 ) -> Result<Response> {
     let late = "The sign-in expired, or started in another browser. Sign in again.";
-    let out = SetOut::of(&headers, &back.state).ok_or_else(|| Problem::new(StatusCode::BAD_REQUEST, late))?;
+    let out = PendingSignIn::of(&headers, &back.state)
+        .ok_or_else(|| Problem::new(StatusCode::BAD_REQUEST, late))?;
     if let Some(error) = back.error {
         let words = format!("The identity provider refused the sign-in: {}.", text::terminal::line(&error));
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
@@ -171,16 +174,16 @@ pub(crate) async fn back(
     let Claims { email, email_verified, groups } =
         Box::pin(claims(&client, &provider, back.code, out.verifier, &out.nonce)).await?;
     // An unverified email address does not prove identity.
-    let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trusts_addresses)) else {
+    let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trust_email)) else {
         let words = "The identity provider did not supply a verified email address.";
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
     };
     if groups.is_none() {
         tracing::warn!(claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
     }
-    let until = Timestamp::now().checked_add(LASTS).unwrap_or(Timestamp::MAX);
+    let until = Timestamp::now().checked_add(SESSION_TTL).unwrap_or(Timestamp::MAX);
     let account =
-        Account { issuer: provider.issuer, address: address.clone(), groups: groups.unwrap_or_default() };
+        Account { issuer: provider.issuer, email: address.clone(), groups: groups.unwrap_or_default() };
     let token = site.accounts().sign_in(account, until).await.map_err(|error| {
         tracing::error!(%error, "cannot store a sign-in");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "The sign-in could not be stored. Try again.")
@@ -194,7 +197,7 @@ pub(crate) async fn back(
     };
     let signed_in = session::set_cookie(&site, &token.id, &token.secret)?;
     let over = AppendHeaders([(header::SET_COOKIE, cookie(&site, "", Duration::ZERO))]);
-    Ok((signed_in, over, Redirect::to(own(&out.next))).into_response())
+    Ok((signed_in, over, Redirect::to(safe_redirect(&out.next))).into_response())
 }
 
 /// Exchanges the code, and returns the verified claims.

@@ -6,14 +6,14 @@ use axum::response::Html;
 use jiff::Timestamp;
 use wire::{AgentAttributes, AgentPoolStatus};
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 #[derive(Template)]
 #[template(path = "agents.html")]
 struct AgentsPage {
-    frame: Frame,
+    frame: Layout,
     pools: Vec<AgentPoolStatus>,
     now: Timestamp,
 }
@@ -24,7 +24,7 @@ impl AgentsPage {
     }
 }
 
-pub(crate) async fn show(visitor: Visitor, Path(organization): Path<String>) -> Result<Html<String>> {
+pub(crate) async fn show(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
     let pools = visitor.client.in_organization(&organization).agent_pools().await?;
-    page(&AgentsPage { frame: Frame::new(&visitor, &organization, "agents"), pools, now: Timestamp::now() })
+    page(&AgentsPage { frame: Layout::new(&visitor, &organization, "agents"), pools, now: Timestamp::now() })
 }

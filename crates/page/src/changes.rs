@@ -13,23 +13,23 @@ use review::{Action, StepKind};
 use serde::Deserialize;
 use wire::{ChangeReview, ChangeRun, ChangeSummary, SelectedRun};
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::graph::Graph;
-use crate::parts::Pages;
+use crate::parts::PageLinks;
 use crate::problem::{Problem, Result};
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 use crate::values::ValueRows;
 
-const PAGE: u32 = 25;
+const PAGE_SIZE: u32 = 25;
 /// A step with more values than this is collapsed.
 const OPEN_VALUES: usize = 12;
 
 #[derive(Template)]
 #[template(path = "change_list.html")]
 struct ListPage {
-    frame: Frame,
+    frame: Layout,
     changes: Vec<ChangeSummary>,
-    pages: Pages,
+    pages: PageLinks,
 }
 
 #[derive(Deserialize)]
@@ -39,24 +39,24 @@ pub(crate) struct ListQuery {
 }
 
 pub(crate) async fn list(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path(organization): Path<String>,
     Query(query): Query<ListQuery>,
 ) -> Result<Html<String>> {
     let number: u32 = query.page.parse().unwrap_or(1).max(1);
-    let found = visitor.client.in_organization(&organization).list_changes(number, PAGE).await?;
-    let pages = Pages {
+    let found = visitor.client.in_organization(&organization).list_changes(number, PAGE_SIZE).await?;
+    let pages = PageLinks {
         total: None,
         previous: (number > 1).then(|| format!("?page={}", number - 1)),
         next: found.has_more.then(|| format!("?page={}", number + 1)),
     };
-    page(&ListPage { frame: Frame::new(&visitor, &organization, "changes"), changes: found.changes, pages })
+    page(&ListPage { frame: Layout::new(&visitor, &organization, "changes"), changes: found.changes, pages })
 }
 
 #[derive(Template)]
 #[template(path = "change.html")]
 struct ChangePage<'a> {
-    frame: Frame,
+    frame: Layout,
     organization: &'a str,
     change: &'a ChangeReview,
     graph: Graph<'a>,
@@ -72,8 +72,8 @@ struct Notice {
 }
 
 impl<'a> ChangePage<'a> {
-    fn new(visitor: &Visitor, organization: &'a str, change: &'a ChangeReview) -> Self {
-        let (frame, graph) = (Frame::new(visitor, organization, "changes"), Graph::of(&change.runs));
+    fn new(visitor: &CurrentUser, organization: &'a str, change: &'a ChangeReview) -> Self {
+        let (frame, graph) = (Layout::new(visitor, organization, "changes"), Graph::of(&change.runs));
         Self { frame, organization, change, graph, with_plans: true, notices: Vec::new() }
     }
 
@@ -142,7 +142,7 @@ fn parse_field(field: &str) -> Option<SelectedRun> {
 }
 
 pub(crate) async fn show(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
 ) -> Result<Html<String>> {
     let change = visitor.client.in_organization(&organization).change(&id, true).await?;
@@ -150,7 +150,7 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn progress(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
 ) -> Result<Html<String>> {
     let change = visitor.client.in_organization(&organization).change(&id, false).await?;
@@ -158,7 +158,7 @@ pub(crate) async fn progress(
 }
 
 pub(crate) async fn decide(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<Html<String>> {

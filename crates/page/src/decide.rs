@@ -8,25 +8,25 @@ use wire::RunEventAttributes;
 
 use crate::problem::{Problem, Result};
 use crate::run;
-use crate::run_path::Place;
-use crate::session::Visitor;
+use crate::run_path::RunPath;
+use crate::session::CurrentUser;
 
 #[derive(Deserialize)]
-pub(crate) struct Said {
+pub(crate) struct CommentForm {
     #[serde(default)]
     comment: String,
     /// The newer commit that the page warned of.
     newer_commit: Option<String>,
 }
 
-impl Said {
+impl CommentForm {
     fn comment(&self) -> Option<&str> {
         Some(self.comment.trim()).filter(|comment| !comment.is_empty())
     }
 }
 
 #[derive(Deserialize)]
-pub(crate) struct OfAction {
+pub(crate) struct ActionPath {
     organization: String,
     workspace: String,
     run: String,
@@ -35,12 +35,12 @@ pub(crate) struct OfAction {
 
 /// Performs a run action, and redirects to the run. On a conflict, shows the last user action instead.
 pub(crate) async fn act(
-    visitor: Visitor,
-    Path(of): Path<OfAction>,
-    Form(said): Form<Said>,
+    visitor: CurrentUser,
+    Path(of): Path<ActionPath>,
+    Form(said): Form<CommentForm>,
 ) -> Result<Response> {
-    let OfAction { organization, workspace, run, action } = of;
-    let place = Place { organization, workspace, run };
+    let ActionPath { organization, workspace, run, action } = of;
+    let place = RunPath { organization, workspace, run };
     let (client, id, comment) = (&visitor.client, place.run.as_str(), said.comment());
     if action == "apply"
         && client
@@ -78,14 +78,18 @@ pub(crate) async fn act(
     }
 }
 
-async fn override_policies(visitor: &Visitor, run: &str, comment: Option<&str>) -> Result<(), ClientError> {
+async fn override_policies(
+    visitor: &CurrentUser,
+    run: &str,
+    comment: Option<&str>,
+) -> Result<(), ClientError> {
     let run = visitor.client.run(run).await?;
     let check = run.policy_check_id().unwrap_or_default();
     visitor.client.override_policy_check(check, comment).await.map(drop)
 }
 
 /// Retries the run as the signed-in user, and redirects to the new run.
-pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+pub(crate) async fn retry(visitor: CurrentUser, Path(place): Path<RunPath>) -> Result<Response> {
     let run = visitor.client.run(&place.run).await?;
     if run.workspace_name.as_ref() != Some(&place.workspace) {
         return Err(Problem::not_found(format!(
@@ -94,7 +98,7 @@ pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<
         )));
     }
     match visitor.client.retry_run(&run, &[], Vec::new()).await {
-        Ok(new) => Ok(Redirect::to(&Place { run: new.resource.id, ..place }.address()).into_response()),
+        Ok(new) => Ok(Redirect::to(&RunPath { run: new.resource.id, ..place }.address()).into_response()),
         Err(ClientError::Conflict(why) | ClientError::Invalid(why)) => {
             run::with_notice(&visitor, place, format!("The retry failed: {why}.")).await
         }
@@ -104,9 +108,9 @@ pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<
 
 /// Adds a comment to a run.
 pub(crate) async fn comment(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(said): Form<Said>,
+    visitor: CurrentUser,
+    Path(place): Path<RunPath>,
+    Form(said): Form<CommentForm>,
 ) -> Result<Redirect> {
     if let Some(comment) = said.comment() {
         visitor.client.comment_on_run(&place.run, comment).await?;

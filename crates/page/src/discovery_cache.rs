@@ -8,21 +8,21 @@ use openidconnect::IssuerUrl;
 use openidconnect::core::CoreProviderMetadata;
 
 /// How long the provider's discovery document is cached.
-const FRESH: Duration = Duration::from_secs(60);
+const DISCOVERY_TTL: Duration = Duration::from_secs(60);
 
 /// Caches the provider's discovery document.
 #[derive(Default)]
-pub(crate) struct Described(Mutex<Option<(Timestamp, CoreProviderMetadata)>>);
+pub(crate) struct DiscoveryCache(Mutex<Option<(Timestamp, CoreProviderMetadata)>>);
 
-impl Described {
-    pub(crate) fn lately(&self, issuer: &IssuerUrl) -> Option<CoreProviderMetadata> {
+impl DiscoveryCache {
+    pub(crate) fn get(&self, issuer: &IssuerUrl) -> Option<CoreProviderMetadata> {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (at, metadata) = known.as_ref()?;
-        let is_fresh = Timestamp::now().duration_since(*at).unsigned_abs() < FRESH;
+        let is_fresh = Timestamp::now().duration_since(*at).unsigned_abs() < DISCOVERY_TTL;
         (is_fresh && metadata.issuer() == issuer).then(|| metadata.clone())
     }
 
-    pub(crate) fn keep(&self, metadata: &CoreProviderMetadata) {
+    pub(crate) fn insert(&self, metadata: &CoreProviderMetadata) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some((Timestamp::now(), metadata.clone()));
     }
 }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use wire::Patch;
 
 use crate::bidi::neutralized;
-use crate::frame::Frame;
+use crate::frame::Layout;
 use crate::problem::{Problem, Result};
 
 /// The fields of a submitted form.
@@ -148,7 +148,7 @@ pub(crate) struct Deletion {
 #[derive(Template)]
 #[template(path = "form.html")]
 pub(crate) struct FormPage {
-    frame: Frame,
+    frame: Layout,
     title: String,
     /// The label and path of the page that the form was opened from.
     parent: (String, String),
@@ -162,7 +162,7 @@ pub(crate) struct FormPage {
 
 impl FormPage {
     pub(crate) fn new(
-        frame: Frame,
+        frame: Layout,
         title: impl Into<String>,
         parent: (String, String),
         fields: Vec<Field>,

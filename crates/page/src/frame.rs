@@ -7,10 +7,10 @@ use axum::response::{Html, Response};
 use crate::assets;
 use crate::bidi::neutralized;
 use crate::problem::{Problem, Result};
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 /// The data for the layout and its navigation bar.
-pub(crate) struct Frame {
+pub(crate) struct Layout {
     /// The signed-in user's name.
     pub(crate) user: String,
     /// The current organization, if any.
@@ -21,8 +21,8 @@ pub(crate) struct Frame {
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
 }
 
-impl Frame {
-    pub(crate) fn new(visitor: &Visitor, organization: &str, part: &'static str) -> Self {
+impl Layout {
+    pub(crate) fn new(visitor: &CurrentUser, organization: &str, part: &'static str) -> Self {
         Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
     }
 
@@ -39,8 +39,8 @@ pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
 }
 
 /// Builds the layout of a page outside any organization.
-pub(crate) fn frame_of(visitor: &Visitor, part: &'static str) -> Frame {
-    Frame {
+pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
+    Layout {
         user: visitor.name.clone(),
         organization: None,
         part,

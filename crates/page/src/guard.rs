@@ -26,13 +26,13 @@ const HEADERS: [(HeaderName, HeaderValue); 4] = [
 
 /// Validates the request's host, path and origin, and adds security headers to the response.
 pub(crate) async fn guard(State(site): State<Site>, request: Request, next: Next) -> Response {
-    let mut response = if !names_this_machine(&site, request.headers()) {
+    let mut response = if !is_allowed_host(&site, request.headers()) {
         let words = "This daemon listens on loopback, and does not accept that host name.";
         Problem::new(StatusCode::MISDIRECTED_REQUEST, words).into_response()
     } else if request.uri().path().contains('%') {
         // No valid name needs percent-encoding, and pages embed their path in links.
         Problem::not_found("There is no such page.").into_response()
-    } else if request.method() == Method::POST && !is_from_here(request.headers()) {
+    } else if request.method() == Method::POST && !is_same_origin(request.headers()) {
         Problem::new(StatusCode::FORBIDDEN, "The request came from another site, and was refused.")
             .into_response()
     } else {
@@ -48,7 +48,7 @@ pub(crate) async fn guard(State(site): State<Site>, request: Request, next: Next
 
 /// Whether a request is same-origin. Requests without origin headers pass, because only browsers send cookies
 /// implicitly.
-fn is_from_here(headers: &HeaderMap) -> bool {
+fn is_same_origin(headers: &HeaderMap) -> bool {
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     if let Some(site) = text(HeaderName::from_static("sec-fetch-site")) {
         return matches!(site, "same-origin" | "none");
@@ -60,7 +60,7 @@ fn is_from_here(headers: &HeaderMap) -> bool {
 }
 
 /// Prevents DNS rebinding: a daemon on loopback accepts only localhost names and IP addresses in `Host`.
-fn names_this_machine(site: &Site, headers: &HeaderMap) -> bool {
+fn is_allowed_host(site: &Site, headers: &HeaderMap) -> bool {
     if !site.is_on_loopback() {
         return true;
     }
@@ -84,7 +84,7 @@ mod tests {
             let pair = |(name, value): &(&'static str, &'static str)| {
                 (HeaderName::from_static(name), HeaderValue::from_static(value))
             };
-            is_from_here(&headers.iter().map(pair).collect())
+            is_same_origin(&headers.iter().map(pair).collect())
         };
         assert!(from(&[("sec-fetch-site", "same-origin")]));
         assert!(from(&[("sec-fetch-site", "none")]));

@@ -75,7 +75,7 @@ use axum::Router;
 use axum::routing::{get, post};
 use tower_http::compression::CompressionLayer;
 
-pub use site::{Account, Accounts, MadeToken, Provider, Site};
+pub use site::{Account, Accounts, Provider, SessionToken, Site};
 
 /// Builds the web UI's router, which the caller mounts alongside the API.
 pub fn router(site: Site) -> Router {
@@ -84,17 +84,17 @@ pub fn router(site: Site) -> Router {
     let router = Router::new();
     #[cfg(feature = "oidc")]
     let router =
-        router.route("/app/account", get(account::begin)).route("/app/account/back", get(account::back));
+        router.route("/app/account", get(account::begin)).route("/app/account/back", get(account::callback));
     router
         .route("/", get(workspaces::home))
         .route("/app", get(workspaces::home))
         .route("/app/sign-in", get(sign_in::form).post(sign_in::submit))
-        .route("/app/sign-in/{code}", get(sign_in::invited))
+        .route("/app/sign-in/{code}", get(sign_in::sign_in_with_link))
         .route("/app/sign-in-link", post(sign_in::link))
         .route("/app/sign-out", post(session::sign_out))
         .route("/app/settings/tokens", get(tokens::show).post(tokens::create))
         .route("/app/settings/tokens/{id}/delete", post(tokens::delete))
-        .route(wire::LOGIN.authz, get(login::ask).post(login::agree))
+        .route(wire::LOGIN.authz, get(login::consent_page).post(login::approve))
         .route(wire::LOGIN.token, post(login::exchange))
         .route("/app/events", get(live::changes))
         .route("/app/assets/{version}/{name}", get(frame::serve_asset))
@@ -118,7 +118,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/workspaces/{workspace}/force-unlock", post(lock::force_unlock))
         .route(RUN, get(run::show))
         // The run URL that Terraform prints.
-        .route("/app/{organization}/{workspace}/runs/{run}", get(run::as_terraform_prints_it))
+        .route("/app/{organization}/{workspace}/runs/{run}", get(run::redirect_cli_url))
         .route(&of_run("/changes/{list}/{place}"), get(resource_change::show))
         .route(&of_run("/logs/{stage}"), get(log::show))
         .route(&of_run("/logs/{stage}/raw"), get(log::raw))

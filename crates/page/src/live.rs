@@ -11,10 +11,10 @@ use client::Update;
 use futures::stream::{self, StreamExt as _};
 use serde::Deserialize;
 
-use crate::log::{OfLog, stage_of};
+use crate::log::{LogPath, stage_of};
 use crate::log_lines::{Lines, markup};
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 const LAST_EVENT_ID: &str = "last-event-id";
 /// Disables nginx's response buffering.
@@ -26,14 +26,14 @@ fn last_event_id(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Relays the API's change events that the user may see.
-pub(crate) async fn changes(visitor: Visitor, headers: HeaderMap) -> Result<Response> {
+pub(crate) async fn changes(visitor: CurrentUser, headers: HeaderMap) -> Result<Response> {
     let events = visitor.client.changes(last_event_id(&headers)).await?;
     let kind = [(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"))];
     Ok((UNBUFFERED, kind, Body::from_stream(events)).into_response())
 }
 
 #[derive(Deserialize)]
-pub(crate) struct From {
+pub(crate) struct OffsetQuery {
     /// The byte offset to stream from.
     #[serde(default)]
     from: u64,
@@ -41,9 +41,9 @@ pub(crate) struct From {
 
 /// Streams a log as `lines` events, followed by `end`. Each holds HTML, and the event ID is the next byte offset.
 pub(crate) async fn log(
-    visitor: Visitor,
-    Path(of): Path<OfLog>,
-    Query(From { from }): Query<From>,
+    visitor: CurrentUser,
+    Path(of): Path<LogPath>,
+    Query(OffsetQuery { from }): Query<OffsetQuery>,
     headers: HeaderMap,
 ) -> Result<impl IntoResponse> {
     let stage = stage_of(&of.stage)?;

@@ -6,19 +6,19 @@ use axum::response::Redirect;
 use serde::Deserialize;
 
 use crate::problem::{Problem, Result};
-use crate::session::Visitor;
-use crate::workspace_head::Place;
+use crate::session::CurrentUser;
+use crate::workspace_head::WorkspacePath;
 
 #[derive(Deserialize)]
-pub(crate) struct Locking {
+pub(crate) struct LockForm {
     #[serde(default)]
     reason: String,
 }
 
 pub(crate) async fn lock(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(locking): Form<Locking>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Form(locking): Form<LockForm>,
 ) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
@@ -27,21 +27,21 @@ pub(crate) async fn lock(
 }
 
 /// Releases the user's own lock or the daemon's, but never another user's.
-pub(crate) async fn unlock(visitor: Visitor, Path(place): Path<Place>) -> Result<Redirect> {
+pub(crate) async fn unlock(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     client.unlock_workspace(&client.workspace(&place.workspace).await?.id).await?;
     Ok(Redirect::to(&place.address()))
 }
 
 #[derive(Deserialize)]
-pub(crate) struct ShownLock {
+pub(crate) struct ForceUnlockForm {
     locked_at: jiff::Timestamp,
 }
 
 pub(crate) async fn force_unlock(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(shown): Form<ShownLock>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Form(shown): Form<ForceUnlockForm>,
 ) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;

@@ -5,23 +5,23 @@ use axum::body::Body;
 use axum::extract::{Path, Query};
 use axum::http::{HeaderValue, header};
 use axum::response::{Html, IntoResponse as _, Response};
-use client::{Client, ClientError, LogPlace, Stage};
+use client::{Client, ClientError, LogPosition, Stage};
 use futures::stream;
 use serde::Deserialize;
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::log_lines::{Line, Lines, markup};
 use crate::problem::{Problem, Result};
-use crate::run_path::Place;
-use crate::session::Visitor;
+use crate::run_path::RunPath;
+use crate::session::CurrentUser;
 
 /// The number of bytes shown at once, which is the API's chunk size.
-const PART: u64 = 64 * 1024;
+const CHUNK_BYTES: u64 = 64 * 1024;
 /// The maximum number of search results.
-const MOST_FOUND: usize = 500;
+const MAX_MATCHES: usize = 500;
 
 #[derive(Deserialize)]
-pub(crate) struct OfLog {
+pub(crate) struct LogPath {
     organization: String,
     workspace: String,
     pub(crate) run: String,
@@ -34,7 +34,7 @@ pub(crate) fn stage_of(name: &str) -> Result<Stage> {
 }
 
 /// An excerpt of a log.
-pub(crate) struct Part {
+pub(crate) struct Excerpt {
     pub(crate) lines: Vec<Line>,
     /// The byte offset of the first line.
     pub(crate) start: u64,
@@ -45,7 +45,7 @@ pub(crate) struct Part {
     pub(crate) complete: bool,
 }
 
-impl Part {
+impl Excerpt {
     /// Renders the lines as HTML.
     pub(crate) fn markup(&self) -> String {
         markup(&self.lines)
@@ -56,11 +56,11 @@ impl Part {
         client: &Client,
         run: &str,
         stage: Stage,
-        place: LogPlace,
+        place: LogPosition,
     ) -> Result<Self, ClientError> {
         let view = client.log_part(run, stage, place).await?;
         let (mut offset, mut bytes) = (view.chunk.offset, &*view.chunk.bytes);
-        if offset > 0 && !matches!(place, LogPlace::At(_)) {
+        if offset > 0 && !matches!(place, LogPosition::At(_)) {
             // Skip the partial first line.
             let cut = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
             (offset, bytes) = (offset + cut as u64, &bytes[cut..]);
@@ -82,10 +82,10 @@ impl Part {
 
     /// Reads the lines before `end`, which must be the start of a line.
     async fn before(client: &Client, run: &str, stage: Stage, end: u64) -> Result<Self, ClientError> {
-        let from = end.saturating_sub(PART);
-        let view = client.log_part(run, stage, LogPlace::At(from)).await?;
-        let most = usize::try_from(end - from).unwrap_or(usize::MAX);
-        let bytes = &view.chunk.bytes[..view.chunk.bytes.len().min(most)];
+        let from = end.saturating_sub(CHUNK_BYTES);
+        let view = client.log_part(run, stage, LogPosition::At(from)).await?;
+        let max = usize::try_from(end - from).unwrap_or(usize::MAX);
+        let bytes = &view.chunk.bytes[..view.chunk.bytes.len().min(max)];
         let cut =
             if from == 0 { 0 } else { bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1) };
         let mut lines = Lines::at(from + cut as u64);
@@ -104,17 +104,17 @@ impl Part {
 #[derive(Template)]
 #[template(path = "log.html")]
 struct LogPage {
-    frame: Frame,
-    place: Place,
+    frame: Layout,
+    place: RunPath,
     stage: Stage,
-    part: Part,
+    part: Excerpt,
     /// The search text; empty when not searching.
     find: String,
     is_cut: bool,
 }
 
 #[derive(Deserialize)]
-pub(crate) struct Wanted {
+pub(crate) struct LogQuery {
     at: Option<u64>,
     before: Option<u64>,
     #[serde(default)]
@@ -122,55 +122,57 @@ pub(crate) struct Wanted {
 }
 
 pub(crate) async fn show(
-    visitor: Visitor,
-    Path(of): Path<OfLog>,
-    Query(wanted): Query<Wanted>,
+    visitor: CurrentUser,
+    Path(of): Path<LogPath>,
+    Query(wanted): Query<LogQuery>,
 ) -> Result<Html<String>> {
     let stage = stage_of(&of.stage)?;
     let client = &visitor.client;
     let mut is_cut = false;
     let part = match wanted {
-        Wanted { ref find, .. } if !find.is_empty() => {
+        LogQuery { ref find, .. } if !find.is_empty() => {
             let found = find_lines(client, &of.run, stage, find).await?;
-            is_cut = found.lines.len() >= MOST_FOUND;
+            is_cut = found.lines.len() >= MAX_MATCHES;
             found
         }
-        Wanted { before: Some(end), .. } => Part::before(client, &of.run, stage, end).await?,
-        Wanted { at: Some(start), .. } => Part::read(client, &of.run, stage, LogPlace::At(start)).await?,
-        Wanted { .. } => Part::read(client, &of.run, stage, LogPlace::Last(PART)).await?,
+        LogQuery { before: Some(end), .. } => Excerpt::before(client, &of.run, stage, end).await?,
+        LogQuery { at: Some(start), .. } => {
+            Excerpt::read(client, &of.run, stage, LogPosition::At(start)).await?
+        }
+        LogQuery { .. } => Excerpt::read(client, &of.run, stage, LogPosition::Last(CHUNK_BYTES)).await?,
     };
-    let frame = Frame::new(&visitor, &of.organization, "workspaces");
-    let place = Place { organization: of.organization, workspace: of.workspace, run: of.run };
+    let frame = Layout::new(&visitor, &of.organization, "workspaces");
+    let place = RunPath { organization: of.organization, workspace: of.workspace, run: of.run };
     page(&LogPage { frame, place, stage, part, find: wanted.find, is_cut })
 }
 
 /// Returns the lines before an offset, as an HTML fragment for the script.
 pub(crate) async fn part(
-    visitor: Visitor,
-    Path(of): Path<OfLog>,
-    Query(wanted): Query<Wanted>,
+    visitor: CurrentUser,
+    Path(of): Path<LogPath>,
+    Query(wanted): Query<LogQuery>,
 ) -> Result<Html<String>> {
     let end = wanted.before.unwrap_or_default();
-    let part = Part::before(&visitor.client, &of.run, stage_of(&of.stage)?, end).await?;
+    let part = Excerpt::before(&visitor.client, &of.run, stage_of(&of.stage)?, end).await?;
     Ok(Html(part.markup()))
 }
 
 /// Finds the lines that contain `text`, ignoring case.
-async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Result<Part, ClientError> {
+async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Result<Excerpt, ClientError> {
     let wanted = text.to_lowercase();
     let mut lines = Lines::at(0);
     let mut found = Vec::new();
     let mut at = 0;
     loop {
-        let view = client.log_part(run, stage, LogPlace::At(at)).await?;
+        let view = client.log_part(run, stage, LogPosition::At(at)).await?;
         at += view.chunk.bytes.len() as u64;
         let is_end = view.chunk.bytes.is_empty() || at >= view.length;
         let new = lines.push(&view.chunk.bytes);
         let last = if is_end { lines.finish() } else { None };
-        found.extend(new.into_iter().chain(last).filter(|line| line.says(&wanted)));
-        if is_end || found.len() >= MOST_FOUND {
-            found.truncate(MOST_FOUND);
-            return Ok(Part {
+        found.extend(new.into_iter().chain(last).filter(|line| line.contains(&wanted)));
+        if is_end || found.len() >= MAX_MATCHES {
+            found.truncate(MAX_MATCHES);
+            return Ok(Excerpt {
                 lines: found,
                 start: 0,
                 end: at,
@@ -182,11 +184,11 @@ async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Res
 }
 
 /// Downloads the raw log.
-pub(crate) async fn raw(visitor: Visitor, Path(of): Path<OfLog>) -> Result<Response> {
+pub(crate) async fn raw(visitor: CurrentUser, Path(of): Path<LogPath>) -> Result<Response> {
     let stage = stage_of(&of.stage)?;
     // Read the first chunk before sending headers, so that an error gets the right status.
-    let first = visitor.client.log_part(&of.run, stage, LogPlace::At(0)).await?;
-    let name = format!("attachment; filename=\"{}-{stage}.log\"", first_word(&of.run));
+    let first = visitor.client.log_part(&of.run, stage, LogPosition::At(0)).await?;
+    let name = format!("attachment; filename=\"{}-{stage}.log\"", file_name_prefix(&of.run));
     let (client, run) = (visitor.client, of.run);
     let pieces = stream::try_unfold(Some(first), move |part| {
         let (client, run) = (client.clone(), run.clone());
@@ -194,7 +196,7 @@ pub(crate) async fn raw(visitor: Visitor, Path(of): Path<OfLog>) -> Result<Respo
             let Some(part) = part else { return Ok::<_, ClientError>(None) };
             let end = part.chunk.offset + part.chunk.bytes.len() as u64;
             let next = if end < part.length && !part.chunk.bytes.is_empty() {
-                Some(client.log_part(&run, stage, LogPlace::At(end)).await?)
+                Some(client.log_part(&run, stage, LogPosition::At(end)).await?)
             } else {
                 None
             };
@@ -212,6 +214,6 @@ pub(crate) async fn raw(visitor: Visitor, Path(of): Path<OfLog>) -> Result<Respo
 }
 
 /// Returns the prefix of `id` that is safe in a file name.
-fn first_word(id: &str) -> String {
+fn file_name_prefix(id: &str) -> String {
     id.chars().take_while(|char| char.is_ascii_alphanumeric() || *char == '-').collect()
 }

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use text::terminal::Filter;
 
 /// Longer lines are split.
-const LONGEST: usize = 64 * 1024;
+const MAX_LINE_BYTES: usize = 64 * 1024;
 
 /// Assembles lines from chunks that may be split at any byte.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(crate) struct Line {
 
 impl Line {
     /// Whether the line contains `text`, which must be lowercase.
-    pub(crate) fn says(&self, text: &str) -> bool {
+    pub(crate) fn contains(&self, text: &str) -> bool {
         self.plain.contains(text)
     }
 
@@ -76,7 +76,7 @@ impl Lines {
         let mut lines = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.partial.extend_from_slice(piece);
-            if piece.ends_with(b"\n") || self.partial.len() >= LONGEST {
+            if piece.ends_with(b"\n") || self.partial.len() >= MAX_LINE_BYTES {
                 lines.push(self.line());
             }
         }
@@ -106,7 +106,7 @@ impl Lines {
             // The filter passes only SGR sequences.
             let (codes, rest) =
                 part.strip_prefix('[').and_then(|part| part.split_once('m')).unwrap_or(("", part));
-            self.style.switch(codes);
+            self.style.apply(codes);
             self.part(rest, &mut html);
         }
         html
@@ -158,7 +158,7 @@ impl Style {
     const NONE: Self = Self { bold: false, faint: false, italic: false, underlined: false, colour: None };
 
     /// Applies the parameters of an SGR sequence (`ESC [ … m`).
-    fn switch(&mut self, codes: &str) {
+    fn apply(&mut self, codes: &str) {
         let mut codes = codes.split([';', ':']).map(|code| code.parse::<u8>().unwrap_or(0));
         while let Some(code) = codes.next() {
             match code {
@@ -207,7 +207,7 @@ mod tests {
 
     use super::*;
 
-    fn shown(bytes: &[u8]) -> Vec<String> {
+    fn render(bytes: &[u8]) -> Vec<String> {
         let mut lines = Lines::at(0);
         let all = lines.push(bytes).into_iter().chain(lines.finish());
         all.map(|line| line.element()).collect()
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn colours_become_classes_across_lines() {
         assert_eq!(
-            shown(b"\x1b[1mPlan:\x1b[0m 1 to add\n\x1b[31mred\nstill\x1b[39m not"),
+            render(b"\x1b[1mPlan:\x1b[0m 1 to add\n\x1b[31mred\nstill\x1b[39m not"),
             [
                 "<p id=\"b0\"><i class=\"b\">Plan:</i> 1 to add</p>",
                 "<p id=\"b23\"><i class=\"c1\">red</i></p>",
@@ -224,7 +224,7 @@ mod tests {
             ]
         );
         assert_eq!(
-            shown(b"\x1b[38;5;9;1ma\x1b[38;2;1;2;3;4mb"),
+            render(b"\x1b[38;5;9;1ma\x1b[38;2;1;2;3;4mb"),
             ["<p id=\"b0\"><i class=\"b c9\">a</i><i class=\"b u\">b</i></p>"]
         );
     }
@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn html_and_control_characters_are_escaped() {
         assert_eq!(
-            shown(b"<script>alert('x')</script>\x1b[2J\0\xff"),
+            render(b"<script>alert('x')</script>\x1b[2J\0\xff"),
             ["<p id=\"b0\">&lt;script&gt;alert(&#39;x&#39;)&lt;/script&gt;\u{241b}[2J\u{2400}\u{fffd}</p>"]
         );
     }
@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn overlong_line_is_split() {
         let mut lines = Lines::at(0);
-        let cut = lines.push(&vec![b'x'; 3 * LONGEST / 2]);
+        let cut = lines.push(&vec![b'x'; 3 * MAX_LINE_BYTES / 2]);
         assert_eq!((cut.len(), lines.finish()), (1, None));
     }
 
@@ -262,7 +262,7 @@ mod tests {
             let mut lines = Lines::at(0);
             let mut pieces: Vec<_> = lines.push(start).into_iter().chain(lines.push(end)).collect();
             pieces.extend(lines.finish());
-            prop_assert_eq!(pieces.iter().map(Line::element).collect::<Vec<_>>(), shown(bytes));
+            prop_assert_eq!(pieces.iter().map(Line::element).collect::<Vec<_>>(), render(bytes));
         }
     }
 }

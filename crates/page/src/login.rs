@@ -20,14 +20,14 @@ use wire::{LOGIN, NewToken};
 
 use crate::frame::page;
 use crate::problem::{Problem, Result};
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 use crate::site::Consent;
 use crate::{Site, assets, guard};
 
 /// The query parameters of the authorization request.
 #[derive(Deserialize, Default)]
 #[serde(default)]
-pub(crate) struct Asked {
+pub(crate) struct AuthorizationRequest {
     client_id: String,
     response_type: String,
     redirect_uri: String,
@@ -36,7 +36,7 @@ pub(crate) struct Asked {
     code_challenge_method: String,
 }
 
-impl Asked {
+impl AuthorizationRequest {
     /// Validates the request. The redirect URI must be one of Terraform's localhost ports.
     fn checked(self) -> Result<Self> {
         let [first, last] = LOGIN.ports;
@@ -61,20 +61,24 @@ struct LoginPage {
     user: String,
 }
 
-pub(crate) async fn ask(visitor: Visitor, Query(asked): Query<Asked>) -> Result<Response> {
+pub(crate) async fn consent_page(
+    visitor: CurrentUser,
+    Query(asked): Query<AuthorizationRequest>,
+) -> Result<Response> {
     let policy = guard::policy_with_form_to(&asked.checked()?.redirect_uri);
     Ok(([(header::CONTENT_SECURITY_POLICY, policy)], page(&LoginPage { user: visitor.name })?)
         .into_response())
 }
 
-pub(crate) async fn agree(
+pub(crate) async fn approve(
     State(site): State<Site>,
-    visitor: Visitor,
-    Query(asked): Query<Asked>,
+    visitor: CurrentUser,
+    Query(asked): Query<AuthorizationRequest>,
 ) -> Result<Redirect> {
-    let Asked { redirect_uri: back, state, code_challenge: challenge, .. } = asked.checked()?;
+    let AuthorizationRequest { redirect_uri: back, state, code_challenge: challenge, .. } =
+        asked.checked()?;
     let consent = Consent { client: visitor.client, user: visitor.id, challenge, redirect_uri: back.clone() };
-    let code = site.consents().give(consent, Timestamp::now())?;
+    let code = site.consents().issue(consent, Timestamp::now())?;
     let query = Serializer::new(String::new()).extend_pairs([("code", code), ("state", state)]).finish();
     Ok(Redirect::to(&format!("{back}?{query}")))
 }
@@ -82,21 +86,21 @@ pub(crate) async fn agree(
 /// The form body of the token request.
 #[derive(Deserialize, Default)]
 #[serde(default)]
-pub(crate) struct Brought {
+pub(crate) struct TokenRequest {
     grant_type: String,
     code: String,
     code_verifier: String,
     redirect_uri: String,
 }
 
-pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<Brought>) -> Response {
+pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<TokenRequest>) -> Response {
     let refused = |error: &str, why: &str| {
         (StatusCode::BAD_REQUEST, Json(json!({ "error": error, "error_description": why }))).into_response()
     };
     if brought.grant_type != "authorization_code" {
         return refused("unsupported_grant_type", "only authorization_code is supported");
     }
-    let consent = site.consents().take(&brought.code, Timestamp::now()).filter(|consent| {
+    let consent = site.consents().redeem(&brought.code, Timestamp::now()).filter(|consent| {
         consent.challenge == challenge_of(&brought.code_verifier)
             && consent.redirect_uri == brought.redirect_uri
     });
@@ -108,8 +112,8 @@ pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<Broug
     };
     let new = NewToken { description: Some("terraform login".to_owned()), expired_at: None };
     match client.create_token(&user, new).await {
-        Ok(made) => {
-            Json(json!({ "access_token": made.attributes.token, "token_type": "bearer" })).into_response()
+        Ok(created) => {
+            Json(json!({ "access_token": created.attributes.token, "token_type": "bearer" })).into_response()
         }
         Err(error) => refused("invalid_grant", &error.to_string()),
     }

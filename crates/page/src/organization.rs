@@ -6,14 +6,14 @@ use axum::response::Html;
 use client::Member;
 use wire::{ConfiguredPolicySet, PolicySet, Team};
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 #[derive(Template)]
 #[template(path = "people.html")]
 struct PeoplePage {
-    frame: Frame,
+    frame: Layout,
     members: Vec<Member>,
     teams: Vec<Team>,
 }
@@ -27,17 +27,17 @@ impl PeoplePage {
     }
 }
 
-pub(crate) async fn people(visitor: Visitor, Path(organization): Path<String>) -> Result<Html<String>> {
+pub(crate) async fn people(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
     let (members, teams) = futures::try_join!(client.members(), client.teams())?;
-    let frame = Frame::new(&visitor, &organization, "people");
+    let frame = Layout::new(&visitor, &organization, "people");
     page(&PeoplePage { frame, members: members.items, teams: teams.items })
 }
 
 #[derive(Template)]
 #[template(path = "policies.html")]
 struct PoliciesPage {
-    frame: Frame,
+    frame: Layout,
     /// The sets defined in the config file.
     configured: Vec<ConfiguredPolicySet>,
     /// The API-managed sets.
@@ -52,9 +52,9 @@ impl PoliciesPage {
     }
 }
 
-pub(crate) async fn policies(visitor: Visitor, Path(organization): Path<String>) -> Result<Html<String>> {
+pub(crate) async fn policies(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
     let (configured, sets) = futures::try_join!(client.configured_policy_sets(), client.policy_sets())?;
-    let frame = Frame::new(&visitor, &organization, "policies");
+    let frame = Layout::new(&visitor, &organization, "policies");
     page(&PoliciesPage { frame, configured, sets: sets.items })
 }

@@ -10,19 +10,19 @@ use jiff::Timestamp;
 use wire::{ExecutedStep, PlanCounts, RunState};
 
 /// Renders a `<time>` element, which the script converts to a relative time.
-pub(crate) struct When(Timestamp);
+pub(crate) struct TimeElement(Timestamp);
 
-impl fmt::Display for When {
+impl fmt::Display for TimeElement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self(at) = self;
         write!(f, "<time datetime=\"{at}\">{}</time>", text::time::exact(*at))
     }
 }
 
-impl HtmlSafe for When {}
+impl HtmlSafe for TimeElement {}
 
-pub(crate) fn when(at: impl Borrow<Timestamp>) -> When {
-    When(*at.borrow())
+pub(crate) fn when(at: impl Borrow<Timestamp>) -> TimeElement {
+    TimeElement(*at.borrow())
 }
 
 /// A stage's display name.
@@ -39,19 +39,19 @@ pub(crate) const fn stage(stage: Stage) -> &'static str {
 /// A coloured badge with a run's state.
 #[derive(Template)]
 #[template(source = "<span class=\"state {{ tone }}\">{{ name }}</span>", ext = "html")]
-pub(crate) struct StateOf<'r> {
+pub(crate) struct StateBadge<'r> {
     tone: &'static str,
     name: &'r str,
 }
 
-impl HtmlSafe for StateOf<'_> {}
+impl HtmlSafe for StateBadge<'_> {}
 
-pub(crate) fn state(run: &Run) -> StateOf<'_> {
-    StateOf { tone: tone(run.tone()), name: run.state_name() }
+pub(crate) fn state(run: &Run) -> StateBadge<'_> {
+    StateBadge { tone: tone(run.tone()), name: run.state_name() }
 }
 
-pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateOf<'n> {
-    StateOf { tone: tone(Tone::of(state)), name }
+pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateBadge<'n> {
+    StateBadge { tone: tone(Tone::of(state)), name }
 }
 
 /// Renders a plan's resource counts, and colours the non-zero ones.
@@ -116,13 +116,13 @@ pub(crate) fn title(run: &Run) -> &str {
 }
 
 /// The pagination links of a list.
-pub(crate) struct Pages {
+pub(crate) struct PageLinks {
     pub(crate) total: Option<u64>,
     pub(crate) previous: Option<String>,
     pub(crate) next: Option<String>,
 }
 
-impl Pages {
+impl PageLinks {
     /// Builds the links. `address` maps a page number to its URL.
     pub(crate) fn of<T>(page: &client::Page<T>, address: impl Fn(u32) -> String) -> Self {
         let pagination = page.pagination.as_ref();
@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn state_name_is_escaped() {
-        let state = StateOf { tone: "good", name: "<b>" };
+        let state = StateBadge { tone: "good", name: "<b>" };
         assert_eq!(state.to_string(), "<span class=\"state good\">&#60;b&#62;</span>");
     }
 }

@@ -6,9 +6,9 @@ use text::terminal;
 use crate::values::ValueRows;
 
 /// The number of changes shown by default.
-const SHOWN: usize = 500;
+const DEFAULT_ROW_LIMIT: usize = 500;
 /// The number of rows whose values are preloaded. The others are fetched when expanded.
-pub(crate) const WITH_VALUES: usize = 25;
+pub(crate) const PRELOADED_ROWS: usize = 25;
 
 /// A list of changes.
 pub(crate) struct Changes {
@@ -49,11 +49,11 @@ impl Changes {
         all: bool,
         row: fn(usize, &T, Option<Values>) -> Row,
     ) -> Self {
-        let most = if all { usize::MAX } else { SHOWN };
+        let max = if all { usize::MAX } else { DEFAULT_ROW_LIMIT };
         let mut values = values.into_iter();
         let rows =
-            changes.iter().enumerate().take(most).map(|(place, change)| row(place, change, values.next()));
-        Self { rows: rows.collect(), more: changes.len().saturating_sub(most) }
+            changes.iter().enumerate().take(max).map(|(place, change)| row(place, change, values.next()));
+        Self { rows: rows.collect(), more: changes.len().saturating_sub(max) }
     }
 }
 
@@ -105,9 +105,9 @@ pub(crate) const fn class(action: &Action) -> &'static str {
     }
 }
 
-/// Returns up to `most` addresses of destroyed resources, and the number omitted.
-pub(crate) fn destroyed(review: &Review, most: usize) -> (Vec<String>, usize) {
+/// Returns up to `max` addresses of destroyed resources, and the number omitted.
+pub(crate) fn destroyed(review: &Review, max: usize) -> (Vec<String>, usize) {
     let all = review.changes.iter().filter(|change| change.action.destroys());
-    let named = all.clone().take(most).map(|change| terminal::line(&change.address)).collect();
-    (named, all.count().saturating_sub(most))
+    let named = all.clone().take(max).map(|change| terminal::line(&change.address)).collect();
+    (named, all.count().saturating_sub(max))
 }

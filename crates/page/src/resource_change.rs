@@ -5,15 +5,15 @@ use axum::extract::Path;
 use axum::response::Html;
 use serde::Deserialize;
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::plan::Row;
 use crate::problem::{Problem, Result};
-use crate::run_path::Place;
-use crate::session::Visitor;
+use crate::run_path::RunPath;
+use crate::session::CurrentUser;
 use crate::values::ValueRows;
 
 #[derive(Deserialize)]
-pub(crate) struct OfChange {
+pub(crate) struct ResourceChangePath {
     organization: String,
     workspace: String,
     run: String,
@@ -25,8 +25,8 @@ pub(crate) struct OfChange {
 #[derive(Template)]
 #[template(path = "resource_change.html")]
 struct ChangePage {
-    frame: Frame,
-    place: Place,
+    frame: Layout,
+    place: RunPath,
     row: Row,
 }
 
@@ -37,7 +37,7 @@ impl ChangePage {
     }
 }
 
-pub(crate) async fn show(visitor: Visitor, Path(of): Path<OfChange>) -> Result<Html<String>> {
+pub(crate) async fn show(visitor: CurrentUser, Path(of): Path<ResourceChangePath>) -> Result<Html<String>> {
     let gone = || Problem::not_found("The plan has no such change.");
     let review = visitor.client.review(&of.run).await?.ok_or_else(gone)?;
     let row = if of.list == "outputs" {
@@ -53,10 +53,10 @@ pub(crate) async fn show(visitor: Visitor, Path(of): Path<OfChange>) -> Result<H
         let change = list.get(of.place).ok_or_else(gone)?;
         Row::new(of.place, change, visitor.client.review_values(&of.run, of_drift, of.place, 1).await?.pop())
     };
-    let frame = Frame::new(&visitor, &of.organization, "workspaces");
+    let frame = Layout::new(&visitor, &of.organization, "workspaces");
     page(&ChangePage {
         frame,
-        place: Place { organization: of.organization, workspace: of.workspace, run: of.run },
+        place: RunPath { organization: of.organization, workspace: of.workspace, run: of.run },
         row,
     })
 }

@@ -4,7 +4,7 @@ use askama::Template;
 use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{CheckedPolicy, ClientError, LogPlace, PolicyCheck, Run, RunEvent, Stage};
+use client::{CheckedPolicy, ClientError, LogPosition, PolicyCheck, Run, RunEvent, Stage};
 use jiff::Timestamp;
 use lifecycle::{Progress, State};
 use review::Review;
@@ -13,20 +13,20 @@ use serde_json::Value;
 use text::terminal;
 use wire::{ExecutedStep, PolicyResult, TaskResult};
 
-use crate::frame::{Frame, page};
-use crate::log::Part;
-use crate::plan::{Changes, WITH_VALUES};
+use crate::frame::{Layout, page};
+use crate::log::Excerpt;
+use crate::plan::{Changes, PRELOADED_ROWS};
 use crate::problem::{Problem, Result};
-use crate::run_actions::Decision;
-use crate::run_path::Place;
-use crate::session::Visitor;
+use crate::run_actions::AvailableActions;
+use crate::run_path::RunPath;
+use crate::session::CurrentUser;
 use crate::stages::{Span, spans};
 
 /// The size of the log tail on the run page.
-const LOG: u64 = 64 * 1024;
+const LOG_TAIL_BYTES: u64 = 64 * 1024;
 
 #[derive(Deserialize, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct RunPageQuery {
     /// The stage whose log is shown.
     log: Option<String>,
     /// `all` lists every change.
@@ -41,7 +41,7 @@ struct LogTab {
 }
 
 /// An event or comment in the run's timeline.
-struct Moment {
+struct TimelineEntry {
     at: Timestamp,
     what: String,
     /// The user's comment, if any.
@@ -74,11 +74,11 @@ struct TaskRow {
 #[template(path = "run.html")]
 struct RunPage {
     tasks: Vec<TaskRow>,
-    frame: Frame,
-    place: Place,
+    frame: Layout,
+    place: RunPath,
     run: Run,
     spans: Vec<Span>,
-    decision: Decision,
+    decision: AvailableActions,
     can_retry: bool,
     review: Option<Review>,
     changes: Changes,
@@ -86,9 +86,9 @@ struct RunPage {
     outputs: Changes,
     failed_policies: Vec<PolicyRow>,
     passed_policies: Vec<PolicyRow>,
-    moments: Vec<Moment>,
+    moments: Vec<TimelineEntry>,
     tabs: Vec<LogTab>,
-    log: Option<(Stage, Part)>,
+    log: Option<(Stage, Excerpt)>,
     /// The resource usage of the selected stage's steps.
     steps: Vec<ExecutedStep>,
     /// The error from the user's last action.
@@ -96,25 +96,30 @@ struct RunPage {
 }
 
 pub(crate) async fn show(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Query(wanted): Query<Wanted>,
+    visitor: CurrentUser,
+    Path(place): Path<RunPath>,
+    Query(wanted): Query<RunPageQuery>,
 ) -> Result<Html<String>> {
-    of(&visitor, place, wanted, None).await
+    render(&visitor, place, wanted, None).await
 }
 
 /// Renders the run page with status 409 and an error notice.
-pub(crate) async fn with_notice(visitor: &Visitor, place: Place, notice: String) -> Result<Response> {
-    let page = of(visitor, place, Wanted::default(), Some(notice)).await?;
+pub(crate) async fn with_notice(visitor: &CurrentUser, place: RunPath, notice: String) -> Result<Response> {
+    let page = render(visitor, place, RunPageQuery::default(), Some(notice)).await?;
     Ok((StatusCode::CONFLICT, page).into_response())
 }
 
 /// Redirects from `/app/ORGANIZATION/WORKSPACE/runs/RUN`, the URL that Terraform prints.
-pub(crate) async fn as_terraform_prints_it(Path(place): Path<Place>) -> Redirect {
+pub(crate) async fn redirect_cli_url(Path(place): Path<RunPath>) -> Redirect {
     Redirect::permanent(&place.address())
 }
 
-async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<String>) -> Result<Html<String>> {
+async fn render(
+    visitor: &CurrentUser,
+    place: RunPath,
+    wanted: RunPageQuery,
+    notice: Option<String>,
+) -> Result<Html<String>> {
     let client = &visitor.client;
     let id = place.run.as_str();
     let here = client.in_organization(&place.organization);
@@ -125,7 +130,9 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
     let (checks, events, review) =
         futures::try_join!(client.policy_checks(id), client.run_events(id), client.review(id))?;
     let values = match &review {
-        Some(review) if !review.changes.is_empty() => client.review_values(id, false, 0, WITH_VALUES).await?,
+        Some(review) if !review.changes.is_empty() => {
+            client.review_values(id, false, 0, PRELOADED_ROWS).await?
+        }
         _ => Vec::new(),
     };
     let stages = match run.relationships.task_stages.to_many() {
@@ -138,7 +145,9 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
     let (changes, drift) = (Changes::of(changes, values, all), Changes::of(drift, Vec::new(), all));
     let outputs = match review.as_ref().map_or(&[][..], |review| &review.outputs) {
         [] => Changes::of_outputs(&[], Vec::new(), all),
-        outputs => Changes::of_outputs(outputs, client.review_output_values(id, 0, WITH_VALUES).await?, all),
+        outputs => {
+            Changes::of_outputs(outputs, client.review_output_values(id, 0, PRELOADED_ROWS).await?, all)
+        }
     };
     let (tabs, log) = log(visitor, &run, wanted.log.as_deref()).await?;
     let steps = match &log {
@@ -149,9 +158,9 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
     let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
     let page_of = RunPage {
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
-        frame: Frame::new(visitor, &place.organization, "workspaces"),
+        frame: Layout::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),
-        decision: Decision::of(&run, review.as_ref(), Timestamp::now()),
+        decision: AvailableActions::of(&run, review.as_ref(), Timestamp::now()),
         can_retry: run.is_final() && workspace.permissions.can_queue_run,
         failed_policies,
         passed_policies,
@@ -172,10 +181,10 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
 
 /// Returns the log tabs, and the log tail of the `wanted` stage, by default the latest.
 async fn log(
-    visitor: &Visitor,
+    visitor: &CurrentUser,
     run: &Run,
     wanted: Option<&str>,
-) -> Result<(Vec<LogTab>, Option<(Stage, Part)>), ClientError> {
+) -> Result<(Vec<LogTab>, Option<(Stage, Excerpt)>), ClientError> {
     let has_begun = |stage: &Stage| run.progress(*stage) == Progress::Begun;
     let begun: Vec<_> = Stage::EXECUTED.into_iter().filter(has_begun).collect();
     // Do not default to the log of a passed policy check.
@@ -184,7 +193,7 @@ async fn log(
     let chosen = begun.iter().find(|stage| wanted == Some(stage.as_str())).or(last);
     let Some(stage) = chosen.copied() else { return Ok((Vec::new(), None)) };
     let tabs = begun.into_iter().map(|one| LogTab { stage: one, is_shown: one == stage }).collect();
-    let part = Part::read(&visitor.client, &run.id, stage, LogPlace::Last(LOG)).await?;
+    let part = Excerpt::read(&visitor.client, &run.id, stage, LogPosition::Last(LOG_TAIL_BYTES)).await?;
     Ok((tabs, Some((stage, part))))
 }
 
@@ -198,8 +207,8 @@ fn checks_policies(run: &Run) -> bool {
 }
 
 /// Converts run events to timeline entries.
-fn moments(events: &[RunEvent]) -> Vec<Moment> {
-    let moment = |event: &RunEvent| Moment {
+fn moments(events: &[RunEvent]) -> Vec<TimelineEntry> {
+    let moment = |event: &RunEvent| TimelineEntry {
         at: event.created_at,
         what: if event.description.is_empty() { event.action.to_string() } else { event.description.clone() },
         comment: event.comment.clone(),

@@ -7,10 +7,10 @@ use review::Review;
 use crate::plan::destroyed;
 
 /// The maximum number of destroyed resources listed in the confirmation dialog.
-const NAMED: usize = 50;
+const MAX_LISTED_DESTROYS: usize = 50;
 
 /// The run actions currently available to the user.
-pub(crate) struct Decision {
+pub(crate) struct AvailableActions {
     pub(crate) confirm: bool,
     pub(crate) override_policies: bool,
     pub(crate) release: bool,
@@ -27,10 +27,11 @@ pub(crate) struct Decision {
     pub(crate) others: Option<&'static str>,
 }
 
-impl Decision {
+impl AvailableActions {
     pub(crate) fn of(run: &Run, review: Option<&Review>, now: Timestamp) -> Self {
         let (can, may) = (run.actions, run.permissions);
-        let (destroyed, more_destroyed) = review.map(|review| destroyed(review, NAMED)).unwrap_or_default();
+        let (destroyed, more_destroyed) =
+            review.map(|review| destroyed(review, MAX_LISTED_DESTROYS)).unwrap_or_default();
         let can_kill = run.is_canceling() && may.can_force_cancel;
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {

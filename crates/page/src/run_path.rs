@@ -4,13 +4,13 @@ use serde::Deserialize;
 
 /// The path parameters of a run.
 #[derive(Debug, Clone, Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct RunPath {
     pub(crate) organization: String,
     pub(crate) workspace: String,
     pub(crate) run: String,
 }
 
-impl Place {
+impl RunPath {
     /// The URL path of the run's workspace.
     pub(crate) fn of_workspace(&self) -> String {
         format!("/app/{}/workspaces/{}", self.organization, self.workspace)

@@ -6,17 +6,17 @@ use axum::response::Html;
 use serde::Deserialize;
 use wire::SearchResult;
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 /// The maximum number of matches shown per workspace.
-const MATCHES: usize = 5;
+const MAX_MATCHES: usize = 5;
 
 #[derive(Template)]
 #[template(path = "search.html")]
 struct SearchPage {
-    frame: Frame,
+    frame: Layout,
     q: String,
     result: Option<SearchResult>,
 }
@@ -28,11 +28,11 @@ pub(crate) struct SearchQuery {
 }
 
 pub(crate) async fn show(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path(organization): Path<String>,
     Query(SearchQuery { q }): Query<SearchQuery>,
 ) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
-    let result = if q.trim().is_empty() { None } else { Some(client.search(&q, MATCHES).await?) };
-    page(&SearchPage { frame: Frame::new(&visitor, &organization, "search"), q, result })
+    let result = if q.trim().is_empty() { None } else { Some(client.search(&q, MAX_MATCHES).await?) };
+    page(&SearchPage { frame: Layout::new(&visitor, &organization, "search"), q, result })
 }

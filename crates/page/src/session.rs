@@ -16,10 +16,10 @@ use crate::problem::{Problem, Result};
 
 const COOKIE: &str = "signalbox";
 /// The lifetime of a session.
-pub(crate) const LASTS: Duration = Duration::from_secs(30 * 24 * 3600);
+pub(crate) const SESSION_TTL: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// An extractor for the signed-in user. It redirects anonymous requests to the sign-in page.
-pub(crate) struct Visitor {
+pub(crate) struct CurrentUser {
     pub(crate) client: Client,
     pub(crate) name: String,
     /// The user's ID.
@@ -61,7 +61,7 @@ impl IntoResponse for SignIn {
     }
 }
 
-impl FromRequestParts<Site> for Visitor {
+impl FromRequestParts<Site> for CurrentUser {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, site: &Site) -> std::result::Result<Self, Response> {
@@ -89,13 +89,13 @@ pub(crate) struct Next {
 }
 
 /// Returns `next` if it is a web UI path, and otherwise `/app`, to prevent open redirects.
-pub(crate) fn own(next: &str) -> &str {
+pub(crate) fn safe_redirect(next: &str) -> &str {
     let is_own =
         next.starts_with("/app") && !next.contains(['\\', '\n', '\r']) && !next.starts_with("/app/sign-");
     if is_own { next } else { "/app" }
 }
 
-pub(crate) async fn sign_out(visitor: Visitor) -> Result<Response> {
+pub(crate) async fn sign_out(visitor: CurrentUser) -> Result<Response> {
     match visitor.client.delete_token(&visitor.session.id).await {
         // The token may already be deleted.
         Ok(()) | Err(ClientError::NotFound(_)) => {}
@@ -119,27 +119,27 @@ pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Resul
         Err(ClientError::Unauthorized { .. }) => return Ok(Err(NOBODY)),
         Err(error) => return Err(error.into()),
     };
-    let expired_at = Timestamp::now().checked_add(LASTS).ok();
+    let expired_at = Timestamp::now().checked_add(SESSION_TTL).ok();
     let new = NewToken { description: Some("a browser".to_owned()), expired_at };
-    let made = match client.create_token(&account.id, new).await {
-        Ok(made) => made,
+    let created = match client.create_token(&account.id, new).await {
+        Ok(created) => created,
         // A team, organization or run token.
         Err(ClientError::NotFound(_)) => {
             return Ok(Err("This is not a user token. Sign in with your own token."));
         }
         Err(error) => return Err(error.into()),
     };
-    let secret = made.attributes.token.unwrap_or_default();
-    Ok(Ok(set_cookie(site, &made.id, &secret)?))
+    let secret = created.attributes.token.unwrap_or_default();
+    Ok(Ok(set_cookie(site, &created.id, &secret)?))
 }
 
 /// Builds the session's `Set-Cookie` header.
 pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCookie> {
-    let only_encrypted = if site.is_encrypted() { "; Secure" } else { "" };
+    let only_encrypted = if site.is_https() { "; Secure" } else { "" };
     let cookie = format!(
         "{COOKIE}={}:{secret}; Path=/; HttpOnly; SameSite=Lax; Max-Age={}{only_encrypted}",
         id,
-        LASTS.as_secs(),
+        SESSION_TTL.as_secs(),
     );
     let mut cookie = HeaderValue::try_from(cookie).map_err(|_| {
         Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "The session token cannot be stored in a cookie.")
@@ -155,12 +155,12 @@ mod tests {
     #[test]
     fn sign_in_prevents_open_redirects() {
         for next in ["/app", "/app/acme/workspaces?q=a", "/application"] {
-            assert_eq!(own(next), next);
+            assert_eq!(safe_redirect(next), next);
         }
         for next in
             ["", "//evil.example", "https://evil.example/app", "/app\\evil", "/app/sign-out", "/other"]
         {
-            assert_eq!(own(next), "/app", "{next}");
+            assert_eq!(safe_redirect(next), "/app", "{next}");
         }
     }
 

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::frame::page;
 use crate::problem::{Problem, Result};
-use crate::session::{Next, begin, own};
+use crate::session::{Next, begin, safe_redirect};
 use crate::{Site, assets};
 
 #[derive(Template)]
@@ -31,19 +31,19 @@ pub(crate) async fn form(
     State(site): State<Site>,
     Query(Next { next }): Query<Next>,
 ) -> Result<Html<String>> {
-    page(&SignInPage::new(&site, own(&next).to_owned(), None))
+    page(&SignInPage::new(&site, safe_redirect(&next).to_owned(), None))
 }
 
 #[derive(Deserialize)]
-pub(crate) struct Given {
+pub(crate) struct SignInForm {
     #[serde(default)]
     token: String,
     #[serde(default)]
     next: String,
 }
 
-pub(crate) async fn submit(State(site): State<Site>, Form(given): Form<Given>) -> Result<Response> {
-    let next = own(&given.next).to_owned();
+pub(crate) async fn submit(State(site): State<Site>, Form(given): Form<SignInForm>) -> Result<Response> {
+    let next = safe_redirect(&given.next).to_owned();
     match begin(&site, given.token.trim()).await? {
         Ok(cookie) => Ok((cookie, Redirect::to(&next)).into_response()),
         Err(refused) => {
@@ -58,13 +58,16 @@ pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result
     let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok());
     let token = given.and_then(|given| given.strip_prefix("Bearer ")).unwrap_or_default();
     site.client(token)?.account().await?;
-    Ok(site.invite(token.to_owned())?)
+    Ok(site.create_sign_in_link(token.to_owned())?)
 }
 
 /// Redeems a sign-in link, and starts a session.
-pub(crate) async fn invited(State(site): State<Site>, Path(code): Path<String>) -> Result<Response> {
+pub(crate) async fn sign_in_with_link(
+    State(site): State<Site>,
+    Path(code): Path<String>,
+) -> Result<Response> {
     let used = "This link was already used, or is more than ten minutes old.";
-    let token = site.take_invited(&code).ok_or_else(|| Problem::not_found(used))?;
+    let token = site.redeem_sign_in_link(&code).ok_or_else(|| Problem::not_found(used))?;
     match begin(&site, &token).await? {
         Ok(cookie) => Ok((cookie, Redirect::to("/app")).into_response()),
         Err(refused) => Err(Problem::not_found(refused)),

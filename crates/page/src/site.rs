@@ -22,7 +22,7 @@ pub struct Provider {
     /// The OAuth client secret.
     pub client_secret: Option<String>,
     /// Whether to accept an email address without an `email_verified` claim.
-    pub trusts_addresses: bool,
+    pub trust_email: bool,
     /// Requested in addition to `openid` and `email`.
     pub scopes: Vec<String>,
     /// The claim with the user's groups; `None` if no team has any.
@@ -36,7 +36,7 @@ pub struct Account {
     /// The provider's issuer URL.
     pub issuer: String,
     /// The verified email address.
-    pub address: String,
+    pub email: String,
     /// The user's groups at the provider.
     pub groups: Vec<String>,
 }
@@ -52,11 +52,11 @@ pub trait Accounts: Send + Sync {
         &self,
         account: Account,
         until: Timestamp,
-    ) -> BoxFuture<'static, Result<Option<MadeToken>, String>>;
+    ) -> BoxFuture<'static, Result<Option<SessionToken>, String>>;
 }
 
 /// A browser session's API token.
-pub struct MadeToken {
+pub struct SessionToken {
     /// The token's ID, used to revoke it.
     pub id: String,
     /// The bearer token.
@@ -66,11 +66,11 @@ pub struct MadeToken {
 struct Inner {
     accounts: Arc<dyn Accounts>,
     #[cfg(feature = "oidc")]
-    described: crate::discovery_cache::Described,
+    discovery_cache: crate::discovery_cache::DiscoveryCache,
     /// The in-process API client, without a user's token.
     client: Client,
     /// The tokens behind outstanding sign-in links.
-    invited: Codes<String>,
+    sign_in_links: Codes<String>,
     consents: Codes<Consent>,
 }
 
@@ -87,14 +87,14 @@ pub(crate) struct Consent {
 }
 
 impl Site {
-    /// Creates the state from an in-process client ([`Client::within`]), whose token is not used.
+    /// Creates the state from an in-process client ([`Client::in_process`]), whose token is not used.
     pub fn new(client: Client, accounts: Arc<dyn Accounts>) -> Self {
         Self(Arc::new(Inner {
             accounts,
             #[cfg(feature = "oidc")]
-            described: crate::discovery_cache::Described::default(),
+            discovery_cache: crate::discovery_cache::DiscoveryCache::default(),
             client,
-            invited: Codes::new(),
+            sign_in_links: Codes::new(),
             consents: Codes::new(),
         }))
     }
@@ -110,8 +110,8 @@ impl Site {
     }
 
     #[cfg(feature = "oidc")]
-    pub(crate) fn described(&self) -> &crate::discovery_cache::Described {
-        &self.0.described
+    pub(crate) fn discovery_cache(&self) -> &crate::discovery_cache::DiscoveryCache {
+        &self.0.discovery_cache
     }
 
     /// Returns the absolute URL of `path`.
@@ -126,7 +126,7 @@ impl Site {
     }
 
     /// Whether the public URL uses HTTPS.
-    pub(crate) fn is_encrypted(&self) -> bool {
+    pub(crate) fn is_https(&self) -> bool {
         self.0.client.address().scheme() == "https"
     }
 
@@ -144,14 +144,14 @@ impl Site {
     ///
     /// # Errors
     /// The system's random number generator failed.
-    pub fn invite(&self, token: String) -> Result<String, getrandom::Error> {
-        let code = self.0.invited.give(token, Timestamp::now())?;
+    pub fn create_sign_in_link(&self, token: String) -> Result<String, getrandom::Error> {
+        let code = self.0.sign_in_links.issue(token, Timestamp::now())?;
         Ok(format!("{}app/sign-in/{code}", self.0.client.address()))
     }
 
     /// Consumes a sign-in link's code, and returns its token.
-    pub(crate) fn take_invited(&self, code: &str) -> Option<String> {
-        self.0.invited.take(code, Timestamp::now())
+    pub(crate) fn redeem_sign_in_link(&self, code: &str) -> Option<String> {
+        self.0.sign_in_links.redeem(code, Timestamp::now())
     }
 
     pub(crate) fn consents(&self) -> &Codes<Consent> {

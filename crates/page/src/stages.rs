@@ -9,7 +9,7 @@ use text::time::{between, took};
 /// One phase of a run, with its duration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Span {
-    pub(crate) part: Part,
+    pub(crate) part: Phase,
     pub(crate) took: Duration,
     /// Whether the run is still in this phase.
     pub(crate) is_current: bool,
@@ -17,7 +17,7 @@ pub(crate) struct Span {
 
 /// The phases of a run, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum Phase {
     /// Waiting in the workspace's queue.
     Queued,
     Plan,
@@ -29,7 +29,7 @@ pub(crate) enum Part {
     Apply,
 }
 
-impl Part {
+impl Phase {
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Queued => "Queued",
@@ -76,12 +76,12 @@ pub(crate) fn spans(run: &Run, now: Timestamp) -> Vec<Span> {
     let checked = at(&["policy-soft-failed-at", "policy-checked-at"]);
     let decided = at(&["apply-queued-at", "confirmed-at"]);
     let begins = [
-        (Part::Queued, Some(run.created_at)),
-        (Part::Plan, at(&["planning-at"])),
-        (Part::PolicyCheck, planned.filter(|_| is_checked)),
-        (Part::Waiting, if is_checked { checked } else { planned }),
-        (Part::ApplyQueued, decided),
-        (Part::Apply, at(&["applying-at"])),
+        (Phase::Queued, Some(run.created_at)),
+        (Phase::Plan, at(&["planning-at"])),
+        (Phase::PolicyCheck, planned.filter(|_| is_checked)),
+        (Phase::Waiting, if is_checked { checked } else { planned }),
+        (Phase::ApplyQueued, decided),
+        (Phase::Apply, at(&["applying-at"])),
     ];
     let end = if run.is_final() { run.status_timestamps.values().max().copied().unwrap_or(now) } else { now };
     let begins: Vec<_> = begins.into_iter().filter_map(|(part, begin)| Some((part, begin?))).collect();
@@ -108,7 +108,7 @@ mod tests {
 
     use super::*;
 
-    fn told(state: State, checked: bool, moments: &[(&str, i64)], now: i64) -> Vec<String> {
+    fn rendered(state: State, checked: bool, moments: &[(&str, i64)], now: i64) -> Vec<String> {
         let start = samples::start();
         let at = |seconds: i64| start + jiff::SignedDuration::from_secs(seconds);
         let mut run = samples::run(state);
@@ -131,10 +131,10 @@ mod tests {
 
     #[test]
     fn phase_durations_follow_timestamps() {
-        assert_eq!(told(State::Pending, false, &[], 7), ["Queued 7s …"]);
+        assert_eq!(rendered(State::Pending, false, &[], 7), ["Queued 7s …"]);
         let planned = [("plan-queued-at", 1), ("planning-at", 2), ("planned-at", 12)];
         assert_eq!(
-            told(State::NeedsConfirmation, false, &planned, 72),
+            rendered(State::NeedsConfirmation, false, &planned, 72),
             ["Queued 2.0s", "Plan 10s", "Waiting for a user 1m00s …"]
         );
         let mut applied = planned.to_vec();
@@ -146,10 +146,10 @@ mod tests {
             ("applied-at", 80),
         ]);
         assert_eq!(
-            told(State::Applied, true, &applied, 1000),
+            rendered(State::Applied, true, &applied, 1000),
             ["Queued 2.0s", "Plan 10s", "Policy check 3.0s", "Waiting for a user 1m00s", "Apply 5.0s"]
         );
         let failed = [("planning-at", 0), ("errored-at", 3)];
-        assert_eq!(told(State::PlanErrored(Stage::Plan), false, &failed, 1000), ["Plan 3.0s"]);
+        assert_eq!(rendered(State::PlanErrored(Stage::Plan), false, &failed, 1000), ["Plan 3.0s"]);
     }
 }

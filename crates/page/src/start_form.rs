@@ -7,7 +7,7 @@ use crate::form::lines;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Start {
+pub(crate) struct StartForm {
     pub(crate) message: String,
     /// `apply`, `auto-apply`, `plan-only`, `destroy` or `refresh-only`.
     pub(crate) kind: String,
@@ -18,7 +18,7 @@ pub(crate) struct Start {
     pub(crate) refusal: Option<String>,
 }
 
-impl Start {
+impl StartForm {
     pub(crate) fn run(&self) -> NewRun {
         NewRun {
             message: Some(self.message.trim().to_owned()).filter(|message| !message.is_empty()),
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn form_maps_to_run_request() {
-        let start = |kind: &str| Start {
+        let start = |kind: &str| StartForm {
             refusal: None,
             message: " why ".into(),
             kind: kind.into(),

@@ -8,11 +8,11 @@ use client::{ClientError, LockedBy, StateChange, StateDiff, StateHistoryEntry, S
 use review::Values;
 use serde::Deserialize;
 
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::{Problem, Result, unless_hidden};
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 use crate::values::ValueRows;
-use crate::workspace_head::{Head, ItemPlace, Place};
+use crate::workspace_head::{ItemPath, WorkspaceHeader, WorkspacePath};
 
 /// The maximum number of differences on a page.
 const MAX_CHANGES: usize = 500;
@@ -20,8 +20,8 @@ const MAX_CHANGES: usize = 500;
 #[derive(Template)]
 #[template(path = "state.html")]
 struct StatePage {
-    frame: Frame,
-    head: Head,
+    frame: Layout,
+    head: WorkspaceHeader,
     outputs: Vec<Output>,
     versions: Vec<StateHistoryEntry>,
     /// The resource addresses in the current state.
@@ -57,8 +57,8 @@ fn unless_invalid<T>(
     Ok(unless_hidden(read)?.flatten())
 }
 
-pub(crate) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(&visitor, &place, "state").await?;
+pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
     let versions = unless_hidden(client.state_history(&head.workspace.id).await)?;
@@ -75,7 +75,7 @@ pub(crate) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<H
 }
 
 #[derive(Deserialize)]
-pub(crate) struct Earlier {
+pub(crate) struct RollbackForm {
     /// The ID of the state version to restore.
     #[serde(default)]
     to: String,
@@ -83,9 +83,9 @@ pub(crate) struct Earlier {
 
 /// Rolls back to a copy of an earlier state version, while holding the workspace lock.
 pub(crate) async fn roll_back(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(earlier): Form<Earlier>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Form(earlier): Form<RollbackForm>,
 ) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
@@ -111,8 +111,8 @@ pub(crate) async fn roll_back(
     Ok(Redirect::to(&format!("{}/state", place.address())))
 }
 
-pub(crate) async fn download(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Response> {
-    let (client, _, head) = Head::of(&visitor, &place.workspace, "state").await?;
+pub(crate) async fn download(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
+    let (client, _, head) = WorkspaceHeader::of(&visitor, &place.workspace, "state").await?;
     let version = client.find_state_version(&head.workspace.id, &place.id).await?;
     let file = format!("attachment; filename=\"{}-{}.tfstate\"", head.workspace.name, version.serial);
     let headers =
@@ -123,8 +123,8 @@ pub(crate) async fn download(visitor: Visitor, Path(place): Path<ItemPlace>) -> 
 #[derive(Template)]
 #[template(path = "state_diff.html")]
 struct DiffPage {
-    frame: Frame,
-    head: Head,
+    frame: Layout,
+    head: WorkspaceHeader,
     from: Option<StateVersion>,
     to: StateVersion,
     total: usize,
@@ -133,18 +133,18 @@ struct DiffPage {
 }
 
 #[derive(Deserialize)]
-pub(crate) struct Compared {
+pub(crate) struct DiffQuery {
     from: Option<String>,
     to: Option<String>,
     unmarked: Option<String>,
 }
 
 pub(crate) async fn diff(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Query(query): Query<Compared>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Query(query): Query<DiffQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(&visitor, &place, "state").await?;
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let show_unmarked = query.unmarked.as_deref() == Some("show");
     let StateDiff { from, to, changes, hides_all_values, .. } = client
         .state_diff(&head.workspace.id, query.from.as_deref(), query.to.as_deref(), show_unmarked)

@@ -116,7 +116,7 @@ fn visible(text: &str) -> String {
             char,
             '\u{ad}' | '\u{200b}'..='\u{200d}' | '\u{2028}' | '\u{2029}' | '\u{2060}' | '\u{feff}'
         );
-        if char != '\t' && (text::is_steering(char) || has_no_width) {
+        if char != '\t' && (text::is_control_or_bidi(char) || has_no_width) {
             shown.extend(char.escape_default());
         } else {
             shown.push(char);

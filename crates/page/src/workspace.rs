@@ -9,17 +9,17 @@ use jiff::Timestamp;
 
 use wire::{Variable, VariableSet};
 
-use crate::frame::{Frame, page};
-use crate::parts::Pages;
+use crate::frame::{Layout, page};
+use crate::parts::PageLinks;
 use crate::problem::{Result, unless_hidden};
 use crate::run_filter::RunQuery;
-use crate::session::Visitor;
-use crate::stages::{Part, spans};
-use crate::start_form::Start;
-use crate::workspace_head::{Head, Place};
+use crate::session::CurrentUser;
+use crate::stages::{Phase, spans};
+use crate::start_form::StartForm;
+use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
 /// The number of runs per page.
-const PAGE: u32 = 25;
+const PAGE_SIZE: u32 = 25;
 
 /// One run's bar in the duration chart.
 struct Bar {
@@ -28,10 +28,10 @@ struct Bar {
     tone: &'static str,
     x: usize,
     /// The stacked segments, from bottom to top.
-    pieces: Vec<Piece>,
+    pieces: Vec<Segment>,
 }
 
-struct Piece {
+struct Segment {
     class: &'static str,
     y: u64,
     height: u64,
@@ -40,31 +40,37 @@ struct Piece {
 #[derive(Template)]
 #[template(path = "workspace.html")]
 struct WorkspacePage {
-    frame: Frame,
-    head: Head,
+    frame: Layout,
+    head: WorkspaceHeader,
     /// The unfinished runs, in queue order.
     queue: Vec<Run>,
     history: Vec<Run>,
     bars: Vec<Bar>,
-    pages: Pages,
+    pages: PageLinks,
     query: RunQuery,
-    start: Start,
+    start: StartForm,
 }
 
 pub(crate) async fn show(
-    visitor: Visitor,
-    Path(place): Path<Place>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    render(&visitor, &place, query, Start::default()).await
+    render(&visitor, &place, query, StartForm::default()).await
 }
 
-async fn render(visitor: &Visitor, place: &Place, query: RunQuery, start: Start) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(visitor, place, "runs").await?;
+async fn render(
+    visitor: &CurrentUser,
+    place: &WorkspacePath,
+    query: RunQuery,
+    start: StartForm,
+) -> Result<Html<String>> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "runs").await?;
     let (filter, search) = query.criteria(&head.workspace.id);
-    let found = client.search_runs(&filter, &search, query.page_number(), PAGE).await?;
-    let pages =
-        Pages::of(&found, |page| format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort)));
+    let found = client.search_runs(&filter, &search, query.page_number(), PAGE_SIZE).await?;
+    let pages = PageLinks::of(&found, |page| {
+        format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort))
+    });
     let (mut history, mut queue): (Vec<_>, Vec<_>) = found.items.into_iter().partition(Run::is_final);
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
@@ -84,8 +90,8 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
     };
     let longest = spans.iter().map(|(_, all)| of_work(all)).max().unwrap_or(0).max(1);
     let shown = |span: &crate::stages::Span| match span.part {
-        Part::Queued | Part::ApplyQueued => 0,
-        Part::Waiting => span.took.as_millis().min(longest),
+        Phase::Queued | Phase::ApplyQueued => 0,
+        Phase::Waiting => span.took.as_millis().min(longest),
         _ => span.took.as_millis(),
     };
     let highest = spans.iter().map(|(_, all)| all.iter().map(shown).sum::<u128>()).max().unwrap_or(0).max(1);
@@ -96,7 +102,7 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
             let height = u64::try_from(shown(span) * u128::from(HEIGHT) / highest).unwrap_or(HEIGHT);
             if height > 0 {
                 top = top.saturating_sub(height);
-                pieces.push(Piece { class: span.part.class(), y: top, height });
+                pieces.push(Segment { class: span.part.class(), y: top, height });
             }
         }
         let parts: Vec<_> = all.iter().map(|span| format!("{} {}", span.part.name(), span.took())).collect();
@@ -112,16 +118,16 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
 }
 
 pub(crate) async fn start(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(start): Form<Start>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Form(start): Form<StartForm>,
 ) -> Result<Response> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
     match client.create_run(&workspace.id, &start.run()).await {
         Ok(run) => Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)).into_response()),
         Err(error @ (ClientError::Invalid(_) | ClientError::Conflict(_) | ClientError::Server { .. })) => {
-            let start = Start { refusal: Some(error.to_string()), ..start };
+            let start = StartForm { refusal: Some(error.to_string()), ..start };
             let status = if matches!(error, ClientError::Conflict(_)) {
                 StatusCode::CONFLICT
             } else {
@@ -136,8 +142,8 @@ pub(crate) async fn start(
 #[derive(Template)]
 #[template(path = "variables.html")]
 struct VariablesPage {
-    frame: Frame,
-    head: Head,
+    frame: Layout,
+    head: WorkspaceHeader,
     /// `None` if the user may not read variables.
     variables: Option<Vec<Variable>>,
     sets: Vec<VariableSet>,
@@ -146,8 +152,11 @@ struct VariablesPage {
     can_edit: bool,
 }
 
-pub(crate) async fn variables(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(&visitor, &place, "variables").await?;
+pub(crate) async fn variables(
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+) -> Result<Html<String>> {
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "variables").await?;
     let variables = unless_hidden(client.variables(&head.workspace.id).await)?;
     let sets = unless_hidden(client.variable_sets_of(&head.workspace.id).await)?.unwrap_or_default();
     let effective =

@@ -5,21 +5,21 @@ use serde::Deserialize;
 use wire::{Project, WorkspaceNotice, WorkspaceSource};
 
 use crate::form::{defined_in, require};
-use crate::frame::Frame;
+use crate::frame::Layout;
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
 #[derive(Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct WorkspacePath {
     pub(crate) organization: String,
     pub(crate) workspace: String,
 }
 
 /// The path parameters of an object in a workspace.
 #[derive(Deserialize)]
-pub(crate) struct ItemPlace {
+pub(crate) struct ItemPath {
     #[serde(flatten)]
-    pub(crate) workspace: Place,
+    pub(crate) workspace: WorkspacePath,
     pub(crate) id: String,
 }
 
@@ -27,14 +27,14 @@ pub(crate) fn can_create_in(project: &Project) -> bool {
     project.permissions.get("can-create-workspace") == Some(&true)
 }
 
-impl Place {
+impl WorkspacePath {
     pub(crate) fn address(&self) -> String {
         format!("/app/{}/workspaces/{}", self.organization, self.workspace)
     }
 }
 
 /// The header of every workspace page.
-pub(crate) struct Head {
+pub(crate) struct WorkspaceHeader {
     pub(crate) address: String,
     pub(crate) workspace: Workspace,
     /// Set if the workspace is held, or was removed but still has resources.
@@ -43,16 +43,16 @@ pub(crate) struct Head {
     pub(crate) tab: &'static str,
 }
 
-impl Head {
+impl WorkspaceHeader {
     pub(crate) async fn of(
-        visitor: &Visitor,
-        place: &Place,
+        visitor: &CurrentUser,
+        place: &WorkspacePath,
         tab: &'static str,
-    ) -> Result<(Client, Frame, Self)> {
+    ) -> Result<(Client, Layout, Self)> {
         let client = visitor.client.in_organization(&place.organization);
         let workspace = client.workspace(&place.workspace).await?;
         let notice = client.workspace_notices().await?.into_iter().find(|notice| notice.id == workspace.id);
-        let frame = Frame::new(visitor, &place.organization, "workspaces");
+        let frame = Layout::new(visitor, &place.organization, "workspaces");
         Ok((client, frame, Self { address: place.address(), workspace, notice, tab }))
     }
 

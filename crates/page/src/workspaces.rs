@@ -10,54 +10,54 @@ use lifecycle::{State, wire as status};
 use serde::Deserialize;
 use wire::{Project, WorkspaceCounts};
 
-use crate::frame::{Frame, frame_of, page};
-use crate::parts::Pages;
+use crate::frame::{Layout, frame_of, page};
+use crate::parts::PageLinks;
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 use crate::sorting::Heading;
 use crate::workspace_head::can_create_in;
 
-const PAGE: u32 = 50;
+const PAGE_SIZE: u32 = 50;
 
 /// A filter on the state of a workspace's current run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Group {
-    NeedsYou,
-    UnderWay,
+    NeedsAttention,
+    InProgress,
     Errored,
 }
 
 impl Group {
-    const ALL: [Self; 3] = [Self::NeedsYou, Self::UnderWay, Self::Errored];
+    const ALL: [Self; 3] = [Self::NeedsAttention, Self::InProgress, Self::Errored];
 
     const fn name(self) -> &'static str {
         match self {
-            Self::NeedsYou => "needs-somebody",
-            Self::UnderWay => "under-way",
+            Self::NeedsAttention => "needs-somebody",
+            Self::InProgress => "under-way",
             Self::Errored => "errored",
         }
     }
 
     const fn label(self) -> &'static str {
         match self {
-            Self::NeedsYou => "Needs attention",
-            Self::UnderWay => "In progress",
+            Self::NeedsAttention => "Needs attention",
+            Self::InProgress => "In progress",
             Self::Errored => "Errored",
         }
     }
 
     const fn class(self) -> &'static str {
         match self {
-            Self::NeedsYou => "waits",
-            Self::UnderWay => "works",
+            Self::NeedsAttention => "waits",
+            Self::InProgress => "works",
             Self::Errored => "bad",
         }
     }
 
     fn has(self, state: State) -> bool {
         match self {
-            Self::NeedsYou => state.waits_for_person(),
-            Self::UnderWay => !state.is_final() && !state.waits_for_person(),
+            Self::NeedsAttention => state.waits_for_person(),
+            Self::InProgress => !state.is_final() && !state.waits_for_person(),
             Self::Errored => {
                 matches!(state, State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed)
             }
@@ -74,7 +74,7 @@ impl Group {
 }
 
 /// A filter tab with its workspace count.
-struct Choice {
+struct FilterTab {
     label: &'static str,
     class: &'static str,
     count: u64,
@@ -85,21 +85,21 @@ struct Choice {
 #[derive(Template)]
 #[template(path = "workspaces.html")]
 struct WorkspacesPage {
-    frame: Frame,
+    frame: Layout,
     organization: String,
-    choices: Vec<Choice>,
-    wanted: Wanted,
+    choices: Vec<FilterTab>,
+    wanted: ListQuery,
     workspaces: Vec<LabeledWorkspace>,
     projects: Vec<Project>,
     can_create: bool,
-    pages: Pages,
+    pages: PageLinks,
     notices: Vec<wire::WorkspaceNotice>,
     /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
 
 #[derive(Debug, Clone, Deserialize, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct ListQuery {
     /// Filter by name.
     #[serde(default)]
     q: String,
@@ -119,13 +119,14 @@ pub(crate) struct Wanted {
 
 impl WorkspacesPage {
     fn heading<'a>(&self, label: &'a str, order: &str) -> Heading<'a> {
-        let link =
-            |sort| Wanted { sort, ..self.wanted.clone() }.address(&self.organization, &self.wanted.show, 1);
+        let link = |sort| {
+            ListQuery { sort, ..self.wanted.clone() }.address(&self.organization, &self.wanted.show, 1)
+        };
         Heading::new(label, order, self.wanted.order(), link)
     }
 }
 
-impl Wanted {
+impl ListQuery {
     fn order(&self) -> &str {
         if self.sort.is_empty() { "attention" } else { &self.sort }
     }
@@ -151,8 +152,8 @@ impl Wanted {
     }
 }
 
-fn choices(organization: &str, wanted: &Wanted, counts: &WorkspaceCounts) -> Vec<Choice> {
-    let all = Choice {
+fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> Vec<FilterTab> {
+    let all = FilterTab {
         label: "All",
         class: "plain",
         count: counts.total,
@@ -168,7 +169,7 @@ fn choices(organization: &str, wanted: &Wanted, counts: &WorkspaceCounts) -> Vec
             .map(|(_, n)| n)
             .sum()
     };
-    let groups = Group::ALL.into_iter().map(|group| Choice {
+    let groups = Group::ALL.into_iter().map(|group| FilterTab {
         label: group.label(),
         class: group.class(),
         count: count(group),
@@ -179,9 +180,9 @@ fn choices(organization: &str, wanted: &Wanted, counts: &WorkspaceCounts) -> Vec
 }
 
 pub(crate) async fn list(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path(organization): Path<String>,
-    Query(wanted): Query<Wanted>,
+    Query(wanted): Query<ListQuery>,
 ) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
     let group = Group::ALL.into_iter().find(|group| group.name() == wanted.show);
@@ -195,15 +196,15 @@ pub(crate) async fn list(
     let number = wanted.page.parse().unwrap_or(1).max(1);
     let project = text(&wanted.project);
     let (found, counts, notices, projects) = futures::try_join!(
-        client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE),
+        client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE_SIZE),
         client.workspace_counts(),
         client.workspace_notices(),
         client.projects()
     )?;
-    let pages = Pages::of(&found, |page| wanted.address(&organization, &wanted.show, page));
+    let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
     page(&WorkspacesPage {
-        frame: Frame::new(&visitor, &organization, "workspaces"),
+        frame: Layout::new(&visitor, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),
         notices,
         is_new: counts.total == 0,
@@ -219,12 +220,12 @@ pub(crate) async fn list(
 #[derive(Template)]
 #[template(path = "organizations.html")]
 struct OrganizationsPage {
-    frame: Frame,
+    frame: Layout,
     organizations: BTreeMap<String, WorkspaceCounts>,
 }
 
 /// The home page. Lists the organizations, or redirects to the workspaces of the only one.
-pub(crate) async fn home(visitor: Visitor) -> Result<Response> {
+pub(crate) async fn home(visitor: CurrentUser) -> Result<Response> {
     let names = visitor.client.organizations().await?;
     if let [one] = names.as_slice() {
         return Ok(Redirect::to(&format!("/app/{one}/workspaces")).into_response());
@@ -262,11 +263,11 @@ mod tests {
 
     #[test]
     fn page_links_preserve_filters() {
-        let wanted = Wanted { q: "a b&c".into(), ..Wanted::default() };
+        let wanted = ListQuery { q: "a b&c".into(), ..ListQuery::default() };
         assert_eq!(
             wanted.address("acme", "errored", 2),
             "/app/acme/workspaces?q=a+b%26c&show=errored&page=2"
         );
-        assert_eq!(Wanted::default().address("acme", "", 1), "/app/acme/workspaces");
+        assert_eq!(ListQuery::default().address("acme", "", 1), "/app/acme/workspaces");
     }
 }

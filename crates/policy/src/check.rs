@@ -86,7 +86,7 @@ pub enum CheckError {
     Format(u32),
     /// The named set has a time limit of zero.
     #[error("the time limit of policy set {0} is 0; give each policy at least 1 ms")]
-    NoTime(String),
+    ZeroTimeLimit(String),
     /// The plan is not usable.
     #[error("{path}: {source}")]
     Plan {
@@ -120,16 +120,19 @@ impl CheckRequest {
 ///
 /// If the request or its plan is invalid. Errors from loading a set are recorded in the report instead.
 pub fn check(request: &CheckRequest) -> Result<PolicyReport, CheckError> {
-    check_telling(request, &mut |_| ())
+    check_with_progress(request, &mut |_| ())
 }
 
-fn check_telling(request: &CheckRequest, tell: &mut dyn FnMut(Part<'_>)) -> Result<PolicyReport, CheckError> {
+fn check_with_progress(
+    request: &CheckRequest,
+    tell: &mut dyn FnMut(Part<'_>),
+) -> Result<PolicyReport, CheckError> {
     let started = Instant::now();
     if request.format != REQUEST_FORMAT {
         return Err(CheckError::Format(request.format));
     }
     if let Some(set) = request.sets.iter().find(|set| set.time_limit_ms == 0) {
-        return Err(CheckError::NoTime(set.name.clone()));
+        return Err(CheckError::ZeroTimeLimit(set.name.clone()));
     }
     let path = &request.plan_json;
     let plan =
@@ -156,12 +159,12 @@ fn check_set(
         Err(error) => (None, Some(error)),
     };
     let (engine, warnings) = set.as_ref().map(|set| (set.engine(), set.warnings())).unzip();
-    let engine = engine.or_else(|| crate::engine_in(&request.path, &request.settings.policies_path));
+    let engine = engine.or_else(|| crate::detect_engine(&request.path, &request.settings.policies_path));
     let mut report =
         SetReport { name, engine, error, warnings: warnings.unwrap_or_default(), policies: Vec::new() };
     tell(Part::Set(&report));
     if let Some(set) = set {
-        report.policies = set.evaluate_telling(input, limits, threads, tell);
+        report.policies = set.evaluate_with_progress(input, limits, threads, tell);
     }
     report
 }
@@ -169,7 +172,7 @@ fn check_set(
 /// The entry point of `signalbox policy-check REQUEST`. Prints the policy log to standard output, then writes the
 /// report. Exits with 0 if a report was written, whatever its outcome. Otherwise prints the error and exits with 1.
 pub fn run_check(request: &Path) -> ExitCode {
-    match checked(request) {
+    match run_request(request) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             // A failure to write to standard error cannot be reported.
@@ -179,11 +182,11 @@ pub fn run_check(request: &Path) -> ExitCode {
     }
 }
 
-fn checked(path: &Path) -> Result<(), CheckError> {
+fn run_request(path: &Path) -> Result<(), CheckError> {
     let request = CheckRequest::read(path)?;
     let mut printed = Ok(());
     // Finish the log first, because the report signals that the check is complete.
-    let report = check_telling(&request, &mut |part| {
+    let report = check_with_progress(&request, &mut |part| {
         if printed.is_ok() {
             printed = io::stdout().write_all(part.text().as_bytes()).and_then(|()| io::stdout().flush());
         }

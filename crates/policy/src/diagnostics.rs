@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 
 /// A 1-based line and column in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Place {
+pub struct Location {
     /// The line.
     pub line: u32,
     /// The column, in characters.
     pub column: u32,
 }
 
-impl Place {
+impl Location {
     /// Locates a byte offset in `text`, clamping it to the end.
     pub(crate) fn at(text: &str, offset: usize) -> Self {
         let mut end = offset.min(text.len());
@@ -32,12 +32,12 @@ impl Place {
 
 /// An error in a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mistake {
+pub struct Diagnostic {
     /// The file, relative to the set's folder; empty if the folder itself is at fault.
     pub file: String,
     /// The location in the file, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub place: Option<Place>,
+    pub place: Option<Location>,
     /// The source line at the error's location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_line: Option<String>,
@@ -48,14 +48,14 @@ pub struct Mistake {
     pub help: Option<String>,
 }
 
-impl Mistake {
+impl Diagnostic {
     /// Creates an error that applies to a whole file.
     pub fn of_file(file: impl Into<String>, message: impl Into<String>) -> Self {
         Self { file: file.into(), place: None, source_line: None, message: message.into(), help: None }
     }
 
     /// Creates an error at a location in `text`.
-    pub fn at(file: impl Into<String>, text: &str, place: Place, message: impl Into<String>) -> Self {
+    pub fn at(file: impl Into<String>, text: &str, place: Location, message: impl Into<String>) -> Self {
         let line = usize::try_from(place.line).unwrap_or(usize::MAX);
         let source_line = text.lines().nth(line.saturating_sub(1)).map(str::to_owned);
         Self { file: file.into(), place: Some(place), source_line, message: message.into(), help: None }
@@ -69,7 +69,7 @@ impl Mistake {
         span: Option<std::ops::Range<usize>>,
         message: impl Into<String>,
     ) -> Self {
-        Self::at(file, text, Place::at(text, span.map_or(0, |span| span.start)), message)
+        Self::at(file, text, Location::at(text, span.map_or(0, |span| span.start)), message)
     }
 
     /// Adds a suggested fix.
@@ -80,13 +80,13 @@ impl Mistake {
     }
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for Diagnostic {
     /// Formats `file:line:column: message; help`, followed by the source line and a caret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.file.is_empty() {
             write!(f, "{}:", self.file)?;
         }
-        if let Some(Place { line, column }) = self.place {
+        if let Some(Location { line, column }) = self.place {
             write!(f, "{line}:{column}:")?;
         }
         if !self.file.is_empty() {
@@ -113,45 +113,46 @@ impl fmt::Display for Mistake {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct LoadError {
-    mistakes: Vec<Mistake>,
+    mistakes: Vec<Diagnostic>,
 }
 
 impl LoadError {
     /// Creates a load error. An empty list is replaced by a generic diagnostic.
-    pub fn new(mut mistakes: Vec<Mistake>) -> Self {
-        if mistakes.is_empty() {
-            mistakes.push(Mistake::of_file("", "the set cannot be loaded, and its engine gave no reason"));
+    pub fn new(mut diagnostics: Vec<Diagnostic>) -> Self {
+        if diagnostics.is_empty() {
+            diagnostics
+                .push(Diagnostic::of_file("", "the set cannot be loaded, and its engine gave no reason"));
         }
-        mistakes.sort_by(|a, b| (&a.file, a.place).cmp(&(&b.file, b.place)));
-        Self { mistakes }
+        diagnostics.sort_by(|a, b| (&a.file, a.place).cmp(&(&b.file, b.place)));
+        Self { mistakes: diagnostics }
     }
 
     /// Returns the diagnostics, of which there is at least one.
-    pub fn mistakes(&self) -> &[Mistake] {
+    pub fn diagnostics(&self) -> &[Diagnostic] {
         &self.mistakes
     }
 }
 
-impl From<Mistake> for LoadError {
-    fn from(mistake: Mistake) -> Self {
-        Self::new(vec![mistake])
+impl From<Diagnostic> for LoadError {
+    fn from(diagnostic: Diagnostic) -> Self {
+        Self::new(vec![diagnostic])
     }
 }
 
 impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, mistake) in self.mistakes.iter().enumerate() {
+        for (index, diagnostic) in self.mistakes.iter().enumerate() {
             if index > 0 {
                 f.write_str("\n")?;
             }
-            write!(f, "{mistake}")?;
+            write!(f, "{diagnostic}")?;
         }
         Ok(())
     }
 }
 
 /// Builds the warning for a file that looks like set configuration, but is ignored.
-pub(crate) fn not_read(file: &str, manifest: &str) -> String {
+pub(crate) fn ignored_file_warning(file: &str, manifest: &str) -> String {
     format!("{file} is ignored: a run reads only {manifest} of a set's configuration")
 }
 
@@ -162,16 +163,17 @@ mod tests {
     #[test]
     fn locations_are_one_based_and_count_characters() {
         let text = "ä = 1\n  é x\n";
-        assert_eq!(Place::at(text, 0), Place { line: 1, column: 1 });
-        assert_eq!(Place::at(text, text.find('x').unwrap()), Place { line: 2, column: 5 });
-        assert_eq!(Place::at(text, 1), Place { line: 1, column: 1 }, "inside a character");
-        assert_eq!(Place::at(text, 999), Place { line: 3, column: 1 });
+        assert_eq!(Location::at(text, 0), Location { line: 1, column: 1 });
+        assert_eq!(Location::at(text, text.find('x').unwrap()), Location { line: 2, column: 5 });
+        assert_eq!(Location::at(text, 1), Location { line: 1, column: 1 }, "inside a character");
+        assert_eq!(Location::at(text, 999), Location { line: 3, column: 1 });
     }
 
     #[test]
     fn display_shows_source_caret_and_help() {
-        let mistake =
-            Mistake::at("a.rego", "x\n\tbad y", Place { line: 2, column: 6 }, "unexpected y").help("write z");
-        assert_eq!(mistake.to_string(), "a.rego:2:6: unexpected y; write z\n    \tbad y\n    \t    ^");
+        let diagnostic =
+            Diagnostic::at("a.rego", "x\n\tbad y", Location { line: 2, column: 6 }, "unexpected y")
+                .help("write z");
+        assert_eq!(diagnostic.to_string(), "a.rego:2:6: unexpected y; write z\n    \tbad y\n    \t    ^");
     }
 }

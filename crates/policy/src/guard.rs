@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    CompiledSet, Evaluation, Input, Limits, LoadError, Mistake, PolicyEngine, PolicyResult, SetFolder,
+    CompiledSet, Diagnostic, Evaluation, Input, Limits, LoadError, PolicyEngine, PolicyResult, SetFolder,
     SetSettings, engine::out_of_time, result::millis,
 };
 
@@ -25,8 +25,9 @@ pub(super) fn load(
     settings: &SetSettings,
 ) -> Result<Arc<dyn CompiledSet>, LoadError> {
     catch_unwind(AssertUnwindSafe(|| engine.load(folder, settings))).unwrap_or_else(|panic| {
-        let words = format!("the policy engine panicked while it read the set: {}", words_of(panic.as_ref()));
-        Err(Mistake::of_file("", words).into())
+        let words =
+            format!("the policy engine panicked while it read the set: {}", panic_message(panic.as_ref()));
+        Err(Diagnostic::of_file("", words).into())
     })
 }
 
@@ -73,13 +74,13 @@ fn in_thread(set: &Arc<dyn CompiledSet>, index: usize, input: &Arc<Input>, limit
     match receive.recv_timeout(limits.time.saturating_add(GRACE)) {
         Ok(Ok(evaluation)) => evaluation,
         Ok(Err(panic)) => {
-            Evaluation::errored(format!("the policy engine panicked: {}", words_of(panic.as_ref())))
+            Evaluation::errored(format!("the policy engine panicked: {}", panic_message(panic.as_ref())))
         }
         Err(_) => Evaluation::of(out_of_time(limits)),
     }
 }
 
-fn words_of(panic: &(dyn std::any::Any + Send)) -> &str {
+fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     panic
         .downcast_ref::<&str>()
         .copied()
@@ -97,12 +98,12 @@ mod tests {
     use crate::{EnforcementLevel, EngineKind, Policy, Verdict};
 
     /// A set with three policies: one panics, one blocks until released, and one passes.
-    struct Unruly {
+    struct FaultySet {
         policies: Vec<Policy>,
         let_go: Mutex<mpsc::Receiver<()>>,
     }
 
-    impl CompiledSet for Unruly {
+    impl CompiledSet for FaultySet {
         fn policies(&self) -> &[Policy] {
             &self.policies
         }
@@ -151,7 +152,7 @@ mod tests {
             query: None,
         };
         let policies = ["panics", "hangs", "passes"].map(policy).to_vec();
-        let set: Arc<dyn CompiledSet> = Arc::new(Unruly { policies, let_go: Mutex::new(receiver) });
+        let set: Arc<dyn CompiledSet> = Arc::new(FaultySet { policies, let_go: Mutex::new(receiver) });
         let input = Arc::new(Input::new("{}".into(), json!({})).unwrap());
         let limits = Limits { time: Duration::from_millis(20) };
         prepare(&set, &input);

@@ -46,7 +46,7 @@ mod settings;
 mod truncate;
 
 pub use check::{CheckError, CheckRequest, REQUEST_FORMAT, SetRequest, check, run_check};
-pub use diagnostics::{LoadError, Mistake, Place};
+pub use diagnostics::{Diagnostic, LoadError, Location};
 pub use engine::{CompiledSet, EngineKind, Evaluation, Limits, Policy, PolicyEngine};
 pub use folder::{SetFile, SetFolder};
 pub use input::{Input, InputError};
@@ -56,5 +56,5 @@ pub use render::render_text;
 pub use report::{Counts, PolicyReport, REPORT_FORMAT, ReportError, SetReport};
 pub use result::{EnforcementLevel, PolicyResult, Verdict};
 pub use sentinel::{PolicyHost, fetch_source};
-pub use set::{PolicySet, engine_in};
+pub use set::{PolicySet, detect_engine};
 pub use settings::{Parameter, SetSettings};

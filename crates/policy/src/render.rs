@@ -120,14 +120,14 @@ impl Log {
             self.line(0, "Result: error");
             self.blank();
             self.line(0, "The set cannot be loaded, which counts as a hard-mandatory failure:");
-            for mistake in error.mistakes() {
-                self.line(2, &mistake.to_string());
+            for diagnostic in error.diagnostics() {
+                self.line(2, &diagnostic.to_string());
             }
         }
     }
 
     fn policy(&mut self, policy: &PolicyResult) {
-        self.line(0, &format!("Result: {}", policy.verdict.word()));
+        self.line(0, &format!("Result: {}", policy.verdict.label()));
         if let Some(description) = &policy.description {
             self.blank();
             self.line(0, "Description:");

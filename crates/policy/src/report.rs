@@ -99,7 +99,7 @@ pub enum ReportError {
     },
     /// The file is not a valid report.
     #[error("policy report {path} is damaged: {source}")]
-    Damaged {
+    Corrupt {
         /// The report's path.
         path: String,
         /// The underlying JSON error.
@@ -139,7 +139,7 @@ impl PolicyReport {
         }
         let shown = || path.display().to_string();
         let bytes = std::fs::read(path).map_err(|source| ReportError::Io { path: shown(), source })?;
-        let damaged = |source| ReportError::Damaged { path: shown(), source };
+        let damaged = |source| ReportError::Corrupt { path: shown(), source };
         let Head { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
         if format != REPORT_FORMAT {
             return Err(ReportError::Format { path: shown(), found: format });
@@ -150,7 +150,7 @@ impl PolicyReport {
     /// Writes the report atomically and durably, with mode 0600.
     pub fn write(&self, path: &Path) -> Result<(), ReportError> {
         let bytes = serde_json::to_vec(self)
-            .map_err(|source| ReportError::Damaged { path: path.display().to_string(), source })?;
+            .map_err(|source| ReportError::Corrupt { path: path.display().to_string(), source })?;
         let write = || {
             let mut new = Replacement::begin(path)?;
             new.file().write_all(&bytes)?;

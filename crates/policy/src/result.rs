@@ -84,7 +84,7 @@ impl Verdict {
     }
 
     /// Returns the result as shown in the log: `true`, `false` or `error`.
-    pub const fn word(&self) -> &'static str {
+    pub const fn label(&self) -> &'static str {
         match self {
             Self::Passed => "true",
             Self::Failed { .. } => "false",

@@ -3,16 +3,16 @@
 use std::{fmt, num::NonZeroUsize, path::Path, sync::Arc};
 
 use crate::{
-    CompiledSet, EnforcementLevel, EngineKind, Input, Limits, LoadError, Mistake, Policy, PolicyEngine,
-    PolicyResult, SetFolder, SetSettings, diagnostics::not_read, guard, in_order::in_order, rego::RegoEngine,
-    render::Part, sentinel::SentinelEngine,
+    CompiledSet, Diagnostic, EnforcementLevel, EngineKind, Input, Limits, LoadError, Policy, PolicyEngine,
+    PolicyResult, SetFolder, SetSettings, diagnostics::ignored_file_warning, guard, in_order::in_order,
+    rego::RegoEngine, render::Part, sentinel::SentinelEngine,
 };
 
 /// The available engines. A set's manifest file selects one.
 const ENGINES: &[&dyn PolicyEngine] = &[&RegoEngine, &SentinelEngine];
 
 /// Unsupported manifest names, each with its supported equivalent.
-const WITHOUT_ENGINE: &[(&str, &str)] =
+const UNSUPPORTED_MANIFESTS: &[(&str, &str)] =
     &[("sentinel.json", "sentinel.hcl"), ("policies.json", "policies.hcl")];
 
 /// A policy set that is ready to be evaluated.
@@ -43,13 +43,13 @@ impl PolicySet {
     ///
     /// Returns all errors that can be found in one pass.
     pub fn load(name: impl Into<String>, folder: &Path, settings: &SetSettings) -> Result<Self, LoadError> {
-        let (folder, mut mistakes) = SetFolder::open(folder, &settings.policies_path)?;
+        let (folder, mut diagnostics) = SetFolder::open(folder, &settings.policies_path)?;
         let loaded = engine_of(&folder)
             .and_then(|engine| Ok((engine.kind(), guard::load(engine, &folder, settings)?)));
         match loaded {
-            Ok((engine, compiled)) if mistakes.is_empty() => {
+            Ok((engine, compiled)) if diagnostics.is_empty() => {
                 let warnings =
-                    compiled.warnings().iter().cloned().chain(manifests_not_read(&folder)).collect();
+                    compiled.warnings().iter().cloned().chain(ignored_manifest_warnings(&folder)).collect();
                 let mut policies = compiled.policies().to_vec();
                 for policy in &mut policies {
                     if settings.forbids_override && policy.level == EnforcementLevel::SoftMandatory {
@@ -58,10 +58,10 @@ impl PolicySet {
                 }
                 Ok(Self { name: name.into(), engine, compiled, warnings, policies })
             }
-            Ok(_) => Err(LoadError::new(mistakes)),
+            Ok(_) => Err(LoadError::new(diagnostics)),
             Err(error) => {
-                mistakes.extend_from_slice(error.mistakes());
-                Err(LoadError::new(mistakes))
+                diagnostics.extend_from_slice(error.diagnostics());
+                Err(LoadError::new(diagnostics))
             }
         }
     }
@@ -88,12 +88,12 @@ impl PolicySet {
 
     /// Evaluates every policy of the set. Takes at most the time limit for each of them, and never panics.
     pub fn evaluate(&self, input: &Arc<Input>, limits: Limits) -> Vec<PolicyResult> {
-        self.evaluate_telling(input, limits, NonZeroUsize::MIN, &mut |_| ())
+        self.evaluate_with_progress(input, limits, NonZeroUsize::MIN, &mut |_| ())
     }
 
     /// Evaluates the policies on up to `threads` threads. Reports each result in order, as soon as it and all earlier
     /// ones are ready.
-    pub(crate) fn evaluate_telling(
+    pub(crate) fn evaluate_with_progress(
         &self,
         input: &Arc<Input>,
         limits: Limits,
@@ -121,16 +121,16 @@ impl PolicySet {
 }
 
 /// Detects a set's engine from its manifest file, without loading the set.
-pub fn engine_in(folder: &Path, policies_path: &str) -> Option<EngineKind> {
+pub fn detect_engine(folder: &Path, policies_path: &str) -> Option<EngineKind> {
     let set = folder.join(policies_path);
     ENGINES.iter().find(|engine| set.join(engine.manifest()).is_file()).map(|engine| engine.kind())
 }
 
 /// Returns warnings for ignored JSON manifests.
-fn manifests_not_read(folder: &SetFolder) -> impl Iterator<Item = String> {
-    let here = WITHOUT_ENGINE.iter().map(|(manifest, read)| (folder.name_in_set(manifest), read));
+fn ignored_manifest_warnings(folder: &SetFolder) -> impl Iterator<Item = String> {
+    let here = UNSUPPORTED_MANIFESTS.iter().map(|(manifest, read)| (folder.name_in_set(manifest), read));
     here.filter(|(manifest, _)| folder.file(manifest).is_some())
-        .map(|(manifest, read)| not_read(&manifest, read))
+        .map(|(manifest, read)| ignored_file_warning(&manifest, read))
 }
 
 /// Selects the engine whose manifest is in `folder`.
@@ -139,32 +139,32 @@ fn engine_of(folder: &SetFolder) -> Result<&'static dyn PolicyEngine, LoadError>
         ENGINES.iter().filter(|engine| folder.file(&folder.name_in_set(engine.manifest())).is_some());
     match (found.next(), found.next()) {
         (Some(engine), None) => Ok(*engine),
-        (Some(one), Some(two)) => Err(Mistake::of_file(
+        (Some(one), Some(two)) => Err(Diagnostic::of_file(
             "",
             format!("the folder holds both {} and {}", one.manifest(), two.manifest()),
         )
         .help("a set has one engine: move one of them to a folder of its own")
         .into()),
-        (None, _) => Err(without_manifest(folder)),
+        (None, _) => Err(missing_manifest_error(folder)),
     }
 }
 
-fn without_manifest(folder: &SetFolder) -> LoadError {
-    let mut mistakes = Vec::new();
-    for (manifest, read) in WITHOUT_ENGINE {
+fn missing_manifest_error(folder: &SetFolder) -> LoadError {
+    let mut diagnostics = Vec::new();
+    for (manifest, read) in UNSUPPORTED_MANIFESTS {
         let manifest = folder.name_in_set(manifest);
         if folder.file(&manifest).is_some() {
             let message = "the JSON form of a policy set's manifest is not read";
-            mistakes.push(Mistake::of_file(manifest, message).help(format!("write it as {read}")));
+            diagnostics.push(Diagnostic::of_file(manifest, message).help(format!("write it as {read}")));
         }
     }
-    if mistakes.is_empty() {
+    if diagnostics.is_empty() {
         let place = folder.root().join(folder.policies());
         let message = format!("{} holds no policies.hcl and no sentinel.hcl", place.display());
-        mistakes.push(Mistake::of_file("", message).help(
+        diagnostics.push(Diagnostic::of_file("", message).help(
             "a policy set needs a policies.hcl (Rego) or a sentinel.hcl (Sentinel) with a policy block for each of its \
              policies",
         ));
     }
-    LoadError::new(mistakes)
+    LoadError::new(diagnostics)
 }

@@ -54,8 +54,8 @@ fn text(mut text: String, left: &mut usize) -> String {
 
 /// Recursively truncates `value` to the remaining byte budget, `left`.
 fn data(value: &Data, left: &mut usize) -> Data {
-    const EACH: usize = 8;
-    *left = left.saturating_sub(EACH);
+    const BYTES_PER_VALUE: usize = 8;
+    *left = left.saturating_sub(BYTES_PER_VALUE);
     match value {
         Data::Str(string) => text(string.to_text().into_owned(), left).into(),
         Data::List(items) => {
@@ -76,7 +76,7 @@ fn data(value: &Data, left: &mut usize) -> Data {
                     kept.push((Key::from("…"), more(map.len() - kept.len()).into()));
                     break;
                 }
-                *left = left.saturating_sub(key.as_str().map_or(EACH, str::len));
+                *left = left.saturating_sub(key.as_str().map_or(BYTES_PER_VALUE, str::len));
                 kept.push((key.clone(), data(item, left)));
             }
             Data::map(kept)

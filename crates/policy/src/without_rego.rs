@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::{CompiledSet, EngineKind, LoadError, Mistake, PolicyEngine, SetFolder, SetSettings};
+use crate::{CompiledSet, Diagnostic, EngineKind, LoadError, PolicyEngine, SetFolder, SetSettings};
 
 const MANIFEST: &str = "policies.hcl";
 
@@ -23,7 +23,7 @@ impl PolicyEngine for RegoEngine {
         let message = "this build of signalbox can't evaluate Rego policies";
         let help =
             "build it with the feature `rego`, which is on by default, or write the policies in Sentinel";
-        Err(Mistake::of_file(folder.name_in_set(MANIFEST), message).help(help).into())
+        Err(Diagnostic::of_file(folder.name_in_set(MANIFEST), message).help(help).into())
     }
 }
 

@@ -208,7 +208,7 @@ impl<'r> Installer<'r> {
         (offer.fetch)(&slot.archive())?;
         let entry = slot.store(&offer.checksums).map_err(failed)?;
         if offer.identity.is_some() {
-            slot.remember(&entry).map_err(failed)?;
+            slot.write_receipt(&entry).map_err(failed)?;
         }
         Ok(entry)
     }

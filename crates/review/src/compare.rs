@@ -10,7 +10,7 @@ use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::{Json, Seen, ValueChange};
 
 /// Shorter secrets would match unrelated values by chance.
-const SHORTEST_SECRET: usize = 4;
+const MIN_SECRET_LEN: usize = 4;
 
 /// The values that differ in a `change` object with complete marks. All paths start with `root`, if given.
 pub(crate) fn values(change: &Json, root: Option<&str>) -> Vec<ValueChange> {
@@ -39,7 +39,7 @@ pub(crate) fn values(change: &Json, root: Option<&str>) -> Vec<ValueChange> {
 fn collect(value: &Json, marks: &Json, secrets: &mut BTreeSet<String>) {
     let all = marks.covers(value).then_some(&Json::Bool(true));
     match value {
-        Json::Text(text) if all.is_some() && text.len() >= SHORTEST_SECRET => {
+        Json::Text(text) if all.is_some() && text.len() >= MIN_SECRET_LEN => {
             let quoted = value.to_string();
             let escaped = &quoted[1..quoted.len() - 1];
             let by_terraform =
@@ -188,7 +188,7 @@ impl Comparison<'_> {
             _ if side.value.is_none() && !side.unknown.any_true() => Seen::Unset,
             _ if is_secret => Seen::Sensitive,
             _ if side.is_unknown() => Seen::Unknown,
-            _ => Seen::Known(self.shown(side)),
+            _ => Seen::Known(self.redacted(side)),
         };
         let only_secrets_differ = seen(before, false) == seen(after, false)
             && matches!((before.json(), after.json()), (Json::Text(_), Json::Text(_)));
@@ -206,7 +206,7 @@ impl Comparison<'_> {
     }
 
     /// The value with placeholders for its sensitive and unknown parts.
-    fn shown(&self, side: Side<'_>) -> Value {
+    fn redacted(&self, side: Side<'_>) -> Value {
         match side.json() {
             _ if side.is_unknown() => UNKNOWN.into(),
             Json::Null => Value::Null,
@@ -218,9 +218,9 @@ impl Comparison<'_> {
                 .filter(|number| serde_json::to_string(number).is_ok_and(|text| text == *digits))
                 .unwrap_or_else(|| digits.as_str().into()),
             Json::Text(text) | Json::Opaque(text) => self.without_secrets(text).into(),
-            Json::List(_) => (0..side.len()).map(|index| self.shown(side.item(index))).collect(),
+            Json::List(_) => (0..side.len()).map(|index| self.redacted(side.item(index))).collect(),
             Json::Object(_) => {
-                side.keys().map(|key| (self.without_secrets(key), self.shown(side.member(key)))).collect()
+                side.keys().map(|key| (self.without_secrets(key), self.redacted(side.member(key)))).collect()
             }
         }
     }

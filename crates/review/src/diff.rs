@@ -12,11 +12,11 @@ use crate::{Json, Seen};
 /// Unchanged lines that stay visible on each side of a change.
 const CONTEXT: usize = 3;
 /// The minimum number of unchanged lines worth folding.
-const SHORTEST_FOLD: usize = 3;
+const MIN_FOLD_LINES: usize = 3;
 /// A longer string is diffed even if it has one line.
-const LONG: usize = 120;
+const MAX_INLINE_LEN: usize = 120;
 /// After this long, the remaining differences are reported as one replaced block.
-const SEARCH_TIME: Duration = Duration::from_millis(500);
+const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The difference between two values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Diff {
     pub fn of(before: &Seen, after: &Seen) -> Option<Self> {
         let is_long = |seen: &Seen| match seen {
             Seen::Known(serde_json::Value::String(text)) => is_document(text),
-            Seen::Known(value) => value.to_string().len() > LONG,
+            Seen::Known(value) => value.to_string().len() > MAX_INLINE_LEN,
             _ => false,
         };
         if !is_long(before) && !is_long(after) {
@@ -86,12 +86,12 @@ impl Diff {
 
 /// Whether a string is shown as a diff.
 pub(crate) fn is_document(text: &str) -> bool {
-    text.len() > LONG || text.contains('\n') || document(text).is_some()
+    text.len() > MAX_INLINE_LEN || text.contains('\n') || document(text).is_some()
 }
 
 /// Splits two sequences into pairs of ranges that are either equal or replace each other.
 pub(crate) fn align<T: Hash + Ord>(old: &[T], new: &[T]) -> Vec<(Range<usize>, Range<usize>)> {
-    let deadline = Instant::now() + SEARCH_TIME;
+    let deadline = Instant::now() + DIFF_TIMEOUT;
     let operations = similar::capture_diff_slices_deadline(Algorithm::Myers, old, new, Some(deadline));
     operations.iter().map(|operation| (operation.old_range(), operation.new_range())).collect()
 }
@@ -186,7 +186,7 @@ fn fold(lines: Vec<Line>) -> Vec<Section> {
     }
     let mut lines = lines.into_iter();
     let section = |run: &[bool]| Section {
-        is_folded: !run[0] && run.len() >= SHORTEST_FOLD,
+        is_folded: !run[0] && run.len() >= MIN_FOLD_LINES,
         lines: lines.by_ref().take(run.len()).collect(),
     };
     visible.chunk_by(bool::eq).map(section).collect()

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{PlanSteps, Step, ValueChange};
 
 /// The maximum number of steps listed in a summary.
-const NAMED: usize = 3;
+const MAX_SUMMARY_STEPS: usize = 3;
 /// The estimated memory of a step or a value, apart from its text.
 const OVERHEAD: usize = 200;
 
@@ -147,9 +147,12 @@ fn summary(group: &Group, common: &HashSet<Step>) -> String {
     if steps.is_empty() {
         return format!("{subject} without changes");
     }
-    let named: Vec<_> = steps.iter().take(NAMED).map(|step| step.phrase(is_plural)).collect();
-    let rest =
-        if steps.len() > NAMED { format!(", and {} more", steps.len() - NAMED) } else { String::new() };
+    let named: Vec<_> = steps.iter().take(MAX_SUMMARY_STEPS).map(|step| step.phrase(is_plural)).collect();
+    let rest = if steps.len() > MAX_SUMMARY_STEPS {
+        format!(", and {} more", steps.len() - MAX_SUMMARY_STEPS)
+    } else {
+        String::new()
+    };
     format!("{subject} {also}{}{rest}", named.join(", "))
 }
 

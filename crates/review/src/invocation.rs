@@ -38,7 +38,7 @@ pub(crate) struct Deferred {
 }
 
 impl Trigger {
-    fn words(self) -> String {
+    fn describe(self) -> String {
         let Self { triggering_resource_address: resource, action_trigger_event: event } = self;
         let (moment, what) = match event.as_str() {
             "BeforeCreate" => ("before", "created"),
@@ -55,7 +55,7 @@ impl Trigger {
 
 impl From<RawInvocation> for Invocation {
     fn from(raw: RawInvocation) -> Self {
-        Self { address: raw.address, when: raw.lifecycle_action_trigger.map(Trigger::words) }
+        Self { address: raw.address, when: raw.lifecycle_action_trigger.map(Trigger::describe) }
     }
 }
 

@@ -137,10 +137,10 @@ fn reports_action_invocations_without_arguments() {
 
 #[test]
 fn missing_or_null_sections_are_empty() {
-    let least = json!({ "terraform_version": "1.0.0" });
+    let min = json!({ "terraform_version": "1.0.0" });
     let nulls = json!({ "terraform_version": "1.0.0", "resource_changes": null, "output_changes": null,
         "resource_drift": null });
-    for plan in [least, nulls] {
+    for plan in [min, nulls] {
         let review = read(&plan);
         assert!(review.is_empty() && !review.errored, "{plan}");
     }

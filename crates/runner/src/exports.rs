@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use lifecycle::StageError;
 
-use crate::run_files::{open_needed, read_json, write_private};
+use crate::run_files::{open_required, read_json, write_private};
 
 /// The hidden subcommand that follows each hook: `read-exports FILE COLLECTED`.
 pub const READ_EXPORTS: &str = "read-exports";
@@ -27,7 +27,7 @@ pub fn run_read_exports(mut arguments: impl Iterator<Item = OsString>) -> ExitCo
 }
 
 fn collect(file: &Path, collected: &Path) -> Result<(), StageError> {
-    let exported = parse(&read(file)?).map_err(StageError::Impossible)?;
+    let exported = parse(&read(file)?).map_err(StageError::Permanent)?;
     if exported.is_empty() {
         return Ok(());
     }
@@ -38,7 +38,7 @@ fn collect(file: &Path, collected: &Path) -> Result<(), StageError> {
 
 fn read(path: &Path) -> Result<Vec<u8>, StageError> {
     let mut bytes = Vec::new();
-    open_needed(path)?
+    open_required(path)?
         .take(MAX_BYTES as u64 + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| StageError::file("read", path, &error))?;

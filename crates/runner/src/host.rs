@@ -62,7 +62,7 @@ pub struct HostEnvironment {
 
 impl HostEnvironment {
     /// The environment of this process.
-    pub fn of_this_process(toolchain: Option<PathBuf>) -> Self {
+    pub fn from_env(toolchain: Option<PathBuf>) -> Self {
         let variables = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         Self {

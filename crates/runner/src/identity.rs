@@ -31,25 +31,25 @@ impl Phase {
 
 /// A signed token.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Issued {
+pub struct IssuedToken {
     /// The stage that it is for.
     pub phase: Phase,
     /// The request that the token was issued for.
-    pub wanted: Wanted,
+    pub wanted: TokenRequest,
     /// The JWT.
     pub token: String,
 }
 
 /// Writes the tokens into the run's directory, where masking finds them, and adds the variables that refer to them.
 pub fn provide(
-    tokens: &[Issued],
+    tokens: &[IssuedToken],
     run_dir: &RunDir,
     environment: &mut BTreeMap<String, String>,
 ) -> Result<(), StageError> {
-    for (index, Issued { phase, wanted, token }) in tokens.iter().enumerate() {
+    for (index, IssuedToken { phase, wanted, token }) in tokens.iter().enumerate() {
         let file = run_dir.identity_token(phase.as_str(), index);
         write_private_text(&file, token)?;
-        wanted.tell(token, &file, &run_dir.run().to_string(), environment);
+        wanted.export(token, &file, &run_dir.run().to_string(), environment);
     }
     Ok(())
 }
@@ -58,15 +58,15 @@ type Environment = BTreeMap<String, String>;
 
 /// A request for a workload identity token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wanted {
+pub struct TokenRequest {
     /// The token's `aud` claim.
     pub audience: String,
-    to: To,
+    to: Consumer,
 }
 
 /// The token's consumer and its settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-enum To {
+enum Consumer {
     /// The token is passed in the named environment variable.
     Variable(String),
     Aws {
@@ -127,16 +127,22 @@ fn enabled_clouds(environment: &Environment) -> Result<Vec<&str>, String> {
 ///
 /// # Errors
 /// A user-facing message if a variable is missing, invalid or unsupported.
-pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, String> {
+pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<TokenRequest>, String> {
     let mut wanted = Vec::new();
     for (name, audience) in environment {
         let Some(tag) = name.strip_prefix(AUDIENCE).filter(|tag| tag.is_empty() || tag.starts_with('_'))
         else {
             continue;
         };
-        wanted.push(Wanted { audience: audience.clone(), to: To::Variable(format!("{TOKEN}{tag}")) });
+        wanted.push(TokenRequest {
+            audience: audience.clone(),
+            to: Consumer::Variable(format!("{TOKEN}{tag}")),
+        });
         if tag == "_VAULT" && !environment.contains_key(VAULT_JWT) {
-            wanted.push(Wanted { audience: audience.clone(), to: To::Variable(VAULT_JWT.to_owned()) });
+            wanted.push(TokenRequest {
+                audience: audience.clone(),
+                to: Consumer::Variable(VAULT_JWT.to_owned()),
+            });
         }
     }
     for cloud in enabled_clouds(environment)? {
@@ -158,13 +164,15 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
             of_phase(name).cloned().ok_or_else(missing)
         };
         let (audience, to) = match cloud {
-            "AWS" => ("aws.workload.identity".to_owned(), To::Aws { role: needed("ROLE_ARN")? }),
-            "AZURE" => ("api://AzureADTokenExchange".to_owned(), To::Azure { client: needed("CLIENT_ID")? }),
+            "AWS" => ("aws.workload.identity".to_owned(), Consumer::Aws { role: needed("ROLE_ARN")? }),
+            "AZURE" => {
+                ("api://AzureADTokenExchange".to_owned(), Consumer::Azure { client: needed("CLIENT_ID")? })
+            }
             "KUBERNETES" => {
                 let missing = "TFC_KUBERNETES_PROVIDER_AUTH is on, and TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE is missing";
                 (
                     get("WORKLOAD_IDENTITY_AUDIENCE").ok_or(missing)?.clone(),
-                    To::Variable("KUBE_TOKEN".to_owned()),
+                    Consumer::Variable("KUBE_TOKEN".to_owned()),
                 )
             }
             _ => {
@@ -182,27 +190,27 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
                     }
                 };
                 let account = of_phase("SERVICE_ACCOUNT_EMAIL").cloned();
-                (format!("//iam.googleapis.com/{provider}"), To::Google { provider, account })
+                (format!("//iam.googleapis.com/{provider}"), Consumer::Google { provider, account })
             }
         };
         let audience = get("WORKLOAD_IDENTITY_AUDIENCE").cloned().unwrap_or(audience);
-        wanted.push(Wanted { audience, to });
+        wanted.push(TokenRequest { audience, to });
     }
     Ok(wanted)
 }
 
-impl Wanted {
+impl TokenRequest {
     /// Sets the variables through which the consumer finds `token`, which is stored in `file`.
-    fn tell(&self, token: &str, file: &Path, session: &str, environment: &mut Environment) {
+    fn export(&self, token: &str, file: &Path, session: &str, environment: &mut Environment) {
         let path = file.display().to_string();
         let told: Vec<(&str, String)> = match &self.to {
-            To::Variable(name) => vec![(name, token.to_owned())],
-            To::Aws { role } => vec![
+            Consumer::Variable(name) => vec![(name, token.to_owned())],
+            Consumer::Aws { role } => vec![
                 ("AWS_ROLE_ARN", role.clone()),
                 ("AWS_WEB_IDENTITY_TOKEN_FILE", path),
                 ("AWS_ROLE_SESSION_NAME", session.to_owned()),
             ],
-            To::Google { provider, account } => {
+            Consumer::Google { provider, account } => {
                 let mut credentials = json!({
                     "type": "external_account",
                     "audience": format!("//iam.googleapis.com/{provider}"),
@@ -218,7 +226,7 @@ impl Wanted {
                 }
                 vec![("GOOGLE_CREDENTIALS", credentials.to_string())]
             }
-            To::Azure { client } => vec![
+            Consumer::Azure { client } => vec![
                 ("ARM_USE_OIDC", "true".to_owned()),
                 ("ARM_OIDC_TOKEN_FILE_PATH", path),
                 ("ARM_CLIENT_ID", client.clone()),
@@ -240,11 +248,11 @@ mod tests {
     }
 
     /// Returns the variables exported to the plan and to the apply.
-    fn told(text: &str) -> Result<[Environment; 2], String> {
+    fn exported(text: &str) -> Result<[Environment; 2], String> {
         let told = |phase| {
             let mut told = Environment::new();
             for one in wanted(&environment(text), phase)? {
-                one.tell(&format!("for {}", one.audience), Path::new("/x"), "run-1", &mut told);
+                one.export(&format!("for {}", one.audience), Path::new("/x"), "run-1", &mut told);
             }
             Ok::<_, String>(told)
         };
@@ -254,18 +262,20 @@ mod tests {
     #[test]
     fn issues_only_requested_tokens() {
         assert_eq!(
-            told("TFC_WORKLOAD_IDENTITY_AUDIENCES=x TFC_AWS_PROVIDER_AUTH=false"),
+            exported("TFC_WORKLOAD_IDENTITY_AUDIENCES=x TFC_AWS_PROVIDER_AUTH=false"),
             Ok(Default::default())
         );
         let [plan, _] =
-            told("TFC_WORKLOAD_IDENTITY_AUDIENCE=a TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v").unwrap();
+            exported("TFC_WORKLOAD_IDENTITY_AUDIENCE=a TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v").unwrap();
         assert_eq!(plan[TOKEN], "for a");
         assert_eq!(plan["TFC_WORKLOAD_IDENTITY_TOKEN_VAULT"], "for v");
         assert_eq!(plan[VAULT_JWT], "for v");
-        let [plan, _] = told("TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v TERRAFORM_VAULT_AUTH_JWT=own").unwrap();
+        let [plan, _] =
+            exported("TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v TERRAFORM_VAULT_AUTH_JWT=own").unwrap();
         assert!(!plan.contains_key(VAULT_JWT));
         let [_, apply] =
-            told("TFC_KUBERNETES_PROVIDER_AUTH=True TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE=k").unwrap();
+            exported("TFC_KUBERNETES_PROVIDER_AUTH=True TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE=k")
+                .unwrap();
         assert_eq!(apply["KUBE_TOKEN"], "for k");
     }
 
@@ -273,7 +283,7 @@ mod tests {
     fn explicit_variables_override_defaults() {
         let defaults =
             "TFC_AWS_PROVIDER_AUTH=true TFC_DEFAULT_AWS_RUN_ROLE_ARN=run TFC_DEFAULT_AWS_PLAN_ROLE_ARN=plan";
-        let roles = |text: &str| told(text).unwrap().map(|told| told["AWS_ROLE_ARN"].clone());
+        let roles = |text: &str| exported(text).unwrap().map(|told| told["AWS_ROLE_ARN"].clone());
         assert_eq!(roles(defaults), ["plan", "run"]);
         assert_eq!(roles(&format!("{defaults} TFC_AWS_RUN_ROLE_ARN=own")), ["own", "own"]);
     }
@@ -281,17 +291,17 @@ mod tests {
     #[test]
     fn exports_cloud_provider_variables() {
         let aws = "TFC_AWS_PROVIDER_AUTH=true TFC_AWS_RUN_ROLE_ARN=both TFC_AWS_PLAN_ROLE_ARN=reads";
-        let [plan, apply] = told(aws).unwrap();
+        let [plan, apply] = exported(aws).unwrap();
         assert_eq!((&*plan["AWS_ROLE_ARN"], &*apply["AWS_ROLE_ARN"]), ("reads", "both"));
         assert_eq!(plan["AWS_WEB_IDENTITY_TOKEN_FILE"], "/x");
         let google = "TFC_GCP_PROVIDER_AUTH=true TFC_GCP_PROJECT_NUMBER=1 TFC_GCP_WORKLOAD_POOL_ID=a \
                       TFC_GCP_WORKLOAD_PROVIDER_ID=b TFC_GCP_RUN_SERVICE_ACCOUNT_EMAIL=c@d";
-        let [plan, _] = told(google).unwrap();
+        let [plan, _] = exported(google).unwrap();
         let credentials: serde_json::Value = serde_json::from_str(&plan["GOOGLE_CREDENTIALS"]).unwrap();
         let provider = "//iam.googleapis.com/projects/1/locations/global/workloadIdentityPools/a/providers/b";
         assert_eq!(credentials["audience"], provider);
         assert!(credentials["service_account_impersonation_url"].as_str().unwrap().contains("/c@d:"));
-        let [_, apply] = told("TFC_AZURE_PROVIDER_AUTH=true TFC_AZURE_RUN_CLIENT_ID=id").unwrap();
+        let [_, apply] = exported("TFC_AZURE_PROVIDER_AUTH=true TFC_AZURE_RUN_CLIENT_ID=id").unwrap();
         assert_eq!((&*apply["ARM_CLIENT_ID"], &*apply["ARM_USE_OIDC"]), ("id", "true"));
     }
 
@@ -309,7 +319,7 @@ mod tests {
             ("TFC_AWS_PROVIDER_AUTH=yes", "neither true nor false"),
             ("TFC_AWS_PROVIDER_AUTH_OTHER=true", "TFC_AWS_PROVIDER_AUTH_OTHER is not supported"),
         ] {
-            assert!(told(text).unwrap_err().contains(missing), "{text}");
+            assert!(exported(text).unwrap_err().contains(missing), "{text}");
         }
     }
 }

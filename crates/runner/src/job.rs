@@ -12,11 +12,11 @@ use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use source::{Invocation, Limits, StateKept};
+use source::{DetectedStorage, Invocation, Limits};
 use url::Url;
 use versions::EngineSettings;
 
-use crate::identity::Issued;
+use crate::identity::IssuedToken;
 use crate::transfer::Snapshot;
 use crate::variables::Values;
 
@@ -34,7 +34,7 @@ pub struct JobSpec {
     /// How missing engine versions are installed.
     pub installation: Installation,
     /// The stage's workload identity tokens.
-    pub identity: Vec<Issued>,
+    pub identity: Vec<IssuedToken>,
     /// The stage to execute.
     pub work: Work,
 }
@@ -137,7 +137,7 @@ pub struct Fetch {
     /// The workspace's environment.
     pub access: Access,
     /// The configuration to fetch.
-    pub take: Take,
+    pub take: Checkout,
 }
 
 /// See [`Work::Plan`].
@@ -170,7 +170,7 @@ pub struct Plan {
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Configuration {
     /// The plan's first step fetches the configuration.
-    Take(Box<Take>),
+    Take(Box<Checkout>),
     /// The configuration is already in the working directory.
     Fetched,
     /// Another machine fetched and archived the configuration.
@@ -242,11 +242,11 @@ pub struct Access {
     pub ssh_private_key: Option<String>,
 }
 
-/// How a configuration is put into the working directory. See [`source::TakeRequest`].
+/// How a configuration is put into the working directory. See [`source::FetchRequest`].
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Take {
+pub struct Checkout {
     /// The configuration's source.
-    pub source: TakeSource,
+    pub source: CheckoutSource,
     /// The directory in which the engine runs.
     pub working_directory: String,
     /// The digest of the current state, if the daemon stores one.
@@ -254,7 +254,7 @@ pub struct Take {
     /// The workspace's name.
     pub workspace: String,
     /// Where the state was stored before.
-    pub kept: Option<StateKept>,
+    pub kept: Option<DetectedStorage>,
     /// Whether the run may start a new state.
     pub allow_new_state: bool,
     /// The configuration's size limits.
@@ -263,11 +263,11 @@ pub struct Take {
     pub invocation: Invocation,
 }
 
-impl Take {
+impl Checkout {
     fn inputs(&self) -> Vec<&str> {
         let upload = match &self.source {
-            TakeSource::Upload(digest) => Some(digest),
-            TakeSource::Workspace(_) => None,
+            CheckoutSource::Upload(digest) => Some(digest),
+            CheckoutSource::Workspace(_) => None,
         };
         upload.into_iter().chain(&self.state).map(String::as_str).collect()
     }
@@ -275,7 +275,7 @@ impl Take {
 
 /// Where a configuration comes from.
 #[derive(Clone, Serialize, Deserialize)]
-pub enum TakeSource {
+pub enum CheckoutSource {
     /// An upload, by digest.
     Upload(String),
     /// The workspace's directory or repository. The fetched files are also archived.

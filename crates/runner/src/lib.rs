@@ -21,8 +21,6 @@ mod log;
 mod machine;
 pub mod mask;
 mod owner;
-mod place;
-mod places;
 mod prepare;
 pub mod printed_state;
 pub mod protocol;
@@ -39,6 +37,8 @@ mod terraform;
 pub mod terragrunt;
 pub mod transfer;
 pub mod variables;
+mod workdir;
+mod workdirs;
 
 pub use ended::Ended;
 pub use host::HostEnvironment;
@@ -46,7 +46,6 @@ pub use log::{Log, StoredLog};
 pub use machine::{MachineSettings, Runner};
 pub use mask::Mask;
 pub use owner::Owner;
-pub use place::Place;
 pub use prepare::TERRAFORM_WORKSPACE;
 pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
@@ -55,3 +54,4 @@ pub use state_files::{BACKEND_RECORD, ERRORED_STATE, REGULAR_STATE, local_states
 pub use terraform::{
     Program, Programs, Terraform, install_command, look_up as find_program, programs_of, toolchain,
 };
+pub use workdir::Workdir;

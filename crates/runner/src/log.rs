@@ -30,21 +30,21 @@ pub struct Log {
 enum Bytes {
     /// A file that may still grow.
     Growing(File),
-    Kept(Box<dyn StoredLog>),
+    Stored(Box<dyn StoredLog>),
 }
 
 impl Bytes {
     fn len(&self) -> io::Result<u64> {
         match self {
             Self::Growing(file) => Ok(file.metadata()?.len()),
-            Self::Kept(blob) => Ok(blob.size()),
+            Self::Stored(blob) => Ok(blob.size()),
         }
     }
 
     fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         match self {
             Self::Growing(file) => file.read_exact_at(buffer, offset),
-            Self::Kept(blob) => blob.read_exact_at(buffer, offset),
+            Self::Stored(blob) => blob.read_exact_at(buffer, offset),
         }
     }
 }
@@ -59,7 +59,7 @@ impl From<File> for Log {
 impl Log {
     /// A finished log that masks nothing.
     pub fn stored(bytes: impl StoredLog + 'static) -> Self {
-        Self { bytes: Bytes::Kept(Box::new(bytes)), secrets: None, states: None }
+        Self { bytes: Bytes::Stored(Box::new(bytes)), secrets: None, states: None }
     }
 
     /// Sets the secrets to mask.
@@ -86,7 +86,7 @@ impl Log {
     }
 
     /// Whether `offset` is near the end of a growing log, so that a read will probably hit the page cache.
-    pub fn is_at_hand(&self, offset: u64) -> bool {
+    pub fn is_likely_cached(&self, offset: u64) -> bool {
         const LAST_LINES: u64 = 8 * 1024;
         matches!(self.bytes, Bytes::Growing(_))
             && self.states.as_ref().is_none_or(|states| states.has_searched(offset))

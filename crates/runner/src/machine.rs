@@ -7,9 +7,9 @@ use lifecycle::id::RunId;
 use tokio::sync::OnceCell;
 
 use crate::host::HostEnvironment;
-use crate::places::Places;
 use crate::run_dir::RunDir;
 use crate::terraform::{Programs, toolchain};
+use crate::workdirs::Workdirs;
 
 /// The settings of a machine that can change while it runs.
 #[derive(Debug, Clone)]
@@ -34,7 +34,7 @@ pub struct Runner {
     host: HostEnvironment,
     programs: Programs,
     settings: RwLock<Arc<MachineSettings>>,
-    pub(crate) places: Places,
+    pub(crate) workdirs: Workdirs,
     /// Whether steps can have their own mounts; probed on first use.
     pub(crate) can_mount: OnceCell<bool>,
 }
@@ -53,7 +53,7 @@ impl Runner {
             program,
             host,
             settings: RwLock::new(Arc::new(settings)),
-            places: Places::default(),
+            workdirs: Workdirs::default(),
             can_mount: OnceCell::new(),
         }
     }
@@ -88,7 +88,7 @@ impl Runner {
     }
 
     /// Releases a finished run's working directory.
-    pub async fn leave_place(&self, run: RunId) {
-        self.places.leave(self.run_dir(run)).await;
+    pub async fn release_workdir(&self, run: RunId) {
+        self.workdirs.release(self.run_dir(run)).await;
     }
 }

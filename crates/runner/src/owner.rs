@@ -16,7 +16,7 @@ pub trait Owner: Sync {
     fn input(&self, digest: &str, copy: PathBuf) -> impl Future<Output = Result<PathBuf, StageError>> + Send;
 
     /// Whether this run no longer needs its working directory.
-    fn is_over(&self, run: RunId) -> impl Future<Output = Result<bool, StageError>> + Send;
+    fn is_finished(&self, run: RunId) -> impl Future<Output = Result<bool, StageError>> + Send;
 
     /// Whether the daemon accepts this token. Such tokens are removed from a run's CLI configuration.
     fn is_daemon_token(&self, token: &str) -> bool;

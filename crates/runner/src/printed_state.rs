@@ -14,7 +14,7 @@ use serde::de::IgnoredAny;
 
 use crate::ended::Ended;
 use crate::run_dir::RunDir;
-use crate::run_files::open_own;
+use crate::run_files::open_optional;
 
 /// The prefixes of a Terraform state, an OpenTofu state and an encrypted state.
 const OPENINGS: [&[u8]; 3] = [
@@ -142,7 +142,7 @@ impl PrintedStates {
 /// A transient failure to open the log, or a failure to read it.
 pub fn rescue(run_dir: &RunDir, ended: &Ended) -> Result<Option<Vec<u8>>, StageError> {
     let path = run_dir.log(Stage::Apply);
-    match ended.failure().map_or(Ok(None), |_| open_own(&path)) {
+    match ended.failure().map_or(Ok(None), |_| open_optional(&path)) {
         Ok(Some(log)) => last_resort(&log).map_err(|error| StageError::file("read", &path, &error)),
         Err(error) if error.is_transient() => Err(error),
         _ => Ok(None),

@@ -123,14 +123,14 @@ pub struct Poll {
 impl Poll {
     /// How long the daemon may delay its reply. An agent with jobs has to renew their leases.
     #[must_use]
-    pub const fn longest_wait(&self) -> Duration {
+    pub const fn max_wait(&self) -> Duration {
         Duration::from_secs(if self.jobs.is_empty() { 20 } else { 8 })
     }
 }
 
 /// The reply to a [`Poll`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct News {
+pub struct PollResponse {
     /// A new job. It is repeated until a poll lists it.
     pub claimed: Option<Ticket>,
     /// Changed orders.

@@ -16,7 +16,7 @@ const SIZE: u64 = 32 << 20;
 
 /// The free space below which the ballast is deleted. It is checked every second, so faster writes can briefly fill the
 /// disk.
-const WHEN_BELOW: u64 = 16 << 20;
+const RELEASE_THRESHOLD: u64 = 16 << 20;
 
 /// The minimum number of bytes preallocated for an apply's log.
 const LOG: u64 = 4 << 20;
@@ -28,8 +28,8 @@ fn path(data_dir: &Path) -> PathBuf {
 /// Builds the reserve settings for an apply, creating the ballast if possible. Failure does not block the apply.
 ///
 /// The log also gets room for a printed state, estimated from the prior `state` and the compressed `plan`.
-pub(crate) fn of_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
-    match set_aside(data_dir) {
+pub(crate) fn for_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
+    match allocate(data_dir) {
         Ok(true) => {}
         Ok(false) => {
             tracing::warn!("the disk is nearly full; an apply continues without a reserve for its state")
@@ -39,17 +39,17 @@ pub(crate) fn of_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
     let size = |path| fs::metadata(path).map_or(0, |file| file.len());
     let estimate = size(state).saturating_add(size(plan).saturating_mul(20));
     let log = LOG + estimate.min(executor::space_left(data_dir).unwrap_or_default() / 4);
-    Reserve { path: path(data_dir), when_below: WHEN_BELOW, log }
+    Reserve { path: path(data_dir), when_below: RELEASE_THRESHOLD, log }
 }
 
 /// Ensures that the ballast file exists. Returns `false` if there is too little free space.
-pub fn set_aside(data_dir: &Path) -> io::Result<bool> {
+pub fn allocate(data_dir: &Path) -> io::Result<bool> {
     let path = path(data_dir);
     // `blocks` is always in 512-byte units.
     if fs::metadata(&path).is_ok_and(|file| file.blocks().saturating_mul(512) >= SIZE) {
         return Ok(true);
     }
-    if executor::space_left(data_dir)? < SIZE + 2 * WHEN_BELOW {
+    if executor::space_left(data_dir)? < SIZE + 2 * RELEASE_THRESHOLD {
         return Ok(false);
     }
     let file = files::create_private(&path)?;
@@ -68,10 +68,10 @@ mod tests {
     fn reserve_is_reallocated_after_release() {
         let dir = tempfile::tempdir().unwrap();
         for _ in 0..2 {
-            assert!(set_aside(dir.path()).unwrap());
+            assert!(allocate(dir.path()).unwrap());
             let file = fs::metadata(path(dir.path())).unwrap();
             assert!(file.blocks() * 512 >= SIZE && file.mode() & 0o777 == 0o600);
-            assert!(set_aside(dir.path()).unwrap());
+            assert!(allocate(dir.path()).unwrap());
             fs::remove_file(path(dir.path())).unwrap();
         }
     }

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use lifecycle::id::RunId;
 use lifecycle::{Stage, StageError};
 
-use crate::place::{self, Place};
+use crate::workdir::{self, Workdir};
 
 /// The file name prefix of workload identity tokens.
 const IDENTITY: &str = "identity-";
@@ -39,8 +39,8 @@ impl RunDir {
     }
 
     /// The run's working directory.
-    pub fn place(&self) -> Result<Place, StageError> {
-        Place::of(&self.data_dir, &self.work(), self.run)
+    pub fn workdir(&self) -> Result<Workdir, StageError> {
+        Workdir::of(&self.data_dir, &self.work(), self.run)
     }
 
     /// The root of the run's directory.
@@ -75,8 +75,8 @@ impl RunDir {
     }
 
     /// Moves the working directory into the run's directory and releases its claim. Idempotent.
-    pub fn leave_place(&self) -> io::Result<()> {
-        place::move_out(&self.data_dir, &self.work(), self.run, &self.moved())?;
+    pub fn release_workdir(&self) -> io::Result<()> {
+        workdir::move_out(&self.data_dir, &self.work(), self.run, &self.moved())?;
         match std::fs::rename(self.moved(), self.work()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             renamed => renamed,
@@ -84,7 +84,7 @@ impl RunDir {
     }
 
     /// Maps a path in the working directory to its location after the run finishes.
-    pub fn after_the_run(&self, path: &Path) -> PathBuf {
+    pub fn final_path(&self, path: &Path) -> PathBuf {
         let inside = std::fs::read_link(self.work()).ok();
         let inside = inside.and_then(|place| path.strip_prefix(place).ok().map(Path::to_owned));
         inside.map_or_else(|| path.to_owned(), |inside| self.work().join(inside))
@@ -111,7 +111,7 @@ impl RunDir {
     }
 
     /// The request for the step that fetches the configuration.
-    pub fn take_request(&self) -> PathBuf {
+    pub fn fetch_request(&self) -> PathBuf {
         self.root.join("take.json")
     }
 
@@ -121,12 +121,12 @@ impl RunDir {
     }
 
     /// The report from the step that fetches the configuration.
-    pub fn take_report(&self) -> PathBuf {
+    pub fn fetch_report(&self) -> PathBuf {
         self.root.join("taken.json")
     }
 
     /// Plaintext copies of encrypted blobs, for the run's processes.
-    pub fn copies(&self) -> PathBuf {
+    pub fn plaintext_copies(&self) -> PathBuf {
         self.root.join("in-clear")
     }
 
@@ -297,24 +297,24 @@ impl RunDir {
     }
 
     /// A marker that the working directory holds a state that could not be stored.
-    fn state_not_kept(&self) -> PathBuf {
+    fn unstored_state_marker(&self) -> PathBuf {
         self.root.join("state-not-kept")
     }
 
     /// Exempts the working directory from cleanup, because it holds the only copy of a state.
-    pub fn keep_work(&self) -> io::Result<()> {
-        std::fs::write(self.state_not_kept(), "the state in `work` could not be stored\n")?;
+    pub fn retain_workdir(&self) -> io::Result<()> {
+        std::fs::write(self.unstored_state_marker(), "the state in `work` could not be stored\n")?;
         // Sync before the run is recorded as finished, because cleanup after a power failure relies on the marker.
-        for path in [&self.state_not_kept(), &self.root] {
+        for path in [&self.unstored_state_marker(), &self.root] {
             std::fs::File::open(path)?.sync_all()?;
         }
-        place::make_claim_durable(&self.data_dir, &self.work())
+        workdir::make_claim_durable(&self.data_dir, &self.work())
     }
 
-    /// Whether [`keep_work`](Self::keep_work) has marked the working directory.
-    pub fn is_work_kept(&self) -> bool {
+    /// Whether [`retain_workdir`](Self::retain_workdir) has marked the working directory.
+    pub fn is_workdir_retained(&self) -> bool {
         // An unreadable mark may exist.
-        self.state_not_kept().try_exists().unwrap_or_else(|error| files::can_pass(&error))
+        self.unstored_state_marker().try_exists().unwrap_or_else(|error| files::is_transient(&error))
     }
 
     /// Whether the directory was last modified before `time`.
@@ -352,14 +352,14 @@ impl RunDir {
             self.providers_request(),
             self.pulled_state(),
             self.cli_config(),
-            self.take_request(),
-            self.copies(),
+            self.fetch_request(),
+            self.plaintext_copies(),
         ];
         let mut done = Ok(());
         for path in secrets.into_iter().chain(self.identity_tokens().iter().map(DirEntry::path)) {
             done = done.and(remove(&path));
         }
-        done = done.and(self.leave_place());
+        done = done.and(self.release_workdir());
         let leftovers = self.leftovers().unwrap_or_else(|error| {
             done = std::mem::replace(&mut done, Ok(())).and(Err(error));
             Vec::new()
@@ -379,15 +379,15 @@ impl RunDir {
     /// Like [`clean_up`](Self::clean_up), but also removes claims, results and logs unless a state is retained.
     pub fn discard(&self) -> io::Result<()> {
         self.clean_up(&BTreeSet::new())?;
-        if self.is_work_kept() { Ok(()) } else { remove(&self.root) }
+        if self.is_workdir_retained() { Ok(()) } else { remove(&self.root) }
     }
 
     fn leftovers(&self) -> io::Result<Vec<PathBuf>> {
         let mut keep = Stage::EXECUTED.map(|stage| self.execution(stage)).to_vec();
-        if self.is_work_kept() {
+        if self.is_workdir_retained() {
             // An agent deletes its copy once these have arrived, even if they cannot be unpacked.
             keep.extend([
-                self.state_not_kept(),
+                self.unstored_state_marker(),
                 self.moved(),
                 self.transfers(),
                 self.printed_state(),
@@ -485,7 +485,7 @@ mod tests {
     #[test]
     fn cleanup_retains_unstored_state() {
         let (_dir, run_dir) = run_dir();
-        run_dir.keep_work().unwrap();
+        run_dir.retain_workdir().unwrap();
         run_dir.clean_up(&BTreeSet::new()).unwrap();
         assert!(run_dir.work().join("terraform.tfstate").exists());
         assert!(!run_dir.settings().exists() && run_dir.is_clean());
@@ -499,7 +499,7 @@ mod tests {
             std::fs::create_dir_all(run_dir.transfers()).unwrap();
             std::fs::write(&file, "state").unwrap();
             if !is_stored {
-                run_dir.keep_work().unwrap();
+                run_dir.retain_workdir().unwrap();
             }
             run_dir.clean_up(&BTreeSet::new()).unwrap();
             assert_eq!(file.exists(), !is_stored);

@@ -26,7 +26,7 @@ pub trait Cipher {
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StageError> + Send + 'static,
 ) -> Result<T, StageError> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
 }
 
 /// Creates a directory and its parents with mode 0700.
@@ -67,11 +67,11 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 }
 
 /// Opens a file that an earlier stage wrote; `None` if there is none.
-pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
+pub fn open_optional(path: &Path) -> Result<Option<File>, StageError> {
     match files::open(path) {
         Ok(Found::File(file)) => Ok(Some(file)),
         Ok(Found::Nothing) => Ok(None),
-        Ok(Found::Other(_)) => Err(StageError::Impossible(format!(
+        Ok(Found::Other(_)) => Err(StageError::Permanent(format!(
             "{} is not a regular file: the run's code has replaced it",
             path.display()
         ))),
@@ -80,9 +80,9 @@ pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
 }
 
 /// Opens a required file that an earlier stage wrote.
-pub fn open_needed(path: &Path) -> Result<File, StageError> {
-    open_own(path)?.ok_or_else(|| {
-        StageError::Impossible(format!("{} is missing: the run's code has removed it", path.display()))
+pub fn open_required(path: &Path) -> Result<File, StageError> {
+    open_optional(path)?.ok_or_else(|| {
+        StageError::Permanent(format!("{} is missing: the run's code has removed it", path.display()))
     })
 }
 
@@ -98,7 +98,7 @@ pub fn read_sealed<T: DeserializeOwned>(cipher: &impl Cipher, path: &Path) -> Re
 }
 
 pub(crate) fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
-    let Some(mut file) = open_own(path)? else { return Ok(None) };
+    let Some(mut file) = open_optional(path)? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes).map_err(|error| StageError::file("read", path, &error))?;
     Ok(Some(bytes))
@@ -106,5 +106,5 @@ pub(crate) fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
 
 fn parsed<T: DeserializeOwned>(path: &Path, bytes: &[u8]) -> Result<T, StageError> {
     serde_json::from_slice(bytes)
-        .map_err(|error| StageError::Impossible(format!("{} is damaged: {error}", path.display())))
+        .map_err(|error| StageError::Permanent(format!("{} is damaged: {error}", path.display())))
 }

@@ -6,7 +6,7 @@ use std::os::unix::fs::DirEntryExt as _;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use lifecycle::RunVariable;
-use source::TakeReport;
+use source::FetchReport;
 
 use crate::mask::Mask;
 use crate::run_dir::RunDir;
@@ -66,7 +66,7 @@ impl Secrets {
             }
         }
         if !known.unclassified.is_empty()
-            && let Ok(Some(report)) = read_json::<TakeReport>(&self.run_dir.take_report())
+            && let Ok(Some(report)) = read_json::<FetchReport>(&self.run_dir.fetch_report())
             && report.is_complete()
         {
             let is_secret =

@@ -108,11 +108,11 @@ impl StageSettings {
     pub fn read(cipher: &impl Cipher, run_dir: &RunDir) -> Result<Self, StageError> {
         let path = run_dir.stage_settings();
         let settings: Self = read_sealed(cipher, &path)?.ok_or_else(|| {
-            StageError::Impossible(format!("{} is missing: queue the run again", path.display()))
+            StageError::Permanent(format!("{} is missing: queue the run again", path.display()))
         })?;
         match settings.format {
             FORMAT => Ok(settings),
-            newer => Err(StageError::Impossible(format!(
+            newer => Err(StageError::Permanent(format!(
                 "{} has format {newer}, which this release does not know",
                 path.display()
             ))),

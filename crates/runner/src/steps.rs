@@ -5,7 +5,7 @@ use lifecycle::hook::HookPoint;
 /// Installs the engine.
 pub const INSTALL: &str = "install-engine";
 /// Puts the configuration into the working directory.
-pub const TAKE: &str = "take-configuration";
+pub const FETCH: &str = "take-configuration";
 /// Has Terragrunt generate a unit's root module.
 pub const PREPARE_UNIT: &str = "prepare-unit";
 /// Finds the backend and the variables of that module.

@@ -61,12 +61,12 @@ impl Terraform {
             Engine::Terraform => (1, 15),
             Engine::Tofu => (1, 8),
         };
-        self.version.as_deref().is_some_and(|version| is_since(version, since))
+        self.version.as_deref().is_some_and(|version| is_at_least(version, since))
     }
 
     /// Returns the engine's configuration dialect. OpenTofu reads `.tofu` files since 1.8.
     pub fn dialect(&self) -> Dialect {
-        let is_recent = self.version.as_deref().is_none_or(|version| is_since(version, (1, 8)));
+        let is_recent = self.version.as_deref().is_none_or(|version| is_at_least(version, (1, 8)));
         if self.engine == Engine::Tofu && is_recent { Dialect::OpenTofu } else { Dialect::Terraform }
     }
 
@@ -77,9 +77,9 @@ impl Terraform {
 }
 
 /// Whether `version` is at least the given `(major, minor)`.
-pub(crate) fn is_since(version: &str, least: (u32, u32)) -> bool {
+pub(crate) fn is_at_least(version: &str, min: (u32, u32)) -> bool {
     let mut parts = version.split(['.', '-']).map(str::parse::<u32>);
-    matches!((parts.next(), parts.next()), (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= least)
+    matches!((parts.next(), parts.next()), (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= min)
 }
 
 impl Programs {
@@ -94,7 +94,7 @@ impl Programs {
         let exact = settings.terraform_version.as_ref().and_then(Constraint::exact);
         let is_installed = exact.is_some_and(|version| self.toolchain.find(engine, version).is_some());
         if let (Some(binary), false) = (binary(name, host), is_installed) {
-            self.ask_once(binary, host).await;
+            self.detect_once(binary, host).await;
         }
         let (engine, found) = (self.engine(settings, host), self.chosen(settings, host));
         match (&settings.terraform, found) {
@@ -105,12 +105,12 @@ impl Programs {
         }
     }
 
-    async fn ask_once(&self, binary: Binary, host: &HostEnvironment) {
-        if matches!(self.told(&binary), Some(Ok(_))) {
+    async fn detect_once(&self, binary: Binary, host: &HostEnvironment) {
+        if matches!(self.cached_version(&binary), Some(Ok(_))) {
             return;
         }
         // Do not hold the lock, so that a hung binary cannot block other callers.
-        let said = ask(&binary.0, host).await;
+        let said = detect_version(&binary.0, host).await;
         if let Err(why) = &said {
             tracing::warn!(program = %binary.0.display(), "can't get terraform's version: {why}");
         }
@@ -137,7 +137,7 @@ impl Programs {
         host: &HostEnvironment,
     ) -> Option<(PathBuf, Result<String, String>)> {
         let told = |binary: Binary| {
-            let version = self.told(&binary);
+            let version = self.cached_version(&binary);
             let version =
                 version.unwrap_or_else(|| Err(format!("{} has not been checked yet", binary.0.display())));
             (binary.0, version)
@@ -168,7 +168,7 @@ impl Programs {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn told(&self, binary: &Binary) -> Option<Result<String, String>> {
+    fn cached_version(&self, binary: &Binary) -> Option<Result<String, String>> {
         Some(self.known_versions().get(binary)?.clone().map(|identity| identity.version))
     }
 
@@ -269,7 +269,7 @@ pub fn look_up(program: &Path, path: &str) -> Option<PathBuf> {
 }
 
 /// Runs `version` to identify a binary.
-async fn ask(program: &Path, host: &HostEnvironment) -> Result<Identity, String> {
+async fn detect_version(program: &Path, host: &HostEnvironment) -> Result<Identity, String> {
     #[derive(Deserialize)]
     struct Version {
         terraform_version: String,

@@ -12,10 +12,10 @@ use chacha20poly1305::XChaCha20Poly1305;
 use crate::key::{Key, KeyId};
 
 /// The plaintext size of a full chunk, in bytes.
-pub const PIECE: usize = 64 * 1024;
+pub const CHUNK_SIZE: usize = 64 * 1024;
 pub(crate) const TAG: usize = 16;
 pub(crate) const NONCE: usize = 19;
-pub(crate) const HEAD: usize = MAGIC.len() + 8 + NONCE;
+pub(crate) const HEADER_SIZE: usize = MAGIC.len() + 8 + NONCE;
 /// The last byte is the version of the format.
 const MAGIC: &[u8; 11] = b"signalbox\0\x01";
 
@@ -23,11 +23,11 @@ pub(crate) type Stream = StreamBE32<XChaCha20Poly1305>;
 
 /// The header of an encrypted file.
 #[derive(Clone, Copy)]
-pub(crate) struct Head(pub(crate) [u8; HEAD]);
+pub(crate) struct Header(pub(crate) [u8; HEADER_SIZE]);
 
-impl Head {
+impl Header {
     pub(crate) fn new(key: KeyId, nonce: [u8; NONCE]) -> Self {
-        let mut bytes = [0; HEAD];
+        let mut bytes = [0; HEADER_SIZE];
         bytes[..MAGIC.len()].copy_from_slice(MAGIC);
         bytes[MAGIC.len()..MAGIC.len() + 8].copy_from_slice(&key.0);
         bytes[MAGIC.len() + 8..].copy_from_slice(&nonce);
@@ -35,7 +35,7 @@ impl Head {
     }
 
     /// Parses a header. Returns `None` if the magic or version differs.
-    pub(crate) fn read(bytes: [u8; HEAD]) -> Option<Self> {
+    pub(crate) fn read(bytes: [u8; HEADER_SIZE]) -> Option<Self> {
         bytes.starts_with(MAGIC).then_some(Self(bytes))
     }
 

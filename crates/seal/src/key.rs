@@ -130,7 +130,7 @@ impl fmt::Debug for Keyring {
 /// Compares key IDs.
 impl PartialEq for Keyring {
     fn eq(&self, other: &Self) -> bool {
-        self.writes_with() == other.writes_with() && self.ids().eq(other.ids())
+        self.current_id() == other.current_id() && self.ids().eq(other.ids())
     }
 }
 
@@ -148,7 +148,7 @@ impl Keyring {
     }
 
     /// Returns the current key's ID.
-    pub fn writes_with(&self) -> Option<KeyId> {
+    pub fn current_id(&self) -> Option<KeyId> {
         self.current.as_ref().map(Key::id)
     }
 

@@ -22,7 +22,7 @@ mod key;
 mod read;
 mod write;
 
-pub use crate::format::PIECE;
+pub use crate::format::CHUNK_SIZE;
 pub use crate::key::{InvalidKey, InvalidKeyId, Key, KeyId, Keyring};
-pub use crate::read::{OpenError, Opened, open, sealed_with};
+pub use crate::read::{EncryptedFile, OpenError, open, sealed_with};
 pub use crate::write::{Sealer, seal};

@@ -5,7 +5,7 @@ use std::os::unix::fs::FileExt;
 
 use aead_stream::StreamPrimitive as _;
 
-use crate::format::{HEAD, Head, PIECE, Stream, TAG};
+use crate::format::{CHUNK_SIZE, HEADER_SIZE, Header, Stream, TAG};
 use crate::key::{KeyId, Keyring};
 
 /// An error from decrypting a file.
@@ -23,15 +23,15 @@ pub enum OpenError {
 }
 
 /// An open encrypted file. Each read decrypts and authenticates the chunk that it needs.
-pub struct Opened<F> {
+pub struct EncryptedFile<F> {
     file: F,
-    head: Head,
+    head: Header,
     stream: Stream,
     /// The plaintext length in bytes.
     length: u64,
 }
 
-impl<F> std::fmt::Debug for Opened<F> {
+impl<F> std::fmt::Debug for EncryptedFile<F> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Opened")
             .field("key", &self.head.key())
@@ -40,17 +40,17 @@ impl<F> std::fmt::Debug for Opened<F> {
     }
 }
 
-impl<F: FileExt> Opened<F> {
+impl<F: FileExt> EncryptedFile<F> {
     /// Opens an encrypted file of size `bytes`. Authenticates the last chunk, to detect truncation early.
     pub fn new(file: F, bytes: u64, keys: &Keyring) -> Result<Self, OpenError> {
-        let mut head = [0; HEAD];
-        file.read_exact_at(&mut head, 0).map_err(cut_off)?;
-        let head = Head::read(head).ok_or(OpenError::Damaged)?;
+        let mut head = [0; HEADER_SIZE];
+        file.read_exact_at(&mut head, 0).map_err(map_read_error)?;
+        let head = Header::read(head).ok_or(OpenError::Damaged)?;
         let key = keys.key(head.key()).ok_or(OpenError::UnknownKey(head.key()))?;
-        let body = bytes.checked_sub(HEAD as u64).ok_or(OpenError::Damaged)?;
+        let body = bytes.checked_sub(HEADER_SIZE as u64).ok_or(OpenError::Damaged)?;
         let length = content_length(body).ok_or(OpenError::Damaged)?;
         let opened = Self { file, stream: head.stream(key), head, length };
-        opened.piece(opened.last())?;
+        opened.chunk(opened.last())?;
         Ok(opened)
     }
 
@@ -74,8 +74,8 @@ impl<F: FileExt> Opened<F> {
         if offset >= self.length || buffer.is_empty() {
             return Ok(0);
         }
-        let piece = self.piece(offset / PIECE as u64)?;
-        let from = usize::try_from(offset % PIECE as u64).map_err(|_| OpenError::Damaged)?;
+        let piece = self.chunk(offset / CHUNK_SIZE as u64)?;
+        let from = usize::try_from(offset % CHUNK_SIZE as u64).map_err(|_| OpenError::Damaged)?;
         let bytes = piece.get(from..).unwrap_or_default();
         let read = bytes.len().min(buffer.len());
         buffer[..read].copy_from_slice(&bytes[..read]);
@@ -84,16 +84,16 @@ impl<F: FileExt> Opened<F> {
 
     /// Returns the index of the last chunk.
     const fn last(&self) -> u64 {
-        self.length.saturating_sub(1) / PIECE as u64
+        self.length.saturating_sub(1) / CHUNK_SIZE as u64
     }
 
-    fn piece(&self, number: u64) -> Result<Vec<u8>, OpenError> {
+    fn chunk(&self, number: u64) -> Result<Vec<u8>, OpenError> {
         let last = number == self.last();
-        let length = if last { self.length - number * PIECE as u64 } else { PIECE as u64 };
+        let length = if last { self.length - number * CHUNK_SIZE as u64 } else { CHUNK_SIZE as u64 };
         let length = usize::try_from(length).map_err(|_| OpenError::Damaged)?;
         let mut bytes = vec![0; length + TAG];
-        let place = HEAD as u64 + number * (PIECE + TAG) as u64;
-        self.file.read_exact_at(&mut bytes, place).map_err(cut_off)?;
+        let place = HEADER_SIZE as u64 + number * (CHUNK_SIZE + TAG) as u64;
+        self.file.read_exact_at(&mut bytes, place).map_err(map_read_error)?;
         let position = u32::try_from(number).map_err(|_| OpenError::Damaged)?;
         self.stream
             .decrypt_in_place(position, last, &self.head.0, &mut bytes)
@@ -104,20 +104,20 @@ impl<F: FileExt> Opened<F> {
 
 /// Computes the plaintext length from the total size of the chunks and tags. Returns `None` for an impossible size.
 fn content_length(body: u64) -> Option<u64> {
-    let whole = (PIECE + TAG) as u64;
+    let whole = (CHUNK_SIZE + TAG) as u64;
     let (full, rest) = (body / whole, body % whole);
     match rest {
-        0 if full > 0 => Some(full * PIECE as u64),
+        0 if full > 0 => Some(full * CHUNK_SIZE as u64),
         0 => None,
         rest => {
             let rest = rest.checked_sub(TAG as u64)?;
             // Only an empty file has an empty chunk.
-            (rest > 0 || full == 0).then_some(full * PIECE as u64 + rest)
+            (rest > 0 || full == 0).then_some(full * CHUNK_SIZE as u64 + rest)
         }
     }
 }
 
-fn cut_off(error: io::Error) -> OpenError {
+fn map_read_error(error: io::Error) -> OpenError {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => OpenError::Damaged,
         _ => OpenError::Io(error),
@@ -126,13 +126,13 @@ fn cut_off(error: io::Error) -> OpenError {
 
 /// Returns the key ID in an encrypted file's header, or `None` if there is no such header.
 pub fn sealed_with(bytes: &[u8]) -> Option<KeyId> {
-    let head = bytes.get(..HEAD)?.try_into().ok()?;
-    Head::read(head).map(|head| head.key())
+    let head = bytes.get(..HEADER_SIZE)?.try_into().ok()?;
+    Header::read(head).map(|head| head.key())
 }
 
 /// Decrypts a whole file in memory.
 pub fn open(keys: &Keyring, sealed: &[u8]) -> Result<Vec<u8>, OpenError> {
-    let opened = Opened::new(Bytes(sealed), sealed.len() as u64, keys)?;
+    let opened = EncryptedFile::new(Bytes(sealed), sealed.len() as u64, keys)?;
     let mut content = vec![0; usize::try_from(opened.len()).map_err(|_| OpenError::Damaged)?];
     let mut offset = 0;
     while offset < content.len() {
@@ -180,7 +180,9 @@ mod tests {
     #[test]
     fn round_trips_at_chunk_boundaries() {
         let (key, keys) = keys();
-        for length in [0, 1, PIECE - 1, PIECE, PIECE + 1, 2 * PIECE, 3 * PIECE - 1, 200_000] {
+        for length in
+            [0, 1, CHUNK_SIZE - 1, CHUNK_SIZE, CHUNK_SIZE + 1, 2 * CHUNK_SIZE, 3 * CHUNK_SIZE - 1, 200_000]
+        {
             let sealed = seal(&key, &content(length)).unwrap();
             assert_eq!(open(&keys, &sealed).unwrap(), content(length), "{length}");
         }
@@ -205,16 +207,24 @@ mod tests {
     #[test]
     fn detects_truncated_missing_and_reordered_chunks() {
         let (key, keys) = keys();
-        let sealed = seal(&key, &content(3 * PIECE + 5)).unwrap();
-        let piece = PIECE + TAG;
-        for end in [0, 5, HEAD, HEAD + 5, HEAD + piece, HEAD + 3 * piece, sealed.len() - 1] {
+        let sealed = seal(&key, &content(3 * CHUNK_SIZE + 5)).unwrap();
+        let piece = CHUNK_SIZE + TAG;
+        for end in [
+            0,
+            5,
+            HEADER_SIZE,
+            HEADER_SIZE + 5,
+            HEADER_SIZE + piece,
+            HEADER_SIZE + 3 * piece,
+            sealed.len() - 1,
+        ] {
             assert!(open(&keys, &sealed[..end]).is_err(), "{end}");
         }
         let mut without = sealed.clone();
-        without.drain(HEAD..HEAD + piece);
+        without.drain(HEADER_SIZE..HEADER_SIZE + piece);
         assert!(matches!(open(&keys, &without), Err(OpenError::Damaged)));
         let mut exchanged = sealed.clone();
-        exchanged[HEAD..HEAD + 2 * piece].rotate_left(piece);
+        exchanged[HEADER_SIZE..HEADER_SIZE + 2 * piece].rotate_left(piece);
         assert!(matches!(open(&keys, &exchanged), Err(OpenError::Damaged)));
         let mut longer = sealed;
         longer.extend_from_slice(&[0; 16]);
@@ -236,7 +246,7 @@ mod tests {
             let (key, keys) = keys();
             let content = content(length);
             let sealed = seal(&key, &content).unwrap();
-            let opened = Opened::new(Bytes(&sealed), sealed.len() as u64, &keys).unwrap();
+            let opened = EncryptedFile::new(Bytes(&sealed), sealed.len() as u64, &keys).unwrap();
             let mut buffer = vec![0; wanted];
             let read = opened.read_at(&mut buffer, offset as u64).unwrap();
             let expected = content.get(offset..).unwrap_or_default();

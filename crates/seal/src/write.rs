@@ -4,17 +4,17 @@ use std::io::{self, Write};
 
 use aead_stream::StreamPrimitive as _;
 
-use crate::format::{Head, PIECE, Stream, TAG};
+use crate::format::{CHUNK_SIZE, Header, Stream, TAG};
 use crate::key::{Key, random};
 
 /// An encrypting writer. The output is unreadable until [`finish`](Self::finish) is called.
 pub struct Sealer<W> {
     into: W,
-    head: Head,
+    head: Header,
     stream: Stream,
     position: u32,
     /// The buffered plaintext of the current chunk.
-    piece: Vec<u8>,
+    chunk: Vec<u8>,
 }
 
 impl<W: Write> Sealer<W> {
@@ -23,25 +23,25 @@ impl<W: Write> Sealer<W> {
     /// # Errors
     /// Fails if `into` or the OS random number generator fails.
     pub fn new(key: &Key, mut into: W) -> io::Result<Self> {
-        let head = Head::new(key.id(), random()?);
+        let head = Header::new(key.id(), random()?);
         into.write_all(&head.0)?;
         let stream = head.stream(key);
-        Ok(Self { into, head, stream, position: 0, piece: Vec::with_capacity(PIECE + TAG) })
+        Ok(Self { into, head, stream, position: 0, chunk: Vec::with_capacity(CHUNK_SIZE + TAG) })
     }
 
     /// Writes the final chunk, and returns the flushed inner writer.
     pub fn finish(mut self) -> io::Result<W> {
-        self.write_piece(true)?;
+        self.write_chunk(true)?;
         self.into.flush()?;
         Ok(self.into)
     }
 
-    fn write_piece(&mut self, last: bool) -> io::Result<()> {
+    fn write_chunk(&mut self, last: bool) -> io::Result<()> {
         self.stream
-            .encrypt_in_place(self.position, last, &self.head.0, &mut self.piece)
+            .encrypt_in_place(self.position, last, &self.head.0, &mut self.chunk)
             .map_err(|_| io::Error::other("the file is too long to be encrypted"))?;
-        self.into.write_all(&self.piece)?;
-        self.piece.clear();
+        self.into.write_all(&self.chunk)?;
+        self.chunk.clear();
         if !last {
             let next = self.position.checked_add(1);
             self.position = next.ok_or_else(|| io::Error::other("the file is too long to be encrypted"))?;
@@ -53,11 +53,11 @@ impl<W: Write> Sealer<W> {
 impl<W: Write> Write for Sealer<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // Hold a full chunk until more data shows that it is not the last.
-        if self.piece.len() == PIECE && !bytes.is_empty() {
-            self.write_piece(false)?;
+        if self.chunk.len() == CHUNK_SIZE && !bytes.is_empty() {
+            self.write_chunk(false)?;
         }
-        let taken = bytes.len().min(PIECE - self.piece.len());
-        self.piece.extend_from_slice(&bytes[..taken]);
+        let taken = bytes.len().min(CHUNK_SIZE - self.chunk.len());
+        self.chunk.extend_from_slice(&bytes[..taken]);
         Ok(taken)
     }
 
@@ -72,7 +72,7 @@ impl<W: Write> Write for Sealer<W> {
 /// # Errors
 /// Fails if the OS random number generator fails.
 pub fn seal(key: &Key, bytes: &[u8]) -> io::Result<Vec<u8>> {
-    let mut sealer = Sealer::new(key, Vec::with_capacity(bytes.len() + PIECE))?;
+    let mut sealer = Sealer::new(key, Vec::with_capacity(bytes.len() + CHUNK_SIZE))?;
     sealer.write_all(bytes)?;
     sealer.finish()
 }

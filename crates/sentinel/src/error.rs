@@ -13,7 +13,7 @@ use crate::source::{Position, Source, Span};
 const MAX_MESSAGE: usize = 16 << 10;
 
 /// The prefix of call-site notes.
-const CALLED: &str = "called at ";
+const CALL_SITE_PREFIX: &str = "called at ";
 
 /// The maximum stored length of a source line. A file may be one long line, and a configuration stores a location for
 /// each source.
@@ -59,7 +59,7 @@ pub enum ErrorKind {
 
 /// An error's location, with the source line for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     /// The position.
     pub position: Position,
     /// The source line.
@@ -70,16 +70,16 @@ pub struct Place {
     pub(crate) column: usize,
 }
 
-impl Place {
-    pub(crate) fn of(source: &Source, span: Span) -> Place {
+impl Location {
+    pub(crate) fn of(source: &Source, span: Span) -> Location {
         let position = source.position(span.start);
         let whole = source.line(position.line);
         let before = floor_boundary(whole, position.column - 1);
         let column = whole[..before].chars().count() + 1;
-        let line = show::cut(whole, MAX_LINE);
+        let line = show::truncate(whole, MAX_LINE);
         let room = line.len().saturating_sub(position.column - 1).max(1);
         let length = ((span.end.saturating_sub(span.start)) as usize).clamp(1, room);
-        Place { position, line, length, column }
+        Location { position, line, length, column }
     }
 }
 
@@ -93,7 +93,7 @@ struct Inner {
     kind: ErrorKind,
     message: String,
     label: String,
-    place: Option<Place>,
+    place: Option<Location>,
     notes: Vec<String>,
 }
 
@@ -111,7 +111,7 @@ impl Error {
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
         let mut message = message.into();
         if message.len() > MAX_MESSAGE {
-            message = show::cut(&message, MAX_MESSAGE);
+            message = show::truncate(&message, MAX_MESSAGE);
         }
         Error(Box::new(Inner { kind, message, label: String::new(), place: None, notes: Vec::new() }))
     }
@@ -132,14 +132,14 @@ impl Error {
     #[must_use]
     pub fn at(mut self, source: &Source, span: Span) -> Error {
         if self.0.place.is_none() {
-            self.0.place = Some(Place::of(source, span));
+            self.0.place = Some(Location::of(source, span));
         }
         self
     }
 
     /// Like [`Error::at`], with an optional precomputed location.
     #[must_use]
-    pub(crate) fn at_place(mut self, place: Option<&Place>) -> Error {
+    pub(crate) fn at_location(mut self, place: Option<&Location>) -> Error {
         self.0.place = self.0.place.or_else(|| place.cloned());
         self
     }
@@ -153,15 +153,15 @@ impl Error {
 
     /// Adds a note for a cross-file call site. Only the innermost three are recorded.
     #[must_use]
-    pub(crate) fn called_at(self, place: Place) -> Error {
-        const MOST: usize = 3;
-        let called = |note: &&String| note.starts_with(CALLED);
-        if self.0.notes.iter().filter(called).count() >= MOST {
+    pub(crate) fn called_at(self, place: Location) -> Error {
+        const MAX_CALL_SITES: usize = 3;
+        let called = |note: &&String| note.starts_with(CALL_SITE_PREFIX);
+        if self.0.notes.iter().filter(called).count() >= MAX_CALL_SITES {
             return self;
         }
-        let Place { position, line, column, .. } = place;
+        let Location { position, line, column, .. } = place;
         self.note(format!(
-            "{CALLED}{}:{}:{column}: {}",
+            "{CALL_SITE_PREFIX}{}:{}:{column}: {}",
             position.filename,
             position.line,
             show::excerpt_of(line.trim())
@@ -186,7 +186,7 @@ impl Error {
     }
 
     /// The source location, if known.
-    pub fn place(&self) -> Option<&Place> {
+    pub fn location(&self) -> Option<&Location> {
         self.0.place.as_ref()
     }
 
@@ -209,10 +209,10 @@ impl Error {
     pub fn render(&self) -> String {
         let title = Level::ERROR.primary_title(&self.0.message);
         // Long lines are truncated, so omit the snippet if the column is past the end.
-        let shown = |place: &&Place| place.position.column <= MAX_LINE;
+        let shown = |place: &&Location| place.position.column <= MAX_LINE;
         let Some(place) = self.0.place.as_ref().filter(shown) else {
             let mut text = format!("error: {}", self.0.message);
-            if let Some(Place { position, column, .. }) = &self.0.place {
+            if let Some(Location { position, column, .. }) = &self.0.place {
                 text.push_str(&format!("\n --> {}:{}:{column}", position.filename, position.line));
             }
             for note in &self.0.notes {

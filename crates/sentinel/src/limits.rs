@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use crate::data::{Key, STRING};
+use crate::data::{Key, STRING_OVERHEAD};
 use crate::error::{Error, Limit};
 use crate::memory::{self, Counted};
 use crate::stack;
@@ -64,17 +64,17 @@ impl Limits {
 
     /// Sets the absolute deadline.
     #[must_use]
-    pub const fn with_until(self, until: Option<Instant>) -> Self {
+    pub const fn with_deadline(self, until: Option<Instant>) -> Self {
         Self { until, ..self }
     }
 }
 
 /// The number of bytes compared, searched or copied per step.
-const SCANNED: usize = 64;
-const READ: usize = 16;
+const SCAN_BYTES_PER_STEP: usize = 64;
+const READ_BYTES_PER_STEP: usize = 16;
 
 /// The assumed number of key comparisons per map lookup.
-const COMPARED: usize = 16;
+const COMPARISONS_PER_LOOKUP: usize = 16;
 
 /// The number of steps between deadline checks.
 const CHUNK: u64 = 4096;
@@ -153,13 +153,13 @@ impl Meter {
             };
             return Err(Error::limit(Limit::Time, message));
         }
-        self.room(0)
+        self.check_memory(0)
     }
 
     /// Charges for comparing, searching or copying bytes.
     #[inline]
     pub(crate) fn scan(&self, bytes: usize) -> Result<(), Error> {
-        match bytes / SCANNED {
+        match bytes / SCAN_BYTES_PER_STEP {
             0 => Ok(()),
             steps => self.steps(steps),
         }
@@ -167,14 +167,14 @@ impl Meter {
 
     /// Charges for processing text character by character.
     pub(crate) fn read(&self, bytes: usize) -> Result<(), Error> {
-        self.steps(bytes / READ)
+        self.steps(bytes / READ_BYTES_PER_STEP)
     }
 
     /// Charges for the key comparisons of a map lookup.
     #[inline]
     pub(crate) fn look_up(&self, key: &Key) -> Result<(), Error> {
         match key {
-            Key::Str(name) => self.scan(name.len().saturating_mul(COMPARED)),
+            Key::Str(name) => self.scan(name.len().saturating_mul(COMPARISONS_PER_LOOKUP)),
             _ => Ok(()),
         }
     }
@@ -187,19 +187,19 @@ impl Meter {
     /// Charges for `count` strings totalling `length` bytes before they are allocated.
     pub(crate) fn texts(&self, count: usize, length: usize) -> Result<(), Error> {
         self.scan(length)?;
-        self.room(count.saturating_mul(STRING).saturating_add(length))
+        self.check_memory(count.saturating_mul(STRING_OVERHEAD).saturating_add(length))
     }
 
     /// Charges for `count` elements of `size` bytes before they are allocated.
     pub(crate) fn items(&self, count: usize, size: usize) -> Result<(), Error> {
         self.steps(count)?;
-        self.room(count.saturating_mul(size))
+        self.check_memory(count.saturating_mul(size))
     }
 
     /// Checks that `bytes` more fit within the memory limit. Reserves nothing: values account for themselves once
     /// allocated.
     #[inline]
-    pub(crate) fn room(&self, bytes: usize) -> Result<(), Error> {
+    pub(crate) fn check_memory(&self, bytes: usize) -> Result<(), Error> {
         // This can be negative if data from another thread is dropped here.
         let held = memory::live().wrapping_sub(self.before.get()) as isize;
         match (held.max(0) as u64).saturating_add(bytes as u64) <= self.limits.memory {
@@ -209,13 +209,13 @@ impl Meter {
     }
 
     /// Reserves memory for a non-value allocation until the guard is dropped.
-    pub(crate) fn hold(&self, bytes: usize) -> Result<Counted, Error> {
-        self.room(bytes)?;
+    pub(crate) fn reserve(&self, bytes: usize) -> Result<Counted, Error> {
+        self.check_memory(bytes)?;
         Ok(Counted::new(bytes))
     }
 
     /// Calls into the host without charging its allocations to the policy.
-    pub(crate) fn apart<T>(&self, ask: impl FnOnce() -> T) -> T {
+    pub(crate) fn unmetered<T>(&self, ask: impl FnOnce() -> T) -> T {
         let before = memory::live();
         let given = ask();
         self.before.set(self.before.get().wrapping_add(memory::live().wrapping_sub(before)));
@@ -223,18 +223,18 @@ impl Meter {
     }
 
     /// Runs a closure, growing the stack if needed. A new segment counts against the memory limit.
-    pub(crate) fn deeper<T>(&self, run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        if !stack::is_short() {
+    pub(crate) fn with_stack<T>(&self, run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        if !stack::is_low() {
             return run();
         }
-        let _held = self.hold(stack::SEGMENT)?;
+        let _held = self.reserve(stack::SEGMENT)?;
         stack::grow(run)
     }
 
     #[cold]
     fn out_of_memory(&self) -> Error {
-        let most = text::bytes(self.limits.memory);
-        Error::limit(Limit::Memory, format!("the policy holds more than {most} of values at one time"))
+        let max = text::bytes(self.limits.memory);
+        Error::limit(Limit::Memory, format!("the policy holds more than {max} of values at one time"))
             .note("keep only the values to report, and not the data that contains them")
     }
 

@@ -158,8 +158,8 @@ pub(crate) fn evaluate(
             evaluated.undefined.unwrap_or_else(|| Error::runtime("the result of `main` is undefined")),
         ),
         Ok(value) => match passes(&value) {
-            Some(true) => Outcome::Passed(shown(value)),
-            Some(false) => Outcome::Failed(shown(value)),
+            Some(true) => Outcome::Passed(limit_size(value)),
+            Some(false) => Outcome::Failed(limit_size(value)),
             None => Outcome::Errored(
                 Error::new(ErrorKind::Runtime, "`main` is null, which is not a result")
                     .note("the result of a policy is a bool, a number, a string, a list or a map"),
@@ -171,8 +171,8 @@ pub(crate) fn evaluate(
 }
 
 /// Replaces a value that is too large to report with a placeholder.
-fn shown(value: Data) -> Data {
-    match show::size(&value, show::SHOWABLE) {
+fn limit_size(value: Data) -> Data {
+    match show::size(&value, show::MAX_DISPLAY_SIZE) {
         Some(_) => value,
         None => Data::from(show::TOO_LARGE),
     }

@@ -13,7 +13,7 @@ const FOREIGN: usize = 1 << 20;
 
 /// Whether recursing requires a new stack segment.
 #[inline]
-pub(crate) fn is_short() -> bool {
+pub(crate) fn is_low() -> bool {
     stacker::remaining_stack().is_none_or(|left| left < RED_ZONE)
 }
 
@@ -24,8 +24,8 @@ pub(crate) fn grow<T>(run: impl FnOnce() -> T) -> T {
 
 /// Runs a closure, growing the stack first if needed.
 #[inline]
-pub(crate) fn deeper<T>(run: impl FnOnce() -> T) -> T {
-    if is_short() { grow(run) } else { run() }
+pub(crate) fn maybe_grow<T>(run: impl FnOnce() -> T) -> T {
+    if is_low() { grow(run) } else { run() }
 }
 
 /// Runs third-party code that bounds its own recursion depth.

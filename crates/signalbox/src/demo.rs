@@ -15,7 +15,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::cli::args::admin::DemoArgs;
 use crate::cli::context::Context;
 use crate::cli::failure::Exit;
-use crate::cli::follow::{self, Answer};
+use crate::cli::follow::{self, PromptMode};
 use crate::cli::output::Output;
 use crate::cli::{change, paint, terraform, token};
 use crate::daemon::Daemon;
@@ -31,16 +31,16 @@ const FILES: [(&str, &str); 5] = [
 
 const WORKSPACE: &str = "harbour";
 /// How long to wait for canceled runs to finish.
-const PATIENCE: Duration = Duration::from_secs(30);
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitCode> {
     if !cfg!(feature = "rego") {
         anyhow::bail!("the demo has policies in Rego, which this build of signalbox can't evaluate");
     }
-    if !args.yes && !args.page && !output.can_ask {
+    if !args.yes && !args.page && !output.can_prompt {
         anyhow::bail!("the demo asks before it applies: run it at a terminal, with --yes, or with --page");
     }
-    terraform::provide(output).await.context("the demo runs the real terraform")?;
+    terraform::ensure_installed(output).await.context("the demo runs the real terraform")?;
     // Install the handlers before creating anything that needs cleanup.
     let (mut terminate, mut hangup) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
     let told_to_end = async move {
@@ -51,15 +51,15 @@ pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitC
     };
     let dir = tempfile::Builder::new().prefix("signalbox-demo-").tempdir()?;
     let token = token::generate()?;
-    let config = lay_out(&dir, &token)?;
+    let config = write_config(&dir, &token)?;
     let daemon = Daemon::start(config, Vec::new(), crate::daemon::Role::Single).await?;
     let address = daemon.public_url().to_string();
     let client = Client::new(&address, &token)?;
-    let show = Show {
+    let show = Demo {
         context: Context { client, output },
-        answer: if args.yes { Answer::Yes } else { Answer::Person },
+        answer: if args.yes { PromptMode::AutoApprove } else { PromptMode::Interactive },
     };
-    show.say(&format!(
+    show.announce(&format!(
         "A daemon listens on {address} and stores its data in {} until the demo ends.",
         dir.path().display()
     ));
@@ -71,23 +71,23 @@ pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitC
             () = told_to_end => Ok(Exit::Interrupted),
         }
     };
-    let ended = show.end_what_is_left().await;
+    let ended = show.cancel_unfinished_runs().await;
     daemon.stop().await;
     dir.close().context("the demo's directory can't be removed")?;
     ended?;
     let exit = shown?;
     if exit == Exit::Success && !args.page {
-        show.say_what_was_shown();
+        show.print_summary();
     }
     Ok(exit.into())
 }
 
-struct Show {
+struct Demo {
     context: Context,
-    answer: Answer,
+    answer: PromptMode,
 }
 
-impl Show {
+impl Demo {
     async fn tour(&self) -> anyhow::Result<Exit> {
         let runs = [
             (
@@ -109,12 +109,12 @@ impl Show {
         ];
         let workspace = self.context.client.workspace(WORKSPACE).await?;
         for (words, run) in runs {
-            self.say(words);
+            self.announce(words);
             let run = self.context.client.create_run(&workspace.id, &run).await?;
             let options = follow::Options { answer: self.answer, ..follow::Options::default() };
             let exit = follow::follow(&run.id, options, &self.context).await?;
             if exit != Exit::Success {
-                self.say("The demo ends here.");
+                self.announce("The demo ends here.");
                 return Ok(exit);
             }
         }
@@ -130,14 +130,14 @@ impl Show {
             change::follow::until_settled(&id, None, false, &self.context).await?;
             Ok::<_, anyhow::Error>(id)
         };
-        self.say("Three piers, each a workspace, are built with auto-apply.");
+        self.announce("Three piers, each a workspace, are built with auto-apply.");
         settle(NewRun {
             message: Some("Build the piers".into()),
             auto_apply: Some(true),
             ..NewRun::default()
         })
         .await?;
-        self.say(
+        self.announce(
             "One change gives them new lamps. Their plans are grouped, and the destructive one comes first.",
         );
         let variables = vec![RunVariable { key: "lamp".into(), value: "\"led\"".into() }];
@@ -153,7 +153,7 @@ impl Show {
         let review = self.context.client.change(&id, true).await?;
         output.note(&format!("\n{}", change::show::text(&review, output.notes)));
         let selected = change::decide::plans_to_confirm(&review, &[], &[], None, output)?;
-        self.say("The demo confirms the other two together, as `signalbox change confirm` would.");
+        self.announce("The demo confirms the other two together, as `signalbox change confirm` would.");
         let confirmed =
             change::decide::send(&review, Decision::Confirm, &selected, None, true, &self.context).await?;
         Ok(change::follow::until_settled(&id, Some(&confirmed), false, &self.context).await?)
@@ -171,9 +171,9 @@ impl Show {
         let run = NewRun { message: Some("Build the harbour".into()), ..NewRun::default() };
         self.context.client.create_run(&workspace.id, &run).await?;
         Box::pin(self.plan_change()).await?;
-        self.say("A run and a change need your confirmation. Open this single-use sign-in link:");
-        self.context.output.print(&format!("{}\n", site.invite(token)?))?;
-        self.say("Ctrl-C stops the daemon, and deletes its data.");
+        self.announce("A run and a change need your confirmation. Open this single-use sign-in link:");
+        self.context.output.print(&format!("{}\n", site.create_sign_in_link(token)?))?;
+        self.announce("Ctrl-C stops the daemon, and deletes its data.");
         tokio::select! {
             _ = interrupt.recv() => {}
             () = told_to_end => {}
@@ -182,7 +182,7 @@ impl Show {
     }
 
     /// Cancels unfinished runs, which would otherwise outlive the demo's daemon.
-    async fn end_what_is_left(&self) -> anyhow::Result<()> {
+    async fn cancel_unfinished_runs(&self) -> anyhow::Result<()> {
         let client = &self.context.client;
         let left = async || -> anyhow::Result<Vec<client::Run>> {
             let page = client.runs(&client::RunFilter::default(), 1, 100).await?;
@@ -198,16 +198,16 @@ impl Show {
             }
             Ok(())
         };
-        tokio::time::timeout(PATIENCE, gone).await.context("a run of the demo did not end in time")?
+        tokio::time::timeout(CANCEL_TIMEOUT, gone).await.context("a run of the demo did not end in time")?
     }
 
-    fn say(&self, words: &str) {
+    fn announce(&self, words: &str) {
         let output = self.context.output;
         output.note(&format!("\n{}\n", output.notes.with(paint::HEADING, words)));
     }
 
-    fn say_what_was_shown(&self) {
-        self.say("The first three runs went through these states:");
+    fn print_summary(&self) {
+        self.announce("The first three runs went through these states:");
         self.context.output.note(
             "  Pending, Planning, Policy Check, Policy Checked, Applying, Applied\n  Pending, Planning, No \
              Changes\n  Pending, Planning, Policy Check, Policy Override, Policy Checked, Applying, Applied\n\nEach \
@@ -222,7 +222,7 @@ impl Show {
 }
 
 /// Writes the embedded files to `dir`, and loads the config file among them.
-fn lay_out(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
+fn write_config(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
     for (name, content) in FILES {
         let path = dir.path().join(name);
         if let Some(parent) = path.parent() {
@@ -232,7 +232,7 @@ fn lay_out(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
     }
     let host = DemoHost { token_sha256: TokenDigest::of(token).to_string() };
     let loaded = Config::load(&dir.path().join("signalbox.hcl"), &host);
-    Ok(loaded.map_err(|mistakes| anyhow::anyhow!("{}", mistakes.render(false)))?.config)
+    Ok(loaded.map_err(|diagnostics| anyhow::anyhow!("{}", diagnostics.render(false)))?.config)
 }
 
 /// The system host, with the digest of the demo's token added to the environment.

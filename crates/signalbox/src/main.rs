@@ -6,7 +6,7 @@ mod daemon;
 #[cfg(daemon)]
 mod demo;
 #[cfg(daemon)]
-mod parts;
+mod helpers;
 #[cfg(daemon)]
 mod storage_settings;
 
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     #[cfg(daemon)]
-    if let Some(exit) = parts::run() {
+    if let Some(exit) = helpers::run() {
         return exit;
     }
     cli::main(std::env::args_os())

@@ -19,8 +19,8 @@ use crate::ignore::{self, IgnoreRules, Verdict};
 use crate::selection::Selection;
 use crate::tree::Tree;
 
-const FOR_THE_SOURCE: &str = "set `source` to a directory that the daemon's user can read";
-const FOR_AN_ENTRY: &str = "give the daemon's user read access, or exclude it with .terraformignore";
+const SOURCE_ADVICE: &str = "set `source` to a directory that the daemon's user can read";
+const ENTRY_ADVICE: &str = "give the daemon's user read access, or exclude it with .terraformignore";
 
 /// Opens the source directory. `path` itself may be a symlink.
 pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {
@@ -28,7 +28,7 @@ pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {
     rustix::fs::open(path, flags, Mode::empty()).map_err(|cause| Error::Unreadable {
         path: path.to_owned(),
         cause: cause.into(),
-        advice: FOR_THE_SOURCE,
+        advice: SOURCE_ADVICE,
     })
 }
 
@@ -76,10 +76,10 @@ impl Walk<'_> {
             .map_err(|cause| unreadable(path, cause))?;
         let kind = FileType::from_raw_mode(status.st_mode);
         let verdict = self.selection.verdict(path, kind == FileType::Directory);
-        if verdict == Verdict::Leave {
+        if verdict == Verdict::Exclude {
             if self.selection.is_state(path) {
                 // The content is inspected later, in the source directory.
-                self.left.push(FoundState { path: path.to_owned(), content: Content::Nothing });
+                self.left.push(FoundState { path: path.to_owned(), content: Content::Empty });
             }
             return Ok(());
         }
@@ -95,7 +95,7 @@ impl Walk<'_> {
                     | OFlags::CLOEXEC;
                 let inner = rustix::fs::openat(directory, name, flags, Mode::empty())
                     .map_err(|cause| unreadable(path, cause))?;
-                if verdict == Verdict::Take {
+                if verdict == Verdict::Include {
                     self.tree.directory(path)?;
                 }
                 self.directory(&inner, path)
@@ -135,7 +135,7 @@ fn names(directory: &OwnedFd) -> rustix::io::Result<Vec<OsString>> {
 
 /// Opens a regular file, and returns it with its size. Fails without blocking if its type changed after the `stat`.
 fn open_file(directory: impl AsFd, name: &Path, path: &Path) -> Result<(File, u64), Error> {
-    let unreadable = |cause| Error::Unreadable { path: path.to_owned(), cause, advice: FOR_AN_ENTRY };
+    let unreadable = |cause| Error::Unreadable { path: path.to_owned(), cause, advice: ENTRY_ADVICE };
     match files::open_at(directory, name).map_err(unreadable)? {
         Found::File(file) => {
             let size = file.metadata().map_err(unreadable)?.len();
@@ -165,7 +165,7 @@ fn read_link(directory: &OwnedFd, name: &Path, path: &Path) -> Result<PathBuf, E
 }
 
 fn unreadable(path: &Path, cause: rustix::io::Errno) -> Error {
-    Error::Unreadable { path: path.to_owned(), cause: cause.into(), advice: FOR_AN_ENTRY }
+    Error::Unreadable { path: path.to_owned(), cause: cause.into(), advice: ENTRY_ADVICE }
 }
 
 #[cfg(test)]

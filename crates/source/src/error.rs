@@ -4,14 +4,14 @@ use std::fmt;
 use std::io;
 use std::path::PathBuf;
 
-use crate::estate::Advice;
-use crate::words::{listed, shown};
+use crate::display::{display_path, listed};
+use crate::existing_state::MigrationAdvice;
 
 /// An error from fetching a configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The request file is missing, unreadable or malformed.
-    #[error("the request {} cannot be read: {reason}; give a JSON file as the daemon writes it", shown(.path))]
+    #[error("the request {} cannot be read: {reason}; give a JSON file as the daemon writes it", display_path(.path))]
     Request {
         /// The request file.
         path: PathBuf,
@@ -28,7 +28,7 @@ pub enum Error {
         found: u32,
     },
     /// A path in the request overlaps the work directory, and would be deleted or copied into itself.
-    #[error("{what} {} and the work directory {} are nested; {advice}", shown(.path), shown(.work))]
+    #[error("{what} {} and the work directory {} are nested; {advice}", display_path(.path), display_path(.work))]
     Overlap {
         /// The path's role, such as `the source directory`.
         what: &'static str,
@@ -40,7 +40,7 @@ pub enum Error {
         advice: &'static str,
     },
     /// The source or one of its entries could not be read.
-    #[error("{} cannot be read: {cause}; {advice}", shown(.path))]
+    #[error("{} cannot be read: {cause}; {advice}", display_path(.path))]
     Unreadable {
         /// The unreadable path.
         path: PathBuf,
@@ -50,7 +50,7 @@ pub enum Error {
         advice: &'static str,
     },
     /// Writing to the work directory, the archive or the report failed.
-    #[error("{} cannot be written: {cause}; free some space, and check that signalbox may write there", shown(.path))]
+    #[error("{} cannot be written: {cause}; free some space, and check that signalbox may write there", display_path(.path))]
     Unwritable {
         /// The unwritable path.
         path: PathBuf,
@@ -58,7 +58,7 @@ pub enum Error {
         cause: io::Error,
     },
     /// Copying a file's content failed.
-    #[error("{} cannot be copied: {cause}; check that it is readable, and that there is enough space", shown(.path))]
+    #[error("{} cannot be copied: {cause}; check that it is readable, and that there is enough space", display_path(.path))]
     Copy {
         /// The path within the configuration.
         path: PathBuf,
@@ -68,7 +68,7 @@ pub enum Error {
     /// An entry is not a file, directory or symlink.
     #[error(
         "{} is {kind}, which could block terraform; remove it, or exclude it in .terraformignore",
-        shown(.path)
+        display_path(.path)
     )]
     Kind {
         /// The path within the configuration.
@@ -80,16 +80,16 @@ pub enum Error {
     #[error(
         "the symbolic link {} leads to {}, which is outside of the configuration; replace it with a copy, or use a \
          source that contains both",
-        shown(.path), shown(.target)
+        display_path(.path), display_path(.target)
     )]
-    LinkLeaves {
+    LinkEscapes {
         /// The symlink's path within the configuration.
         path: PathBuf,
         /// The symlink's target.
         target: PathBuf,
     },
     /// A path that must be a regular file or directory is a symlink.
-    #[error("{} is a symbolic link to {}; {advice}", shown(.path), shown(.target))]
+    #[error("{} is a symbolic link to {}; {advice}", display_path(.path), display_path(.target))]
     LinkNotFollowed {
         /// The symlink's path within the configuration.
         path: PathBuf,
@@ -99,7 +99,7 @@ pub enum Error {
         advice: &'static str,
     },
     /// The configuration exceeds the size limit.
-    #[error("the configuration is larger than {} (reached at {}); {LEAVE_OUT}, or raise max_configuration_size", text::bytes(*.limit), shown(.path))]
+    #[error("the configuration is larger than {} (reached at {}); {EXCLUDE_ADVICE}, or raise max_configuration_size", text::bytes(*.limit), display_path(.path))]
     TooLarge {
         /// The limit, in bytes.
         limit: u64,
@@ -107,7 +107,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// The configuration has too many entries.
-    #[error("the configuration has more than {limit} files (reached at {}); {LEAVE_OUT}, or raise max_configuration_files", shown(.path))]
+    #[error("the configuration has more than {limit} files (reached at {}); {EXCLUDE_ADVICE}, or raise max_configuration_files", display_path(.path))]
     TooMany {
         /// The maximum number of files, directories and symlinks.
         limit: u64,
@@ -115,7 +115,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// Directories are nested too deeply.
-    #[error("{} is more than {limit} directories deep; {LEAVE_OUT}", shown(.path))]
+    #[error("{} is more than {limit} directories deep; {EXCLUDE_ADVICE}", display_path(.path))]
     TooDeep {
         /// The maximum depth.
         limit: usize,
@@ -129,7 +129,7 @@ pub enum Error {
         limit: u64,
     },
     /// The archive is malformed or truncated.
-    #[error("{} is not a valid tar.gz archive: {cause}; pack it with `tar -czf FILE -C DIRECTORY .` and upload it again", shown(.path))]
+    #[error("{} is not a valid tar.gz archive: {cause}; pack it with `tar -czf FILE -C DIRECTORY .` and upload it again", display_path(.path))]
     Archive {
         /// The archive.
         path: PathBuf,
@@ -137,14 +137,14 @@ pub enum Error {
         cause: io::Error,
     },
     /// An archive entry's path is absolute or contains `..`.
-    #[error("the archive contains {}, which is outside of it; pack only paths below the configuration's directory", shown(.path))]
-    EntryLeaves {
+    #[error("the archive contains {}, which is outside of it; pack only paths below the configuration's directory", display_path(.path))]
+    EntryEscapes {
         /// The entry's path.
         path: PathBuf,
     },
     /// An archive contains a path twice, or as both a file and a directory.
-    #[error("the archive contains {} twice, or as both a file and a directory; pack each name once", shown(.path))]
-    Twice {
+    #[error("the archive contains {} twice, or as both a file and a directory; pack each name once", display_path(.path))]
+    DuplicateEntry {
         /// The duplicate path.
         path: PathBuf,
     },
@@ -161,7 +161,7 @@ pub enum Error {
         reason: String,
     },
     /// The working directory has no `*.tf` or `*.tf.json` files.
-    #[error("{} contains no terraform files (*.tf or *.tf.json); {}", shown(.root), where_else(.found, "they"))]
+    #[error("{} contains no terraform files (*.tf or *.tf.json); {}", display_path(.root), where_else(.found, "they"))]
     NoFiles {
         /// The working directory.
         root: PathBuf,
@@ -169,13 +169,13 @@ pub enum Error {
         found: Vec<String>,
     },
     /// Only `*.tofu` files, which the workspace's engine ignores.
-    #[error("{} contains only OpenTofu files (*.tofu); set `engine = \"tofu\"`, version 1.8 or later", shown(.0))]
+    #[error("{} contains only OpenTofu files (*.tofu); set `engine = \"tofu\"`, version 1.8 or later", display_path(.0))]
     NeedsOpenTofu(PathBuf),
     /// A Terragrunt unit in a workspace without `terragrunt`.
-    #[error("{} is a Terragrunt unit; set `terragrunt = true` in the workspace's block", shown(.0))]
+    #[error("{} is a Terragrunt unit; set `terragrunt = true` in the workspace's block", display_path(.0))]
     NeedsTerragrunt(PathBuf),
     /// A workspace with `terragrunt` whose working directory is not a unit.
-    #[error("{} has no terragrunt.hcl; set `working_directory` to a unit, or remove `terragrunt`", shown(.0))]
+    #[error("{} has no terragrunt.hcl; set `working_directory` to a unit, or remove `terragrunt`", display_path(.0))]
     NoUnit(PathBuf),
     /// A unit whose state would be in its temporary directory, or in HCP Terraform.
     #[error(
@@ -186,21 +186,21 @@ pub enum Error {
     #[error(
         "{} uses the repository's root, but the workspace's source is a subdirectory of the repository; use the root as \
          the source, and the unit as `working_directory`",
-        shown(.0)
+        display_path(.0)
     )]
     PartialRepository(PathBuf),
     /// A unit that would compute another name in a run than in its repository.
     #[error(
         "{} uses `basename(get_repo_root())`, and a run's directory has another name than the repository; write the name \
          instead",
-        shown(.0)
+        display_path(.0)
     )]
     RepositoryName(PathBuf),
     /// A setting names a file that the configuration does not contain.
     #[error(
         "`{setting}` names {}, which is not a file in the configuration; use a path relative to the working directory, \
          and check that the file is committed and not in .terraformignore",
-        shown(.path)
+        display_path(.path)
     )]
     MissingFile {
         /// The setting.
@@ -209,7 +209,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// A file named in the settings that terraform would reject or misread.
-    #[error("`{setting}` names {}, which cannot be read: {cause}", shown(.path))]
+    #[error("`{setting}` names {}, which cannot be read: {cause}", display_path(.path))]
     NotText {
         /// The setting.
         setting: &'static str,
@@ -234,11 +234,11 @@ pub enum Error {
     },
     /// The run would ignore existing state, and recreate its resources.
     #[error("{0}")]
-    StateElsewhere(Box<Advice>),
+    ExistingState(Box<MigrationAdvice>),
     /// A submodule cannot be fetched.
     #[error(
         "the submodule {} can't be fetched: {reason}; correct `.gitmodules`, or exclude the directory with .terraformignore",
-        shown(.path)
+        display_path(.path)
     )]
     Submodule {
         /// The submodule's path.
@@ -247,15 +247,15 @@ pub enum Error {
         reason: String,
     },
     /// A file is a placeholder for content that was not checked out.
-    #[error("{} {of}; or leave the file out with .terraformignore", shown(.path))]
+    #[error("{} {of}; or leave the file out with .terraformignore", display_path(.path))]
     NotCheckedOut {
         /// The file.
         path: PathBuf,
         /// The type of placeholder.
-        of: StandIn,
+        of: Placeholder,
     },
     /// The content of a Git LFS pointer was not fetched.
-    #[error("{} is stored in Git LFS, but {problem}", shown(.path))]
+    #[error("{} is stored in Git LFS, but {problem}", display_path(.path))]
     Lfs {
         /// The file.
         path: PathBuf,
@@ -308,7 +308,7 @@ pub enum Error {
     #[error(
         "{}:{line}: the terraform block names a backend, but cannot be read: {reason}; correct it (see `terraform \
          validate`), because the state's location must be known",
-        shown(.path)
+        display_path(.path)
     )]
     Backend {
         /// The file, in the configuration.
@@ -319,7 +319,7 @@ pub enum Error {
         reason: String,
     },
     /// A user's override file has so long a name that the generated override cannot sort after it.
-    #[error("the override file {} has too long a name for another to come after it; shorten it to 200 bytes or less", shown(.path))]
+    #[error("the override file {} has too long a name for another to come after it; shorten it to 200 bytes or less", display_path(.path))]
     OverrideName {
         /// The file.
         path: PathBuf,
@@ -328,17 +328,17 @@ pub enum Error {
 
 impl Error {
     /// Whether a retry may succeed, as after a full disk.
-    pub fn can_pass(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
             Self::Unreadable { cause, .. } | Self::Unwritable { cause, .. } | Self::Copy { cause, .. } => {
-                files::can_pass(cause)
+                files::is_transient(cause)
             }
             _ => false,
         }
     }
 }
 
-const LEAVE_OUT: &str = "exclude unneeded files with .terraformignore, or use a smaller source";
+const EXCLUDE_ADVICE: &str = "exclude unneeded files with .terraformignore, or use a smaller source";
 
 fn where_else(found: &[String], what: &str) -> String {
     if found.is_empty() {
@@ -377,14 +377,14 @@ impl fmt::Display for Kind {
 
 /// A placeholder for a file's real content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StandIn {
+pub enum Placeholder {
     /// A Git LFS pointer.
     LfsPointer,
     /// A file encrypted by git-crypt.
     Encrypted,
 }
 
-impl fmt::Display for StandIn {
+impl fmt::Display for Placeholder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::LfsPointer => {

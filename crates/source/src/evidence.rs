@@ -32,18 +32,18 @@ pub(crate) enum Content {
         resources: usize,
     },
     /// The state has no resources or outputs.
-    Nothing,
+    Empty,
     Unreadable(String),
 }
 
 /// The read limit, which exceeds any usable state.
-const MOST: u64 = 1 << 30;
+const MAX_STATE_BYTES: u64 = 1 << 30;
 
 impl Content {
     /// A description for users; `None` if the state is empty.
     pub(crate) fn summary(&self) -> Option<String> {
         match self {
-            Self::Nothing => None,
+            Self::Empty => None,
             Self::State { serial, resources } => {
                 Some(format!("serial {serial}, {}", text::count(*resources, "resource")))
             }
@@ -73,7 +73,7 @@ impl Content {
             modules: Vec<Module>,
             encrypted_data: Option<IgnoredAny>,
         }
-        let mut state = std::io::BufReader::new(state.take(MOST));
+        let mut state = std::io::BufReader::new(state.take(MAX_STATE_BYTES));
         if let Ok(Err(error)) = std::io::BufRead::fill_buf(&mut state).map(files::text::check_unmarked) {
             return Self::Unreadable(error.problem());
         }
@@ -85,12 +85,12 @@ impl Content {
                 let outputs = state.outputs.len()
                     + state.modules.iter().map(|module| module.outputs.len()).sum::<usize>();
                 match resources + outputs {
-                    0 => Self::Nothing,
+                    0 => Self::Empty,
                     _ => Self::State { serial: state.serial, resources },
                 }
             }
             // Terraform empties the file after migrating its state to a backend.
-            Err(error) if error.is_eof() && error.line() <= 1 && error.column() == 0 => Self::Nothing,
+            Err(error) if error.is_eof() && error.line() <= 1 && error.column() == 0 => Self::Empty,
             Err(error) => Self::Unreadable(error.to_string()),
         }
     }
@@ -125,7 +125,7 @@ pub fn terraform_workspace_of(state: &Path) -> Option<&str> {
 const STATE: &str = "terraform.tfstate";
 
 /// Collects the evidence in a local directory, given the configuration's local backend arguments.
-pub(crate) fn look_at(directory: &Path, local: &Local) -> Evidence {
+pub(crate) fn collect(directory: &Path, local: &Local) -> Evidence {
     let (initialised, initially) = match initialised(directory) {
         Some(Backend { r#type, config }) if r#type == "local" => {
             // A path passed to `terraform init` is recorded only here.
@@ -142,21 +142,21 @@ pub(crate) fn look_at(directory: &Path, local: &Local) -> Evidence {
     let mut states = States(Vec::new());
     if let Some(name) = &selected {
         for dir in &dirs {
-            states.look(dir.join(name).join(STATE));
+            states.add(dir.join(name).join(STATE));
         }
     }
     for path in said.iter().filter_map(|local| local.path.as_deref()) {
-        states.look_for_either(directory.join(path));
+        states.add_or_backup(directory.join(path));
     }
-    states.look(directory.join("errored.tfstate"));
-    states.look_for_either(directory.join(STATE));
+    states.add(directory.join("errored.tfstate"));
+    states.add_or_backup(directory.join(STATE));
     for dir in &dirs {
         for path in listed(dir) {
-            states.look(path.join(STATE));
+            states.add(path.join(STATE));
         }
     }
-    for path in named_by_nobody(directory) {
-        states.look(path);
+    for path in unreferenced_states(directory) {
+        states.add(path);
     }
     Evidence { states: states.0, initialised, selected }
 }
@@ -165,7 +165,7 @@ struct States(Vec<FoundState>);
 
 impl States {
     /// Adds the state file at `path`, and returns whether it exists.
-    fn look(&mut self, path: PathBuf) -> bool {
+    fn add(&mut self, path: PathBuf) -> bool {
         if self.0.iter().any(|found| found.path == path) {
             return true;
         }
@@ -176,18 +176,18 @@ impl States {
     }
 
     /// Adds the state file at `path`, or its backup if the file is missing.
-    fn look_for_either(&mut self, path: PathBuf) {
+    fn add_or_backup(&mut self, path: PathBuf) {
         let mut backup = path.clone().into_os_string();
         backup.push(".backup");
-        if !self.look(path) {
-            self.look(backup.into());
+        if !self.add(path) {
+            self.add(backup.into());
         }
     }
 }
 
 /// Finds other `*.tfstate` files, as written by `-state=FILE`. Files that the configuration mentions are data, as for
 /// `terraform_remote_state`.
-fn named_by_nobody(directory: &Path) -> Vec<PathBuf> {
+fn unreferenced_states(directory: &Path) -> Vec<PathBuf> {
     let mut others = listed(directory);
     others.retain(|path| path.extension().is_some_and(|extension| extension == "tfstate"));
     if others.is_empty() {
@@ -224,7 +224,7 @@ fn initialised(directory: &Path) -> Option<Backend> {
         backend: Backend,
     }
     let record = files::open(&directory.join(".terraform").join(STATE)).and_then(files::Found::file).ok()?;
-    let Record { backend } = serde_json::from_reader(record.take(MOST)).ok()?;
+    let Record { backend } = serde_json::from_reader(record.take(MAX_STATE_BYTES)).ok()?;
     Some(backend)
 }
 
@@ -252,8 +252,8 @@ mod tests {
                 r#"{"version":4,"serial":7,"resources":[],"outputs":{"a":{"value":1}}}"#,
                 Content::State { serial: 7, resources: 0 },
             ),
-            (r#"{"version":4,"serial":7,"resources":[],"outputs":{}}"#, Content::Nothing),
-            ("", Content::Nothing),
+            (r#"{"version":4,"serial":7,"resources":[],"outputs":{}}"#, Content::Empty),
+            ("", Content::Empty),
             // The format up to Terraform 0.11.
             (
                 r#"{"version":3,"serial":7,"modules":[{"path":["root"],"outputs":{},"resources":{"a.b":{},"a.c":{}}}]}"#,
@@ -261,7 +261,7 @@ mod tests {
             ),
             (
                 r#"{"version":3,"serial":7,"modules":[{"path":["root"],"outputs":{},"resources":{}}]}"#,
-                Content::Nothing,
+                Content::Empty,
             ),
         ] {
             assert_eq!(Content::read(text.as_bytes()), expected, "{text}");
@@ -273,7 +273,7 @@ mod tests {
     }
 
     /// The files, the local backend's arguments, and the expected state files in order.
-    type Place = (&'static [(&'static str, &'static str)], Local, &'static [&'static str]);
+    type Case = (&'static [(&'static str, &'static str)], Local, &'static [&'static str]);
 
     #[test]
     fn finds_all_local_backend_states() {
@@ -282,7 +282,7 @@ mod tests {
             let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
             Local { path: some(path), workspace_dir: some(dir) }
         };
-        let table: [Place; 9] = [
+        let table: [Case; 9] = [
             (
                 &[("terraform.tfstate", ANY), ("terraform.tfstate.backup", ANY)],
                 local("", ""),
@@ -333,7 +333,7 @@ mod tests {
                 std::fs::create_dir_all(path.parent().unwrap()).unwrap();
                 std::fs::write(path, text).unwrap();
             }
-            let states = look_at(place.path(), &local).states;
+            let states = collect(place.path(), &local).states;
             let found: Vec<_> =
                 states.iter().map(|found| found.path.strip_prefix(place.path()).unwrap()).collect();
             assert_eq!(found, expected.iter().map(Path::new).collect::<Vec<_>>(), "{files:?}");

@@ -17,12 +17,12 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use tempfile::TempDir;
 use text::escaped;
 
+use crate::display::without_credentials;
 use crate::error::Error;
 use crate::ignore::{self, IgnoreRules};
 use crate::remote::{Remote, Variables};
 use crate::report::{Commit, GitRef};
-use crate::unpack::{self, Taking};
-use crate::words::without_credentials;
+use crate::unpack::{self, UnpackContext};
 
 /// The maximum number of characters stored from a commit message.
 const MESSAGE_LIMIT: usize = 2_000;
@@ -36,7 +36,7 @@ pub(crate) struct GitSource<'a> {
 
 /// A fetched commit, in a temporary repository that is deleted on drop.
 #[derive(Debug)]
-pub(crate) struct Fetched {
+pub(crate) struct FetchedCommit {
     pub(crate) repository: Repository,
     pub(crate) commit: Commit,
     pub(crate) ignore: IgnoreRules,
@@ -45,11 +45,11 @@ pub(crate) struct Fetched {
 impl<'a> GitSource<'a> {
     pub(crate) fn new(url: &str, reference: &'a str) -> Result<Self, Error> {
         let wrong = |reason| Error::Git { what: "url", value: without_credentials(url), reason };
-        if let Some(reason) = wrong_url(url) {
+        if let Some(reason) = url_error(url) {
             return Err(wrong(reason));
         }
         let remote = Remote::new(url).map_err(wrong)?;
-        if let Some(reason) = wrong_reference(reference) {
+        if let Some(reason) = reference_error(reference) {
             return Err(Error::Git { what: "ref", value: escaped(reference), reason });
         }
         Ok(Self { remote, reference })
@@ -58,11 +58,11 @@ impl<'a> GitSource<'a> {
     /// Returns the source of a submodule, which inherits this source's credentials on the same host.
     pub(crate) fn submodule(&self, url: &str, commit: &'a str) -> Result<Self, Error> {
         let Self { remote, reference } = Self::new(url, commit)?;
-        Ok(Self { remote: remote.let_in_as(&self.remote), reference })
+        Ok(Self { remote: remote.inherit_credentials(&self.remote), reference })
     }
 
     /// Fetches the commit into a temporary repository under `scratch`.
-    pub(crate) fn fetch(&self, scratch: &Path, log: &mut dyn Write) -> Result<Fetched, Error> {
+    pub(crate) fn fetch(&self, scratch: &Path, log: &mut dyn Write) -> Result<FetchedCommit, Error> {
         self.fetch_through(None, scratch, log)
     }
 
@@ -72,7 +72,7 @@ impl<'a> GitSource<'a> {
         mirror: Option<&Path>,
         scratch: &Path,
         log: &mut dyn Write,
-    ) -> Result<Fetched, Error> {
+    ) -> Result<FetchedCommit, Error> {
         let format = ObjectFormat::of(self.reference);
         let create = |format| Repository::create(scratch, &self.remote, format);
         let mut repository = create(format)?;
@@ -80,24 +80,24 @@ impl<'a> GitSource<'a> {
             Some(true) => Ok(self.reference),
             Some(false) => {
                 repository = create(format)?;
-                self.bring(&repository, log)
+                self.fetch_ref(&repository, log)
             }
-            None => self.bring(&repository, log),
+            None => self.fetch_ref(&repository, log),
         };
         let revision = match brought {
             Err(error @ Error::GitFailed { .. }) => {
                 let other = self.remote_format(&repository).filter(|other| *other != format).ok_or(error)?;
                 let _ = writeln!(log, "The repository uses {}. Fetching again in that format.", other.name());
                 repository = create(other)?;
-                self.bring(&repository, log)?
+                self.fetch_ref(&repository, log)?
             }
             brought => brought?,
         };
         let commit =
-            repository.commit(revision).map_err(|failure| failure.while_doing(&self.doing("read")))?;
+            repository.commit(revision).map_err(|failure| failure.into_error(&self.describe("read")))?;
         let listed = repository
             .output(&["ls-tree", "-z", &commit.sha, "--", ignore::FILE_NAME])
-            .map_err(|failure| failure.while_doing(&self.doing("read")))?;
+            .map_err(|failure| failure.into_error(&self.describe("read")))?;
         let mode_of = |name: &str| {
             listed.split(|byte| *byte == 0).find_map(|line| {
                 let line = std::str::from_utf8(line).ok()?;
@@ -109,7 +109,7 @@ impl<'a> GitSource<'a> {
             let file = format!("{}:{}", commit.sha, ignore::FILE_NAME);
             repository
                 .output(&["cat-file", "blob", &file])
-                .map_err(|failure| failure.while_doing(&self.doing("read")))
+                .map_err(|failure| failure.into_error(&self.describe("read")))
         };
         let ignore = match mode_of(ignore::FILE_NAME).as_deref() {
             Some("100644" | "100755") => ignore::read(ignore_file()?.as_slice())?,
@@ -119,7 +119,7 @@ impl<'a> GitSource<'a> {
             }
             _ => IgnoreRules::default(),
         };
-        Ok(Fetched { repository, commit, ignore })
+        Ok(FetchedCommit { repository, commit, ignore })
     }
 
     /// Detects the remote's object format. This costs a request, so it is called only after a failed fetch.
@@ -129,7 +129,7 @@ impl<'a> GitSource<'a> {
     }
 
     /// The branch or tag that was fetched; `None` for a commit.
-    pub(crate) fn resolved_ref(&self, fetched: &Fetched) -> Option<GitRef> {
+    pub(crate) fn resolved_ref(&self, fetched: &FetchedCommit) -> Option<GitRef> {
         if self.reference == "HEAD" {
             let listed =
                 fetched.repository.output(&["ls-remote", "--symref", "--", &self.remote.url, "HEAD"]).ok()?;
@@ -149,7 +149,7 @@ impl<'a> GitSource<'a> {
     }
 
     /// Fetches the ref, and returns the local revision that names it.
-    fn bring(&self, repository: &Repository, log: &mut dyn Write) -> Result<&'a str, Error> {
+    fn fetch_ref(&self, repository: &Repository, log: &mut dyn Write) -> Result<&'a str, Error> {
         const FETCHED: &str = "FETCH_HEAD";
         let url = &*self.remote.url;
         let shallow =
@@ -157,17 +157,17 @@ impl<'a> GitSource<'a> {
         if !could_be_a_commit(self.reference) {
             return match repository.run(&shallow).or_else(|failure| self.without_depth(repository, failure)) {
                 Ok(()) => Ok(FETCHED),
-                Err(Failure::Start(cause)) => Err(Failure::Start(cause).while_doing("")),
-                Err(failure) => {
-                    Err(self.missing(repository).unwrap_or_else(|| failure.while_doing(&self.doing("fetch"))))
-                }
+                Err(Failure::Start(cause)) => Err(Failure::Start(cause).into_error("")),
+                Err(failure) => Err(self
+                    .missing_ref_error(repository)
+                    .unwrap_or_else(|| failure.into_error(&self.describe("fetch")))),
             };
         }
         // The name may be a branch, or a full hash that the server allows fetching. Failure is expected, so it is not
         // logged.
         match repository.output(&shallow) {
             Ok(_) => return Ok(FETCHED),
-            Err(Failure::Start(cause)) => return Err(Failure::Start(cause).while_doing("")),
+            Err(Failure::Start(cause)) => return Err(Failure::Start(cause).into_error("")),
             Err(Failure::Status(_)) => {}
         }
         let _ = writeln!(log, "Looking for {} in the whole history.", escaped(self.reference));
@@ -180,7 +180,7 @@ impl<'a> GitSource<'a> {
             "+refs/heads/*:refs/heads/*",
             "+refs/tags/*:refs/tags/*",
         ];
-        repository.run(&everything).map_err(|failure| failure.while_doing(&self.doing("fetch")))?;
+        repository.run(&everything).map_err(|failure| failure.into_error(&self.describe("fetch")))?;
         match repository.output(&[
             "rev-parse",
             "--verify",
@@ -188,16 +188,16 @@ impl<'a> GitSource<'a> {
             &format!("{}^{{commit}}", self.reference),
         ]) {
             Ok(_) => Ok(self.reference),
-            Err(failure) => {
-                Err(self.missing(repository).unwrap_or_else(|| failure.while_doing(&self.doing("fetch"))))
-            }
+            Err(failure) => Err(self
+                .missing_ref_error(repository)
+                .unwrap_or_else(|| failure.into_error(&self.describe("fetch")))),
         }
     }
 
     /// Retries without `--depth`, which dumb HTTP servers do not support.
     fn without_depth(&self, repository: &Repository, failure: Failure) -> Result<(), Failure> {
         let of_files = matches!(failure, Failure::Status(_)) && self.remote.url.starts_with("http");
-        if !of_files || self.missing(repository).is_some() {
+        if !of_files || self.missing_ref_error(repository).is_some() {
             return Err(failure);
         }
         let fetch = ["fetch", "--no-tags", "--no-recurse-submodules", "--", &self.remote.url, self.reference];
@@ -205,7 +205,7 @@ impl<'a> GitSource<'a> {
     }
 
     /// Returns an error if the remote is reachable but lacks the ref.
-    fn missing(&self, repository: &Repository) -> Option<Error> {
+    fn missing_ref_error(&self, repository: &Repository) -> Option<Error> {
         let listed = repository.output(&["ls-remote", "--", &self.remote.url]).ok()?;
         let listed = String::from_utf8_lossy(&listed);
         let refs: Vec<&str> =
@@ -227,7 +227,7 @@ impl<'a> GitSource<'a> {
         })
     }
 
-    pub(crate) fn doing(&self, what: &str) -> String {
+    pub(crate) fn describe(&self, what: &str) -> String {
         format!("{what} {} from {}", escaped(self.reference), without_credentials(&self.remote.url))
     }
 }
@@ -239,38 +239,38 @@ impl Repository {
         source: &GitSource<'_>,
         commit: &Commit,
         below: &Path,
-        taking: &mut Taking<'_>,
+        taking: &mut UnpackContext<'_>,
     ) -> Result<(), Error> {
-        let doing = || source.doing("write out");
+        let doing = || source.describe("write out");
         // An installed LFS filter would download files before their sizes are checked.
         let settings =
             ["filter.lfs.process=", "filter.lfs.smudge=", "filter.lfs.required=false", "tar.umask=0022"];
         let mut command = self.command(settings.map(|setting| ["-c", setting]).as_flattened());
         command.args(["archive", "--format=tar", &commit.sha]);
-        let mut child = Killed(
+        let mut child = KillOnDrop(
             command
                 .stdout(Stdio::piped())
                 .spawn()
-                .map_err(|cause| Failure::Start(cause).while_doing(&doing()))?,
+                .map_err(|cause| Failure::Start(cause).into_error(&doing()))?,
         );
         let Some(stream) = child.0.stdout.take() else {
-            return Err(Failure::Start(io::ErrorKind::BrokenPipe.into()).while_doing(&doing()));
+            return Err(Failure::Start(io::ErrorKind::BrokenPipe.into()).into_error(&doing()));
         };
         match unpack::tar(Path::new("the repository"), below, stream, taking) {
             Err(error @ Error::Archive { .. }) => {
-                let status = child.0.wait().map_err(|cause| Failure::Start(cause).while_doing(&doing()))?;
-                Err(if status.success() { error } else { Failure::Status(status).while_doing(&doing()) })
+                let status = child.0.wait().map_err(|cause| Failure::Start(cause).into_error(&doing()))?;
+                Err(if status.success() { error } else { Failure::Status(status).into_error(&doing()) })
             }
             Err(error) => Err(error),
             Ok(()) => {
-                let status = child.0.wait().map_err(|cause| Failure::Start(cause).while_doing(&doing()))?;
-                if status.success() { Ok(()) } else { Err(Failure::Status(status).while_doing(&doing())) }
+                let status = child.0.wait().map_err(|cause| Failure::Start(cause).into_error(&doing()))?;
+                if status.success() { Ok(()) } else { Err(Failure::Status(status).into_error(&doing())) }
             }
         }
     }
 }
 
-fn wrong_url(url: &str) -> Option<&'static str> {
+fn url_error(url: &str) -> Option<&'static str> {
     match () {
         () if url.is_empty() => {
             Some("is empty; write `https://host/path.git`, `git@host:path.git` or an absolute path")
@@ -283,7 +283,7 @@ fn wrong_url(url: &str) -> Option<&'static str> {
 
 /// Returns why `reference` is invalid under the rules of `git check-ref-format`. Refspecs and revisions such as
 /// `main~1` are rejected.
-pub fn wrong_reference(reference: &str) -> Option<&'static str> {
+pub fn reference_error(reference: &str) -> Option<&'static str> {
     let forbidden =
         |char: char| char.is_control() || matches!(char, ' ' | ':' | '~' | '^' | '?' | '*' | '[' | '\\');
     let wrong = reference.is_empty()
@@ -326,7 +326,7 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    pub(crate) fn while_doing(self, doing: &str) -> Error {
+    pub(crate) fn into_error(self, doing: &str) -> Error {
         match self {
             Self::Start(cause) if cause.kind() == io::ErrorKind::NotFound => {
                 let path = std::env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
@@ -339,9 +339,9 @@ impl Failure {
 }
 
 /// Kills and reaps a child process on drop.
-pub(crate) struct Killed(pub(crate) Child);
+pub(crate) struct KillOnDrop(pub(crate) Child);
 
-impl Drop for Killed {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -366,7 +366,7 @@ impl Repository {
         };
         repository
             .run(&["init", "--quiet", "--bare", "--template=", "--object-format", format.name()])
-            .map_err(|failure| failure.while_doing("start"))?;
+            .map_err(|failure| failure.into_error("start"))?;
         // Disable the export attributes, so that the archive matches a checkout.
         let info = repository.directory.path().join("info");
         fs::create_dir_all(&info).map_err(unwritable)?;

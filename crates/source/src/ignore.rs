@@ -22,11 +22,11 @@ const MAX_SIZE: u64 = 1024 * 1024;
 /// Whether to include a source entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    Take,
+    Include,
     /// Exclude the entry and its contents.
-    Leave,
+    Exclude,
     /// Exclude the directory itself, but check its contents.
-    LeaveButDescend,
+    ExcludeButDescend,
 }
 
 /// The parsed rules, in file order.
@@ -36,7 +36,7 @@ pub(crate) struct IgnoreRules(Vec<Rule>);
 #[derive(Debug)]
 struct Rule {
     pattern: GlobMatcher,
-    brings_back: bool,
+    is_negated: bool,
 }
 
 /// Reads and parses an ignore file.
@@ -83,17 +83,17 @@ impl IgnoreRules {
             let mut content = path.as_os_str().to_owned();
             content.push("/");
             match self.last_match(Path::new(&content)) {
-                Some((index, rule)) if !rule.brings_back => {
-                    let later_exception = self.0[index..].iter().any(|rule| rule.brings_back);
-                    return if later_exception { Verdict::LeaveButDescend } else { Verdict::Leave };
+                Some((index, rule)) if !rule.is_negated => {
+                    let later_exception = self.0[index..].iter().any(|rule| rule.is_negated);
+                    return if later_exception { Verdict::ExcludeButDescend } else { Verdict::Exclude };
                 }
                 _ => {}
             }
         }
         match self.last_match(path) {
-            Some((_, rule)) if !rule.brings_back && directory => Verdict::LeaveButDescend,
-            Some((_, rule)) if !rule.brings_back => Verdict::Leave,
-            _ => Verdict::Take,
+            Some((_, rule)) if !rule.is_negated && directory => Verdict::ExcludeButDescend,
+            Some((_, rule)) if !rule.is_negated => Verdict::Exclude,
+            _ => Verdict::Include,
         }
     }
 
@@ -104,7 +104,7 @@ impl IgnoreRules {
 
 impl Rule {
     fn parse(text: &str) -> Result<Self, String> {
-        let (brings_back, text) = text.strip_prefix('!').map_or((false, text), |rest| (true, rest));
+        let (is_negated, text) = text.strip_prefix('!').map_or((false, text), |rest| (true, rest));
         let anchored = text.strip_prefix('/');
         let text = anchored.unwrap_or(text);
         if text.is_empty() {
@@ -120,7 +120,7 @@ impl Rule {
             .build()
             .map_err(|error| error.kind().to_string())?
             .compile_matcher();
-        Ok(Self { pattern, brings_back })
+        Ok(Self { pattern, is_negated })
     }
 }
 
@@ -128,7 +128,7 @@ impl Rule {
 mod tests {
     use super::*;
 
-    fn taken(rules: &str, path: &str) -> bool {
+    fn is_included(rules: &str, path: &str) -> bool {
         let rules = IgnoreRules::parse(rules).unwrap();
         // Like a directory walk, skip fully excluded directories.
         let path = Path::new(path);
@@ -136,8 +136,8 @@ mod tests {
             .ancestors()
             .skip(1)
             .filter(|ancestor| !ancestor.as_os_str().is_empty())
-            .all(|ancestor| rules.verdict(ancestor, true) != Verdict::Leave);
-        entered && rules.verdict(path, false) == Verdict::Take
+            .all(|ancestor| rules.verdict(ancestor, true) != Verdict::Exclude);
+        entered && rules.verdict(path, false) == Verdict::Include
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
             ("build/\n!keep.txt", "build/e/keep.txt", true),
         ];
         for (rules, path, expected) in table {
-            assert_eq!(taken(rules, path), expected, "{path} by {rules:?}");
+            assert_eq!(is_included(rules, path), expected, "{path} by {rules:?}");
         }
     }
 

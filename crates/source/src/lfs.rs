@@ -14,12 +14,12 @@ use std::time::{Duration, Instant};
 use files::Hashed;
 use text::escaped;
 
+use crate::display::without_credentials;
 use crate::error::Error;
-use crate::git::{Failure, GitSource, Killed, ObjectFormat, Repository};
+use crate::git::{Failure, GitSource, KillOnDrop, ObjectFormat, Repository};
 use crate::ignore;
 use crate::lfs_pointer::{MAX_POINTER_BYTES, Pointer, is_pointer};
 use crate::tree::Tree;
-use crate::words::without_credentials;
 
 const BRANCH: &str = "refs/heads/pointers";
 /// Overrides the settings of the daemon's user that would skip objects or store them elsewhere.
@@ -40,13 +40,13 @@ pub(crate) fn fetch(
     let mut bytes = 0_u64;
     for (file, pointer) in &pointers {
         bytes = bytes.saturating_add(pointer.size);
-        tree.check_room(&file.path, bytes)?;
+        tree.check_size(&file.path, bytes)?;
     }
     let _ = writeln!(log, "Git LFS: {} in {}.", text::bytes(bytes), text::count(pointers.len(), "file"));
     let (repository, url) =
         (Repository::create(scratch, &source.remote, ObjectFormat::Sha1)?, &source.remote.url);
     prepare(&repository, url, pointers.iter().map(|(_, pointer)| pointer).collect())
-        .map_err(|failure| failure.while_doing("prepare the Git LFS download"))?;
+        .map_err(|failure| failure.into_error("prepare the Git LFS download"))?;
     let ending = download(&repository, bytes).map_err(|cause| refusal(&first.path, &not_started(&cause)))?;
     for (Placement { path, mode }, pointer) in &pointers {
         let oid = &pointer.oid;
@@ -148,7 +148,7 @@ fn download(repository: &Repository, declared: u64) -> io::Result<Ending> {
     let limit = declared.saturating_mul(2).saturating_add(1 << 20);
     let mut command = repository.program("git-lfs");
     // Standard output has only progress. Errors reach the log.
-    let mut child = Killed(command.args(["fetch", "origin", BRANCH]).stdout(Stdio::null()).spawn()?);
+    let mut child = KillOnDrop(command.args(["fetch", "origin", BRANCH]).stdout(Stdio::null()).spawn()?);
     while child.0.try_wait()?.is_none() {
         let start = Instant::now();
         if disk_usage(&repository.path().join("lfs")) > limit {

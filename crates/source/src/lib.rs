@@ -19,10 +19,12 @@
 
 mod backend;
 mod directory;
+mod display;
 mod entry;
 mod error;
-mod estate;
 mod evidence;
+mod existing_state;
+mod fetch;
 mod git;
 mod gzip;
 mod ignore;
@@ -33,61 +35,59 @@ mod long_names;
 mod module_calls;
 mod module_files;
 mod pack;
+mod placeholders;
 mod record;
 mod remote;
 mod report;
 mod request;
 mod root_module;
 mod selection;
-mod stand_ins;
 mod state_setup;
 mod submodules;
-mod take;
 mod tree;
 mod unit;
 mod unpack;
 mod variables;
-mod words;
 
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
-pub use error::{Error, Kind, StandIn};
-pub use estate::{Advice, Elsewhere};
+pub use display::without_credentials;
+pub use error::{Error, Kind, Placeholder};
 pub use evidence::terraform_workspace_of;
-pub use git::wrong_reference;
+pub use existing_state::{ExistingState, MigrationAdvice};
+pub use fetch::fetch;
+pub use git::reference_error;
 pub use module_calls::may_download_modules;
 pub use module_files::{Dialect, terraform_files};
 pub use record::is_loaded_automatically;
 pub use remote::git_access;
-pub use report::{Commit, Digest, GitRef, StateKept, TakeReport, Unit};
-pub use request::{FORMAT, Invocation, Limits, Mirrored, Source, TakeRequest, TerraformWorkspace};
-pub use root_module::{Survey, kept_in, survey, uses_remote_workspace};
-pub use take::take;
+pub use report::{Commit, DetectedStorage, Digest, FetchReport, GitRef, Unit};
+pub use request::{FORMAT, FetchRequest, Invocation, Limits, Mirrored, Source, TerraformWorkspace};
+pub use root_module::{Survey, detect_state_storage, survey, uses_remote_workspace};
 pub use unit::{inspect_unit, read_unit};
-pub use unpack::{examine, unpack};
+pub use unpack::{unpack, validate_archive};
 pub use variables::Declaration;
-pub use words::without_credentials;
 
 /// The prefix of the log line that reports a failed fetch.
-pub const REFUSAL: &str = "Cannot fetch the configuration: ";
+pub const ERROR_PREFIX: &str = "Cannot fetch the configuration: ";
 
 /// Runs the executor step `take-configuration` on a request file.
 ///
 /// Exits with 0 after writing the report, or with 1 after logging the error as the last line.
-pub fn run_take(request_path: &Path) -> ExitCode {
-    let taken = read(request_path).and_then(|request| take(&request, &mut io::stdout()));
+pub fn run_fetch(request_path: &Path) -> ExitCode {
+    let taken = read(request_path).and_then(|request| fetch(&request, &mut io::stdout()));
     match taken {
         Ok(_) => ExitCode::SUCCESS,
         Err(error) => {
-            let _ = writeln!(io::stderr(), "{REFUSAL}{error}.");
+            let _ = writeln!(io::stderr(), "{ERROR_PREFIX}{error}.");
             ExitCode::FAILURE
         }
     }
 }
 
-fn read(path: &Path) -> Result<TakeRequest, Error> {
+fn read(path: &Path) -> Result<FetchRequest, Error> {
     let unreadable = |reason: String| Error::Request { path: path.to_owned(), reason };
     let text = std::fs::read(path).map_err(|cause| unreadable(cause.to_string()))?;
     serde_json::from_slice(&text).map_err(|error| unreadable(error.to_string()))

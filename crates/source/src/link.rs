@@ -13,7 +13,7 @@ const MAX_FOLLOWED: u32 = 256;
 
 enum End {
     Outside,
-    Nowhere,
+    Loop,
 }
 
 /// Whether a symlink from `path` to `target` cannot resolve outside the configuration.
@@ -38,7 +38,7 @@ fn follow(entries: &Entries, at: &mut Vec<OsString>, target: &Path, left: &mut u
                 at.push(name.to_owned());
                 // A missing entry is treated as a directory, so a later `..` still counts.
                 if let Some(Entry::Link { target }) = entries.get(&at.iter().collect::<PathBuf>()) {
-                    *left = left.checked_sub(1).ok_or(End::Nowhere)?;
+                    *left = left.checked_sub(1).ok_or(End::Loop)?;
                     at.pop();
                     follow(entries, at, target, left)?;
                 }

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use tar::{EntryType, Header};
 
 /// The maximum size of a long name or PAX header. Linux limits paths to 4 KiB.
-const MOST: u64 = 64 * 1024;
+const MAX_EXTENDED_HEADER_BYTES: u64 = 64 * 1024;
 
 const BLOCK: usize = 512;
 
@@ -28,7 +28,7 @@ impl<R> LongNames<R> {
         self.inner
     }
 
-    fn look(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+    fn scan(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             let content = usize::try_from(self.content).unwrap_or(usize::MAX).min(bytes.len());
             self.content -= content as u64;
@@ -49,7 +49,7 @@ impl<R> LongNames<R> {
                         | EntryType::XHeader
                         | EntryType::XGlobalHeader
                 );
-                if is_about_another && size > MOST {
+                if is_about_another && size > MAX_EXTENDED_HEADER_BYTES {
                     return Err(io::Error::new(
                         io::ErrorKind::InvalidData,
                         format!("a name in it has {}", text::bytes(size)),
@@ -65,7 +65,7 @@ impl<R> LongNames<R> {
 impl<R: Read> Read for LongNames<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
-        self.look(&buffer[..count])?;
+        self.scan(&buffer[..count])?;
         Ok(count)
     }
 }

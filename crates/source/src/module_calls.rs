@@ -37,7 +37,7 @@ fn local_sources(file: &Path) -> Option<Vec<String>> {
         return None;
     }
     let text = fs::read_to_string(file).ok()?;
-    if hcl_reader::cut_labelled_blocks(&text, "module").is_empty() {
+    if hcl_reader::extract_labelled_blocks(&text, "module").is_empty() {
         return Some(Vec::new());
     }
     let document = hcl_reader::parse(&text, MAX_FILE_BYTES).ok()?;

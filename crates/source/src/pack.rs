@@ -13,10 +13,10 @@ use tar::{EntryType, Header};
 use crate::entry::Entry;
 use crate::error::Error;
 use crate::report::Digest;
-use crate::tree::Taken;
+use crate::tree::FetchedTree;
 
 /// Writes the archive.
-pub(crate) fn pack(taken: &Taken, omitted: &BTreeSet<PathBuf>, path: &Path) -> Result<Digest, Error> {
+pub(crate) fn pack(taken: &FetchedTree, omitted: &BTreeSet<PathBuf>, path: &Path) -> Result<Digest, Error> {
     let pack = || {
         let mut new = Replacement::begin(path)?;
         let digest = write(taken, omitted, new.file())?;
@@ -26,7 +26,7 @@ pub(crate) fn pack(taken: &Taken, omitted: &BTreeSet<PathBuf>, path: &Path) -> R
     pack().map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
 }
 
-fn write(taken: &Taken, omitted: &BTreeSet<PathBuf>, file: &mut File) -> io::Result<Digest> {
+fn write(taken: &FetchedTree, omitted: &BTreeSet<PathBuf>, file: &mut File) -> io::Result<Digest> {
     // Every run waits for this, so speed matters more than size.
     let encoder = GzEncoder::new(Hashed::new(BufWriter::new(file)), Compression::fast());
     let mut builder = tar::Builder::new(encoder);

@@ -10,12 +10,12 @@ use ::ignore::gitignore::Gitignore;
 
 use crate::entry::Entry;
 use crate::module_files::is_terraform_file;
-use crate::request::{Source, TakeRequest};
-use crate::tree::Taken;
+use crate::request::{FetchRequest, Source};
+use crate::tree::FetchedTree;
 use crate::unit;
 
 /// The files to omit. `root` is the working directory, relative to the configuration.
-pub(crate) fn private_files(request: &TakeRequest, taken: &Taken, root: &Path) -> BTreeSet<PathBuf> {
+pub(crate) fn private_files(request: &FetchRequest, taken: &FetchedTree, root: &Path) -> BTreeSet<PathBuf> {
     let files = || {
         taken.entries.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. })).map(|(path, _)| path)
     };

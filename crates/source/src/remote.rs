@@ -39,7 +39,7 @@ impl Remote {
     /// # Errors
     /// Fails if the credentials contain a line break or NUL.
     pub(crate) fn new(url: &str) -> Result<Self, &'static str> {
-        let Some((scheme, login, rest)) = web_login(url) else {
+        let Some((scheme, login, rest)) = split_userinfo(url) else {
             return Ok(Self { url: url.to_owned(), login: None });
         };
         let host = rest.split('/').next().unwrap_or_default();
@@ -52,7 +52,7 @@ impl Remote {
     }
 
     /// Inherits the credentials of `other`, if this remote has the same origin and none of its own.
-    pub(crate) fn let_in_as(self, other: &Self) -> Self {
+    pub(crate) fn inherit_credentials(self, other: &Self) -> Self {
         let of_same_host =
             |login: &&Login| self.url.strip_prefix(&login.scope).is_some_and(|rest| rest.starts_with('/'));
         let login = self.login.clone().or_else(|| other.login.as_ref().filter(of_same_host).cloned());
@@ -111,7 +111,7 @@ impl std::fmt::Debug for Variables {
 }
 
 /// Splits an HTTP(S) URL with credentials into scheme, userinfo and remainder.
-fn web_login(url: &str) -> Option<(&str, &str, &str)> {
+fn split_userinfo(url: &str) -> Option<(&str, &str, &str)> {
     let (scheme, rest) = url.split_once("://")?;
     if !scheme.eq_ignore_ascii_case("https") && !scheme.eq_ignore_ascii_case("http") {
         return None;

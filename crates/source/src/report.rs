@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// The result of a fetch. It is written last, so its presence marks success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TakeReport {
+pub struct FetchReport {
     /// [`FORMAT`](crate::FORMAT) of the writer.
     pub format: u32,
     /// The absolute path of the directory in which Terraform runs.
@@ -16,7 +16,7 @@ pub struct TakeReport {
     /// The archive's digest, if an archive was requested.
     pub digest: Option<Digest>,
     /// Where the workspace's state is stored.
-    pub state: StateKept,
+    pub state: DetectedStorage,
     /// The local state file, if Signalbox stores the state.
     #[serde(default)]
     pub state_file: Option<PathBuf>,
@@ -31,7 +31,7 @@ pub struct TakeReport {
     pub unit: Option<Unit>,
 }
 
-impl TakeReport {
+impl FetchReport {
     /// Whether `root`, `state` and `variables` describe the root module, which for a unit exists only after Terragrunt
     /// has run.
     pub fn is_complete(&self) -> bool {
@@ -44,7 +44,7 @@ impl TakeReport {
 pub struct Unit {
     pub(crate) workspace: String,
     pub(crate) has_state: bool,
-    pub(crate) kept: Option<StateKept>,
+    pub(crate) kept: Option<DetectedStorage>,
     pub(crate) allow_new_state: bool,
     pub(crate) is_inspected: bool,
 }
@@ -91,8 +91,8 @@ pub struct Digest {
 /// Where a workspace's state is stored, as determined by its configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "by", rename_all = "snake_case")]
-pub enum StateKept {
-    /// In Signalbox. Terraform uses [`TakeReport::state_file`], which is collected after every apply.
+pub enum DetectedStorage {
+    /// In Signalbox. Terraform uses [`FetchReport::state_file`], which is collected after every apply.
     #[serde(rename = "daemon")]
     ByDaemon,
     /// In the configuration's own backend, which Signalbox does not manage.

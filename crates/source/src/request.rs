@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::module_files::Dialect;
-use crate::report::{GitRef, StateKept};
+use crate::report::{DetectedStorage, GitRef};
 
 /// The format version of requests and reports.
 pub const FORMAT: u32 = 3;
@@ -13,7 +13,7 @@ pub const FORMAT: u32 = 3;
 /// A request to fetch one configuration. Relative paths are resolved against the current directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct TakeRequest {
+pub struct FetchRequest {
     /// [`FORMAT`] of the writer.
     pub format: u32,
     /// The source. It is copied in full, because modules are often referenced as `../modules/x`.
@@ -37,11 +37,11 @@ pub struct TakeRequest {
     pub workspace: String,
     /// Where the workspace's previous run stored the state, if known.
     #[serde(default)]
-    pub kept: Option<StateKept>,
+    pub kept: Option<DetectedStorage>,
     /// Whether to proceed despite existing state elsewhere (`--allow-new-state`).
     #[serde(default)]
     pub allow_new_state: bool,
-    /// Where to write the [`TakeReport`](crate::TakeReport) (0600), once all else is done.
+    /// Where to write the [`FetchReport`](crate::FetchReport) (0600), once all else is done.
     pub report: PathBuf,
     /// Canonical paths to exclude from a directory source: the daemon's own files, which runs must not see.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -6,33 +6,33 @@ use std::path::{Path, PathBuf};
 
 use files::text::{self, TextError};
 
-use crate::backend::{self, Instead, Keeping};
+use crate::backend::{self, BackendMode, ReplacedBackend};
 use crate::error::Error;
 use crate::evidence::{self, Evidence};
 use crate::module_files::{Dialect, terraform_files};
-use crate::report::StateKept;
-use crate::request::{Invocation, Source, TakeRequest, TerraformWorkspace};
+use crate::report::DetectedStorage;
+use crate::request::{FetchRequest, Invocation, Source, TerraformWorkspace};
 
-fn inspect(directory: &Path, dialect: Dialect) -> Option<Keeping> {
+fn inspect(directory: &Path, dialect: Dialect) -> Option<BackendMode> {
     let files = terraform_files(directory, dialect).ok().filter(|files| !files.is_empty())?;
-    backend::keeping(directory, &files).ok()
+    backend::detect(directory, &files).ok()
 }
 
 /// Where the configuration in this directory stores its state; `None` if it cannot be read.
-pub fn kept_in(directory: &Path, dialect: Dialect) -> Option<StateKept> {
-    Some(inspect(directory, dialect)?.by().0)
+pub fn detect_state_storage(directory: &Path, dialect: Dialect) -> Option<DetectedStorage> {
+    Some(inspect(directory, dialect)?.storage().0)
 }
 
 /// Whether the configuration has a `cloud` block or the `remote` backend; `None` if it cannot be read.
 pub fn uses_remote_workspace(directory: &Path, dialect: Dialect) -> Option<bool> {
-    Some(inspect(directory, dialect)?.is_for_a_server())
+    Some(inspect(directory, dialect)?.is_remote())
 }
 
 /// The existing state found in a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
     /// Where runs would store the state.
-    pub kept: StateKept,
+    pub storage: DetectedStorage,
     /// State files that are not empty, each with a summary such as "serial 5, 3 resources".
     pub files: Vec<(PathBuf, String)>,
     /// Whether the state is in a remote service or a former backend, from which it must be pulled.
@@ -43,11 +43,11 @@ pub struct Survey {
 
 /// Finds the existing states of the configuration in this directory; `None` if it cannot be read.
 pub fn survey(directory: &Path, dialect: Dialect) -> Option<Survey> {
-    let (kept, instead_of, local) = inspect(directory, dialect)?.by();
-    let Evidence { states, initialised, selected } = evidence::look_at(directory, &local);
+    let (kept, instead_of, local) = inspect(directory, dialect)?.storage();
+    let Evidence { states, initialised, selected } = evidence::collect(directory, &local);
     let files = states.into_iter().filter_map(|state| Some((state.path, state.content.summary()?))).collect();
-    let needs_pull = kept == StateKept::ByDaemon && (instead_of.is_some() || initialised.is_some());
-    Some(Survey { kept, files, needs_pull, selected })
+    let needs_pull = kept == DetectedStorage::ByDaemon && (instead_of.is_some() || initialised.is_some());
+    Some(Survey { storage: kept, files, needs_pull, selected })
 }
 
 /// Checks that the files named in the settings are part of the configuration in `work`, and are text.
@@ -87,21 +87,21 @@ fn check_text(file: &Path) -> Result<(), TextError> {
 
 /// Completes a partial backend with the workspace's backend arguments.
 pub(crate) fn with_backend_config(
-    keeping: Keeping,
+    keeping: BackendMode,
     invocation: &Invocation,
     root: &Path,
-) -> Result<Keeping, Error> {
+) -> Result<BackendMode, Error> {
     let files = &invocation.backend_config_files;
     let in_files = || files.iter().rev().find_map(|file| path_is_absolute(&root.join(file)));
     match keeping {
         _ if !invocation.has_backend_config && files.is_empty() => Ok(keeping),
-        Keeping::Backend(_) => Ok(keeping),
-        Keeping::DaemonInstead { of: Instead::Local(_), .. }
+        BackendMode::Backend(_) => Ok(keeping),
+        BackendMode::DaemonOverride { of: ReplacedBackend::Local(_), .. }
             if invocation.backend_path_is_absolute.or_else(in_files) == Some(true) =>
         {
-            Ok(Keeping::Backend("local".to_owned()))
+            Ok(BackendMode::Backend("local".to_owned()))
         }
-        Keeping::Daemon | Keeping::DaemonInstead { .. } => Err(Error::UnusedBackendConfig),
+        BackendMode::Daemon | BackendMode::DaemonOverride { .. } => Err(Error::UnusedBackendConfig),
     }
 }
 
@@ -120,11 +120,11 @@ fn path_is_absolute(file: &Path) -> Option<bool> {
 }
 
 /// The Terraform workspace for a state that the daemon stores; `None` for `default`.
-pub(crate) fn terraform_workspace<'a>(request: &'a TakeRequest, keeping: &Keeping) -> Option<&'a str> {
+pub(crate) fn terraform_workspace<'a>(request: &'a FetchRequest, keeping: &BackendMode) -> Option<&'a str> {
     let name = match &request.invocation.terraform_workspace {
         TerraformWorkspace::Configured(name) | TerraformWorkspace::Established(name) => name,
         TerraformWorkspace::Undecided
-            if matches!(request.source, Source::Archive { .. }) || keeping.is_for_a_server() =>
+            if matches!(request.source, Source::Archive { .. }) || keeping.is_remote() =>
         {
             &request.workspace
         }

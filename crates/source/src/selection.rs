@@ -21,7 +21,7 @@ pub(crate) struct Selection {
     /// The `.terraformignore` of the source.
     pub(crate) ignore: IgnoreRules,
     /// Files that are always excluded, relative to the configuration.
-    pub(crate) left_out: Vec<PathBuf>,
+    pub(crate) excluded: Vec<PathBuf>,
 }
 
 impl Selection {
@@ -30,29 +30,31 @@ impl Selection {
         let mut components = path.components().peekable();
         while let Some(component) = components.next() {
             if component.as_os_str() == ".git" || component.as_os_str() == ".terragrunt-cache" {
-                return Verdict::Leave;
+                return Verdict::Exclude;
             }
             if component.as_os_str() == ".terraform" {
                 match components.peek() {
                     Some(next) if self.installed_modules && next.as_os_str() == "modules" => {}
-                    None if self.installed_modules && directory => return Verdict::LeaveButDescend,
-                    _ => return Verdict::Leave,
+                    None if self.installed_modules && directory => return Verdict::ExcludeButDescend,
+                    _ => return Verdict::Exclude,
                 }
             }
         }
-        if self.remains(path).is_some_and(is_remains) || self.left_out.iter().any(|left| left == path) {
-            return Verdict::Leave;
+        if self.top_level_name(path).is_some_and(is_run_artifact)
+            || self.excluded.iter().any(|left| left == path)
+        {
+            return Verdict::Exclude;
         }
         self.ignore.verdict(path, directory)
     }
 
     /// Whether `path` is a local state file of the working directory, or is in its `terraform.tfstate.d`.
     pub(crate) fn is_state(&self, path: &Path) -> bool {
-        self.remains(path).is_some_and(is_state)
+        self.top_level_name(path).is_some_and(is_state)
     }
 
     /// The first component of `path` below the working directory.
-    fn remains<'a>(&self, path: &'a Path) -> Option<&'a OsStr> {
+    fn top_level_name<'a>(&self, path: &'a Path) -> Option<&'a OsStr> {
         match path.strip_prefix(&self.root).ok()?.components().next()? {
             Component::Normal(name) => Some(name),
             _ => None,
@@ -68,7 +70,7 @@ fn is_state(name: &OsStr) -> bool {
     rest.is_empty() || rest == b".d" || rest.starts_with(b".") && rest.ends_with(b".backup")
 }
 
-fn is_remains(name: &OsStr) -> bool {
+fn is_run_artifact(name: &OsStr) -> bool {
     is_state(name) || name == ".terraform.tfstate.lock.info" || name == "crash.log"
 }
 
@@ -82,10 +84,10 @@ mod tests {
         for path in
             [".git", ".git/config", "a/.git", "a/b/.git/HEAD", ".terraform", "a/.terraform/modules/x/main.tf"]
         {
-            assert_eq!(selection.verdict(Path::new(path), false), Verdict::Leave, "{path}");
+            assert_eq!(selection.verdict(Path::new(path), false), Verdict::Exclude, "{path}");
         }
         for path in [".gitignore", "a.git", ".terraform.lock.hcl", ".terraformrc", "git/x", "terraform/x"] {
-            assert_eq!(selection.verdict(Path::new(path), false), Verdict::Take, "{path}");
+            assert_eq!(selection.verdict(Path::new(path), false), Verdict::Include, "{path}");
         }
     }
 
@@ -93,12 +95,12 @@ mod tests {
     fn archive_includes_installed_modules() {
         let selection = Selection { installed_modules: true, ..Selection::default() };
         let table = [
-            (".terraform", true, Verdict::LeaveButDescend),
-            (".terraform/modules", true, Verdict::Take),
-            (".terraform/modules/x/main.tf", false, Verdict::Take),
-            (".terraform/modules/x/.git/config", false, Verdict::Leave),
-            (".terraform/providers/p", false, Verdict::Leave),
-            (".terraform/terraform.tfstate", false, Verdict::Leave),
+            (".terraform", true, Verdict::ExcludeButDescend),
+            (".terraform/modules", true, Verdict::Include),
+            (".terraform/modules/x/main.tf", false, Verdict::Include),
+            (".terraform/modules/x/.git/config", false, Verdict::Exclude),
+            (".terraform/providers/p", false, Verdict::Exclude),
+            (".terraform/terraform.tfstate", false, Verdict::Exclude),
         ];
         for (path, directory, verdict) in table {
             assert_eq!(selection.verdict(Path::new(path), directory), verdict, "{path}");
@@ -116,13 +118,17 @@ mod tests {
             "errored.tfstate",
         ] {
             let inside = Path::new("network").join(name);
-            assert_eq!(selection.verdict(&inside, false), Verdict::Leave, "{name}");
+            assert_eq!(selection.verdict(&inside, false), Verdict::Exclude, "{name}");
             assert!(selection.is_state(&inside), "{name}");
-            assert_eq!(selection.verdict(Path::new(name), false), Verdict::Take, "{name} beside");
+            assert_eq!(selection.verdict(Path::new(name), false), Verdict::Include, "{name} beside");
             assert!(!selection.is_state(Path::new(name)), "{name} beside");
         }
         for name in ["crash.log", ".terraform.tfstate.lock.info"] {
-            assert_eq!(selection.verdict(&Path::new("network").join(name), false), Verdict::Leave, "{name}");
+            assert_eq!(
+                selection.verdict(&Path::new("network").join(name), false),
+                Verdict::Exclude,
+                "{name}"
+            );
         }
         for name in [
             "prod.tfstate",
@@ -133,7 +139,11 @@ mod tests {
             ".terraform.lock.hcl",
             "crash.log.md",
         ] {
-            assert_eq!(selection.verdict(&Path::new("network").join(name), false), Verdict::Take, "{name}");
+            assert_eq!(
+                selection.verdict(&Path::new("network").join(name), false),
+                Verdict::Include,
+                "{name}"
+            );
         }
     }
 }

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 
 use text::escaped;
 
-use crate::backend::{self, Keeping};
+use crate::backend::{self, BackendMode};
+use crate::display::{display_path, log_line};
 use crate::error::Error;
-use crate::estate::{self, Advice, Elsewhere};
 use crate::evidence::{self, FoundState};
-use crate::report::StateKept;
-use crate::request::{Source, TakeRequest, TerraformWorkspace};
-use crate::words::{say, shown};
+use crate::existing_state::{self, ExistingState, MigrationAdvice};
+use crate::report::DetectedStorage;
+use crate::request::{FetchRequest, Source, TerraformWorkspace};
 use crate::{directory, root_module, unit};
 
 /// The local backend's default state file.
@@ -23,21 +23,21 @@ const STATE_NAME: &str = "terraform.tfstate";
 
 /// Fails if the run would ignore existing state, unless `allow_new_state` is set.
 pub(crate) fn check_existing(
-    request: &TakeRequest,
+    request: &FetchRequest,
     workdir: &Path,
     root: &Path,
-    keeping: &Keeping,
+    keeping: &BackendMode,
     left: &[FoundState],
     log: &mut dyn Write,
 ) -> Result<(), Error> {
     let uploaded = matches!(request.source, Source::Archive { .. });
-    let (keeps, instead_of, local) = keeping.by();
+    let (keeps, instead_of, local) = keeping.storage();
     // In an upload, the remote backend points to this daemon.
     let instead_of = instead_of.filter(|_| !uploaded);
     let mut evidence = match &request.source {
-        Source::Directory { path } => evidence::look_at(&path.join(root), &local),
+        Source::Directory { path } => evidence::collect(&path.join(root), &local),
         // The state files that were not excluded are in the work directory.
-        Source::Git { .. } | Source::Archive { .. } => evidence::look_at(workdir, &local),
+        Source::Git { .. } | Source::Archive { .. } => evidence::collect(workdir, &local),
     };
     if !matches!(request.source, Source::Directory { .. }) {
         let inside = |state: FoundState| FoundState { path: inside(workdir, state.path), ..state };
@@ -47,28 +47,31 @@ pub(crate) fn check_existing(
     if let TerraformWorkspace::Configured(name) = &request.invocation.terraform_workspace {
         evidence.narrow_to(name);
     }
-    let known = estate::Known {
+    let known = existing_state::StateContext {
         has_state: request.state.is_some(),
-        kept: request.kept.as_ref(),
-        keeps: &keeps,
-        instead_of,
+        previous: request.kept.as_ref(),
+        current: &keeps,
+        replaced_backend: instead_of,
         evidence: &evidence,
     };
     let is_unit = unit::is_unit(workdir);
-    let is_established = known.has_state || matches!(known.kept, Some(StateKept::ByBackend { .. }));
-    match (is_unit && !is_established).then_some(Elsewhere::Terragrunt).or_else(|| estate::elsewhere(known)) {
+    let is_established = known.has_state || matches!(known.previous, Some(DetectedStorage::ByBackend { .. }));
+    match (is_unit && !is_established)
+        .then_some(ExistingState::Terragrunt)
+        .or_else(|| existing_state::detect(known))
+    {
         None if is_unit => {
-            say(log, "Warning: terragrunt.hcl is ignored without `terragrunt = true`.");
+            log_line(log, "Warning: terragrunt.hcl is ignored without `terragrunt = true`.");
             Ok(())
         }
         None => Ok(()),
         Some(_) if request.allow_new_state => {
-            say(log, "State: a new one, although another was found (--allow-new-state).");
+            log_line(log, "State: a new one, although another was found (--allow-new-state).");
             Ok(())
         }
         Some(elsewhere) => {
             let workspace = request.workspace.clone();
-            Err(Error::StateElsewhere(Box::new(Advice { workspace, elsewhere })))
+            Err(Error::ExistingState(Box::new(MigrationAdvice { workspace, existing: elsewhere })))
         }
     }
 }
@@ -91,17 +94,17 @@ fn is_current(path: &Path, left: &[FoundState]) -> bool {
 /// Prepares the root module in `workdir` to use the workspace's state. Returns where the state is stored, and the local
 /// state file if the daemon stores it.
 pub(crate) fn install(
-    request: &TakeRequest,
+    request: &FetchRequest,
     workdir: &Path,
     files: &[OsString],
-    keeping: Keeping,
+    keeping: BackendMode,
     left: &[FoundState],
     log: &mut dyn Write,
-) -> Result<(StateKept, Option<PathBuf>), Error> {
+) -> Result<(DetectedStorage, Option<PathBuf>), Error> {
     let name = root_module::terraform_workspace(request, &keeping);
-    let has_backend = matches!(keeping, Keeping::DaemonInstead { .. });
+    let has_backend = matches!(keeping, BackendMode::DaemonOverride { .. });
     let used = name.unwrap_or("default");
-    if keeping.is_for_a_server()
+    if keeping.is_remote()
         && let Some(named) = backend::remote_name(workdir, files).filter(|named| named != used)
     {
         let named = escaped(&named);
@@ -109,39 +112,42 @@ pub(crate) fn install(
             "Warning: the configuration names the workspace \"{named}\", but `terraform.workspace` is \"{used}\". To keep \
              resources that depend on it, set `terraform_workspace = \"{named}\"`."
         );
-        say(log, &warning);
+        log_line(log, &warning);
     }
     let state = match keeping {
-        Keeping::Backend(kind) => {
-            say(log, &format!("State: stored in the backend \"{}\".", escaped(&kind)));
-            StateKept::ByBackend { kind }
+        BackendMode::Backend(kind) => {
+            log_line(log, &format!("State: stored in the backend \"{}\".", escaped(&kind)));
+            DetectedStorage::ByBackend { kind }
         }
-        Keeping::Daemon => {
-            say(log, "State: stored by signalbox.");
-            StateKept::ByDaemon
+        BackendMode::Daemon => {
+            log_line(log, "State: stored by signalbox.");
+            DetectedStorage::ByDaemon
         }
-        Keeping::DaemonInstead { of, file } => {
-            say(
+        BackendMode::DaemonOverride { of, file } => {
+            log_line(
                 log,
                 &format!(
                     "State: stored by signalbox, in place of {} ({} is added).",
-                    of.words(),
-                    shown(Path::new(&file))
+                    of.description(),
+                    display_path(Path::new(&file))
                 ),
             );
             create(&workdir.join(file), 0o644, &mut backend::OVERRIDE.as_bytes())?;
-            StateKept::ByDaemon
+            DetectedStorage::ByDaemon
         }
     };
     for FoundState { path, .. } in left {
         let by = match &state {
-            StateKept::ByDaemon => "signalbox".to_owned(),
-            StateKept::ByBackend { kind } => format!("the backend \"{}\"", escaped(kind)),
+            DetectedStorage::ByDaemon => "signalbox".to_owned(),
+            DetectedStorage::ByBackend { kind } => format!("the backend \"{}\"", escaped(kind)),
         };
-        say(log, &format!("Left out {}: the state of this workspace is stored by {by}.", shown(path)));
+        log_line(
+            log,
+            &format!("Left out {}: the state of this workspace is stored by {by}.", display_path(path)),
+        );
     }
     let mut state_file = None;
-    if state == StateKept::ByDaemon {
+    if state == DetectedStorage::ByDaemon {
         let directory = match name {
             Some(name) => select_workspace(workdir, name, has_backend)?,
             None => workdir.to_owned(),

@@ -13,12 +13,12 @@ use std::process::Command;
 
 use text::escaped;
 
+use crate::display::{display_path, without_credentials};
 use crate::error::Error;
-use crate::git::{Fetched, GitSource, Repository};
+use crate::git::{FetchedCommit, GitSource, Repository};
 use crate::ignore::Verdict;
 use crate::lfs;
-use crate::unpack::Taking;
-use crate::words::{shown, without_credentials};
+use crate::unpack::UnpackContext;
 
 /// The maximum nesting depth of submodules.
 const MAX_DEPTH: usize = 8;
@@ -29,7 +29,7 @@ const MAX_SUBMODULES: usize = 200;
 pub(crate) struct Submodules<'a> {
     /// The directory for temporary repositories.
     pub(crate) scratch: &'a Path,
-    pub(crate) taking: Taking<'a>,
+    pub(crate) context: UnpackContext<'a>,
     pub(crate) log: &'a mut dyn Write,
     pub(crate) count: usize,
 }
@@ -40,7 +40,7 @@ pub(crate) struct Mapping {
     pub(crate) path: String,
     url: String,
     /// Whether the entry has `update = none`.
-    pub(crate) unwanted: bool,
+    pub(crate) is_skipped: bool,
 }
 
 impl Submodules<'_> {
@@ -48,7 +48,7 @@ impl Submodules<'_> {
     pub(crate) fn fetch(
         &mut self,
         source: &GitSource<'_>,
-        fetched: &Fetched,
+        fetched: &FetchedCommit,
         below: &Path,
         depth: usize,
     ) -> Result<(), Error> {
@@ -59,15 +59,15 @@ impl Submodules<'_> {
         let mappings = mappings(&fetched.repository, &fetched.commit.sha);
         for (path, commit) in links {
             let place = below.join(&path);
-            if self.taking.selection.verdict(&place, true) == Verdict::Leave {
+            if self.context.selection.verdict(&place, true) == Verdict::Exclude {
                 continue;
             }
             let refused = |reason: String| Error::Submodule { path: place.clone(), reason };
             let Some(mapping) = mappings.iter().find(|mapping| mapping.path == path) else {
                 return Err(refused("`.gitmodules` has no URL for it".to_owned()));
             };
-            if mapping.unwanted {
-                let _ = writeln!(self.log, "Submodule {} is skipped (update = none).", shown(&place));
+            if mapping.is_skipped {
+                let _ = writeln!(self.log, "Submodule {} is skipped (update = none).", display_path(&place));
                 continue;
             }
             self.count += 1;
@@ -76,20 +76,24 @@ impl Submodules<'_> {
                     "the limit is {MAX_SUBMODULES} submodules, nested {MAX_DEPTH} deep"
                 )));
             }
-            let url = address(&source.remote.url, &mapping.url).map_err(&refused)?;
+            let url = resolve_url(&source.remote.url, &mapping.url).map_err(&refused)?;
             let inner = source.submodule(&url, &commit)?;
             if inner.remote.is_local() && !source.remote.is_local() {
                 return Err(refused("a remote repository can't name a path on this machine".to_owned()));
             }
-            let _ =
-                writeln!(self.log, "Submodule {}: {} at {commit}", shown(&place), without_credentials(&url));
+            let _ = writeln!(
+                self.log,
+                "Submodule {}: {} at {commit}",
+                display_path(&place),
+                without_credentials(&url)
+            );
             let there = inner.fetch(self.scratch, self.log)?;
             if there.commit.sha != commit {
                 return Err(refused(format!("{} gave {} for {commit}", escaped(&url), there.commit.sha)));
             }
-            self.taking.tree.directory(&place)?;
-            there.repository.unpack(&inner, &there.commit, &place, &mut self.taking)?;
-            lfs::fetch(&inner, &place, self.taking.tree, self.scratch, self.log)?;
+            self.context.tree.directory(&place)?;
+            there.repository.unpack(&inner, &there.commit, &place, &mut self.context)?;
+            lfs::fetch(&inner, &place, self.context.tree, self.scratch, self.log)?;
             self.fetch(&inner, &there, &place, depth + 1)?;
         }
         Ok(())
@@ -97,9 +101,9 @@ impl Submodules<'_> {
 }
 
 /// Returns the commit's gitlinks, as commit hashes by path.
-fn links(source: &GitSource<'_>, fetched: &Fetched) -> Result<BTreeMap<String, String>, Error> {
+fn links(source: &GitSource<'_>, fetched: &FetchedCommit) -> Result<BTreeMap<String, String>, Error> {
     let listed = fetched.repository.output(&["ls-tree", "-r", "-z", "--full-tree", &fetched.commit.sha]);
-    let listed = listed.map_err(|failure| failure.while_doing(&source.doing("read")))?;
+    let listed = listed.map_err(|failure| failure.into_error(&source.describe("read")))?;
     let entries = listed.split(|byte| *byte == 0).filter(|entry| entry.starts_with(b"160000 "));
     entries
         .map(|entry| {
@@ -140,7 +144,7 @@ fn read_mappings(listed: &str) -> Vec<Mapping> {
         match key {
             "path" => mapping.path = value.trim_end_matches('/').to_owned(),
             "url" => mapping.url = value.to_owned(),
-            "update" => mapping.unwanted = value == "none",
+            "update" => mapping.is_skipped = value == "none",
             _ => {}
         }
     }
@@ -148,7 +152,7 @@ fn read_mappings(listed: &str) -> Vec<Mapping> {
 }
 
 /// Resolves a submodule URL. `./` and `../` are relative to the parent repository's URL.
-fn address(parent: &str, url: &str) -> Result<String, String> {
+fn resolve_url(parent: &str, url: &str) -> Result<String, String> {
     if !url.starts_with("./") && !url.starts_with("../") {
         return match () {
             () if url.is_empty() => Err("`.gitmodules` has an empty URL for it".to_owned()),
@@ -195,7 +199,7 @@ mod tests {
             ("https://host/a", "https://other/b", "https://other/b"),
             ("https://host/a", "git@other:b", "git@other:b"),
         ] {
-            assert_eq!(address(parent, url).as_deref(), Ok(expected), "{parent} {url}");
+            assert_eq!(resolve_url(parent, url).as_deref(), Ok(expected), "{parent} {url}");
         }
         for (parent, url) in [
             ("https://host/a", "../../b"),
@@ -204,7 +208,7 @@ mod tests {
             ("https://host/a", "ext::sh -c id"),
             ("https://host/a", ""),
         ] {
-            assert!(address(parent, url).is_err(), "{parent} {url}: {:?}", address(parent, url));
+            assert!(resolve_url(parent, url).is_err(), "{parent} {url}: {:?}", resolve_url(parent, url));
         }
     }
 
@@ -212,8 +216,11 @@ mod tests {
     fn parses_gitmodules_listing() {
         let listed = "submodule.a.b.path\nmodules/a/\0submodule.a.b.url\n../a\0submodule.c.path\nc\0\
                       submodule.c.url\nhttps://h/c\0submodule.c.update\nnone\0core.x\n1\0";
-        let mapping =
-            |path: &str, url: &str, unwanted| Mapping { path: path.into(), url: url.into(), unwanted };
+        let mapping = |path: &str, url: &str, unwanted| Mapping {
+            path: path.into(),
+            url: url.into(),
+            is_skipped: unwanted,
+        };
         assert_eq!(
             read_mappings(listed),
             [mapping("modules/a", "../a", false), mapping("c", "https://h/c", true)]

@@ -27,7 +27,7 @@ pub(crate) struct Tree {
 
 /// A configuration that has been completely written to the work directory.
 #[derive(Debug)]
-pub(crate) struct Taken {
+pub(crate) struct FetchedTree {
     pub(crate) work: PathBuf,
     pub(crate) entries: Entries,
     pub(crate) bytes: u64,
@@ -40,7 +40,7 @@ impl Tree {
     }
 
     /// Creates a tree that performs the same checks as [`Tree::new`], but writes nothing.
-    pub(crate) fn examined(limits: Limits) -> Self {
+    pub(crate) fn dry_run(limits: Limits) -> Self {
         Self { work: None, entries: Entries::new(), limits, bytes: 0 }
     }
 
@@ -50,7 +50,7 @@ impl Tree {
             return Ok(());
         }
         self.admit(path, Entry::Directory)?;
-        let Some(place) = self.place(path) else { return Ok(()) };
+        let Some(place) = self.destination(path) else { return Ok(()) };
         DirBuilder::new().mode(0o755).create(&place).map_err(|cause| Error::Unwritable { path: place, cause })
     }
 
@@ -64,13 +64,13 @@ impl Tree {
         content: &mut impl Read,
     ) -> Result<u64, Error> {
         let room = self.limits.max_bytes - self.bytes;
-        self.check_room(path, size)?;
+        self.check_size(path, size)?;
         let mode = mode & 0o777 | 0o400;
         self.admit(path, Entry::File { mode, size })?;
         // Read one byte past the limit, to detect a file that grows during the copy.
         let mut content = content.take(room.saturating_add(1));
         let cannot_copy = |cause| Error::Copy { path: path.to_owned(), cause };
-        let copied = match self.place(path) {
+        let copied = match self.destination(path) {
             None => io::copy(&mut content, &mut io::sink()).map_err(cannot_copy)?,
             Some(place) => {
                 let unwritable = |cause| Error::Unwritable { path: place.clone(), cause };
@@ -86,14 +86,14 @@ impl Tree {
                 copied
             }
         };
-        self.check_room(path, copied)?;
+        self.check_size(path, copied)?;
         self.bytes += copied;
         self.entries.insert(path.to_owned(), Entry::File { mode, size: copied });
         Ok(copied)
     }
 
     /// Fails if adding `bytes` would exceed the size limit.
-    pub(crate) fn check_room(&self, path: &Path, bytes: u64) -> Result<(), Error> {
+    pub(crate) fn check_size(&self, path: &Path, bytes: u64) -> Result<(), Error> {
         let limit = self.limits.max_bytes;
         if bytes > limit - self.bytes {
             Err(Error::TooLarge { limit, path: path.to_owned() })
@@ -113,7 +113,7 @@ impl Tree {
     }
 
     pub(crate) fn read(&self, path: &Path) -> Result<Vec<u8>, Error> {
-        let content = self.place(path).map_or(Ok(Vec::new()), fs::read);
+        let content = self.destination(path).map_or(Ok(Vec::new()), fs::read);
         content.map_err(|cause| Error::Copy { path: path.to_owned(), cause })
     }
 
@@ -121,7 +121,7 @@ impl Tree {
         if let Some(Entry::File { size, .. }) = self.entries.remove(path) {
             self.bytes -= size;
         }
-        let Some(place) = self.place(path) else { return Ok(()) };
+        let Some(place) = self.destination(path) else { return Ok(()) };
         fs::remove_file(&place).map_err(|cause| Error::Unwritable { path: place, cause })
     }
 
@@ -130,7 +130,7 @@ impl Tree {
         match self.entries.get(original).cloned() {
             // tar writes this for a file that is listed twice
             Some(_) if original == path => Ok(()),
-            Some(Entry::File { mode, size }) => match self.place(original) {
+            Some(Entry::File { mode, size }) => match self.destination(original) {
                 Some(place) => {
                     let mut content =
                         File::open(place).map_err(|cause| Error::Copy { path: path.to_owned(), cause })?;
@@ -149,21 +149,21 @@ impl Tree {
     }
 
     /// Validates and creates the symlinks.
-    pub(crate) fn finish(mut self) -> Result<Taken, Error> {
+    pub(crate) fn finish(mut self) -> Result<FetchedTree, Error> {
         self.check_links()?;
         let work = self.work.take().unwrap_or_default();
         for (path, target) in self.links() {
             let place = work.join(path);
             symlink(target, &place).map_err(|cause| Error::Unwritable { path: place, cause })?;
         }
-        Ok(Taken { work, entries: self.entries, bytes: self.bytes })
+        Ok(FetchedTree { work, entries: self.entries, bytes: self.bytes })
     }
 
     /// Fails on the first symlink that points outside the configuration.
     pub(crate) fn check_links(&self) -> Result<(), Error> {
         match self.links().find(|(path, target)| !stays_inside(&self.entries, path, target)) {
             Some((path, target)) => {
-                Err(Error::LinkLeaves { path: path.to_owned(), target: target.to_owned() })
+                Err(Error::LinkEscapes { path: path.to_owned(), target: target.to_owned() })
             }
             None => Ok(()),
         }
@@ -177,7 +177,7 @@ impl Tree {
     }
 
     /// The destination of `path`, or `None` in a dry run.
-    fn place(&self, path: &Path) -> Option<PathBuf> {
+    fn destination(&self, path: &Path) -> Option<PathBuf> {
         self.work.as_ref().map(|work| work.join(path))
     }
 
@@ -190,7 +190,7 @@ impl Tree {
             self.directory(parent)?;
         }
         if self.entries.contains_key(path) {
-            return Err(Error::Twice { path: path.to_owned() });
+            return Err(Error::DuplicateEntry { path: path.to_owned() });
         }
         if self.entries.len() as u64 >= self.limits.max_files {
             return Err(Error::TooMany { limit: self.limits.max_files, path: path.to_owned() });
@@ -200,7 +200,7 @@ impl Tree {
     }
 }
 
-impl Taken {
+impl FetchedTree {
     /// The number of regular files.
     pub(crate) fn files(&self) -> usize {
         self.entries.values().filter(|entry| matches!(entry, Entry::File { .. })).count()
@@ -213,7 +213,7 @@ impl Taken {
             .iter()
             .filter(|(_, entry)| !matches!(entry, Entry::Directory))
             .filter(|(path, _)| path.file_name().is_some_and(crate::module_files::is_terraform_file))
-            .filter_map(|(path, _)| path.parent().map(crate::words::shown))
+            .filter_map(|(path, _)| path.parent().map(crate::display::display_path))
             .collect();
         directories.sort();
         directories.dedup();

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 
 use terragrunt::{Entry, Files, MAX_FILE_BYTES, Overrides, UNIT_FILES};
 
-use crate::backend::{self, Instead, Keeping};
+use crate::backend::{self, BackendMode, ReplacedBackend};
 use crate::error::Error;
-use crate::estate::{self, Advice, Known};
 use crate::evidence::Evidence;
+use crate::existing_state::{self, MigrationAdvice, StateContext};
 use crate::module_files::{Dialect, terraform_files};
-use crate::report::{StateKept, TakeReport, Unit};
-use crate::request::{Source, TakeRequest};
-use crate::tree::Taken;
+use crate::report::{DetectedStorage, FetchReport, Unit};
+use crate::request::{FetchRequest, Source};
+use crate::tree::FetchedTree;
 use crate::variables;
 
 pub(crate) fn is_unit(directory: &Path) -> bool {
@@ -39,7 +39,7 @@ pub fn read_unit(work: &Path, root: &Path) -> Option<terragrunt::Unit> {
 }
 
 /// The files of the configuration that the unit at `root` is known to read.
-pub(crate) fn files_read(taken: &Taken, root: &Path) -> Vec<PathBuf> {
+pub(crate) fn files_read(taken: &FetchedTree, root: &Path) -> Vec<PathBuf> {
     let reads = read_unit(&taken.work, root).map(|unit| unit.reads).unwrap_or_default();
     let is_read = |path: &&PathBuf| {
         reads.iter().any(|read| text::matches_wildcard(&read.path, &path.to_string_lossy()))
@@ -48,7 +48,7 @@ pub(crate) fn files_read(taken: &Taken, root: &Path) -> Vec<PathBuf> {
 }
 
 /// Prepares the fetched files for Terragrunt. `root` is the unit, relative to the configuration.
-pub(crate) fn set_up(request: &TakeRequest, taken: &Taken, root: &Path) -> Result<Unit, Error> {
+pub(crate) fn set_up(request: &FetchRequest, taken: &FetchedTree, root: &Path) -> Result<Unit, Error> {
     check_repository_root(&request.source, taken, root)?;
     // `get_repo_root()` calls git, for which an empty repository is enough.
     let git = taken.work.join(".git");
@@ -66,7 +66,7 @@ pub(crate) fn set_up(request: &TakeRequest, taken: &Taken, root: &Path) -> Resul
 }
 
 /// State keys are often derived from the repository's root, so a different root would select an empty state.
-fn check_repository_root(source: &Source, taken: &Taken, root: &Path) -> Result<(), Error> {
+fn check_repository_root(source: &Source, taken: &FetchedTree, root: &Path) -> Result<(), Error> {
     let is_subdirectory = match source {
         Source::Directory { path } => {
             path.ancestors().position(|parent| parent.join(".git").exists()) > Some(0)
@@ -99,29 +99,32 @@ fn check_repository_root(source: &Source, taken: &Taken, root: &Path) -> Result<
 ///
 /// # Errors
 /// If the module has no external backend, or the workspace's state is elsewhere.
-pub fn inspect_unit(report: &mut TakeReport, root: &Path, dialect: Dialect) -> Result<(), Error> {
+pub fn inspect_unit(report: &mut FetchReport, root: &Path, dialect: Dialect) -> Result<(), Error> {
     let unit = report.unit.as_mut().ok_or_else(|| Error::NoUnit(root.to_owned()))?;
     let files = terraform_files(root, dialect).map_err(|cause| Error::Unreadable {
         path: root.to_owned(),
         cause,
         advice: "check the unit's `source`",
     })?;
-    let kind = match backend::keeping(root, &files)? {
-        Keeping::Backend(kind) => kind,
+    let kind = match backend::detect(root, &files)? {
+        BackendMode::Backend(kind) => kind,
         // Its path may be an argument of `init`. The daemon checks the result.
-        Keeping::DaemonInstead { of: Instead::Local(_), .. } => "local".to_owned(),
-        Keeping::Daemon | Keeping::DaemonInstead { .. } => return Err(Error::UnitWithoutBackend),
+        BackendMode::DaemonOverride { of: ReplacedBackend::Local(_), .. } => "local".to_owned(),
+        BackendMode::Daemon | BackendMode::DaemonOverride { .. } => return Err(Error::UnitWithoutBackend),
     };
-    let state = StateKept::ByBackend { kind };
-    let known = Known {
+    let state = DetectedStorage::ByBackend { kind };
+    let known = StateContext {
         has_state: unit.has_state,
-        kept: unit.kept.as_ref(),
-        keeps: &state,
-        instead_of: None,
+        previous: unit.kept.as_ref(),
+        current: &state,
+        replaced_backend: None,
         evidence: &Evidence::default(),
     };
-    if let Some(elsewhere) = estate::elsewhere(known).filter(|_| !unit.allow_new_state) {
-        return Err(Error::StateElsewhere(Box::new(Advice { workspace: unit.workspace.clone(), elsewhere })));
+    if let Some(elsewhere) = existing_state::detect(known).filter(|_| !unit.allow_new_state) {
+        return Err(Error::ExistingState(Box::new(MigrationAdvice {
+            workspace: unit.workspace.clone(),
+            existing: elsewhere,
+        })));
     }
     unit.is_inspected = true;
     report.state = state;

@@ -20,22 +20,23 @@ use crate::tree::Tree;
 const MAX_ENTRY_OVERHEAD: u64 = 8 * 1024;
 
 /// The destination, filter and limits for unpacking.
-pub(crate) struct Taking<'a> {
+pub(crate) struct UnpackContext<'a> {
     pub(crate) limits: Limits,
     pub(crate) selection: &'a Selection,
     pub(crate) tree: &'a mut Tree,
     /// Collects the excluded state files.
-    pub(crate) left: &'a mut Vec<FoundState>,
+    pub(crate) excluded_states: &'a mut Vec<FoundState>,
 }
 
 /// Validates an uploaded `.tar.gz` without writing it, so that the upload fails instead of a later run.
 ///
 /// # Errors
-/// The archive errors that [`take`](crate::take) would return.
-pub fn examine(packed: impl Read, limits: Limits) -> Result<(), Error> {
+/// The archive errors that [`fetch`](crate::fetch) would return.
+pub fn validate_archive(packed: impl Read, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
-    let mut tree = Tree::examined(limits);
-    let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut Vec::new() };
+    let mut tree = Tree::dry_run(limits);
+    let mut taking =
+        UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut Vec::new() };
     archive(Path::new("the upload"), packed, &mut taking)?;
     tree.check_links()
 }
@@ -43,17 +44,18 @@ pub fn examine(packed: impl Read, limits: Limits) -> Result<(), Error> {
 /// Validates a `.tar.gz`, and unpacks it into an existing empty directory.
 ///
 /// # Errors
-/// The archive errors that [`take`](crate::take) would return.
+/// The archive errors that [`fetch`](crate::fetch) would return.
 pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
     let mut tree = Tree::new(into.to_owned(), limits);
-    let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut Vec::new() };
+    let mut taking =
+        UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut Vec::new() };
     archive(Path::new("the upload"), packed, &mut taking)?;
     tree.finish().map(drop)
 }
 
 /// Unpacks a `.tar.gz`.
-pub(crate) fn archive(path: &Path, file: impl Read, taking: &mut Taking<'_>) -> Result<(), Error> {
+pub(crate) fn archive(path: &Path, file: impl Read, taking: &mut UnpackContext<'_>) -> Result<(), Error> {
     tar(path, Path::new(""), Gunzip::new(file), taking)
 }
 
@@ -62,12 +64,12 @@ pub(crate) fn tar(
     path: &Path,
     below: &Path,
     stream: impl Read,
-    taking: &mut Taking<'_>,
+    taking: &mut UnpackContext<'_>,
 ) -> Result<(), Error> {
     let limits = taking.limits;
     let stopped = Rc::new(Cell::new(false));
-    let most = limits.max_bytes.saturating_add(limits.max_files.saturating_mul(MAX_ENTRY_OVERHEAD));
-    let guard = Guard { inner: stream, count: 0, most, stopped: stopped.clone() };
+    let max = limits.max_bytes.saturating_add(limits.max_files.saturating_mul(MAX_ENTRY_OVERHEAD));
+    let guard = LimitedReader { inner: stream, count: 0, limit: max, stopped: stopped.clone() };
     let mut archive = tar::Archive::new(LongNames::new(guard));
     let broken = |cause| Error::Archive { path: path.to_owned(), cause };
     let result = entries(&mut archive, &broken, below, taking).and_then(|()| {
@@ -75,7 +77,7 @@ pub(crate) fn tar(
         io::copy(&mut archive.into_inner().into_inner(), &mut io::sink()).map(drop).map_err(broken)
     });
     match (stopped.get(), result) {
-        (true, Err(_)) => Err(Error::Stream { limit: most }),
+        (true, Err(_)) => Err(Error::Stream { limit: max }),
         (_, Err(Error::Copy { cause, .. })) if is_broken_stream(&cause) => Err(broken(cause)),
         (_, result) => result,
     }
@@ -85,7 +87,7 @@ fn entries(
     archive: &mut tar::Archive<impl Read>,
     broken: &impl Fn(io::Error) -> Error,
     below: &Path,
-    Taking { selection, tree, left, .. }: &mut Taking<'_>,
+    UnpackContext { selection, tree, excluded_states: left, .. }: &mut UnpackContext<'_>,
 ) -> Result<(), Error> {
     for entry in archive.entries().map_err(broken)? {
         let mut entry = entry.map_err(broken)?;
@@ -98,9 +100,9 @@ fn entries(
             continue;
         }
         match selection.verdict(&path, kind == EntryType::Directory) {
-            Verdict::Take => {}
-            Verdict::LeaveButDescend => continue,
-            Verdict::Leave => {
+            Verdict::Include => {}
+            Verdict::ExcludeButDescend => continue,
+            Verdict::Exclude => {
                 if selection.is_state(&path) && kind != EntryType::Directory {
                     left.push(FoundState { path, content: Content::read(&mut entry) });
                 }
@@ -143,7 +145,7 @@ fn inside(path: &Path) -> Result<PathBuf, Error> {
             Component::CurDir => {}
             Component::Normal(name) => inside.push(name),
             Component::Prefix(_) | Component::RootDir | Component::ParentDir => {
-                return Err(Error::EntryLeaves { path: path.to_owned() });
+                return Err(Error::EntryEscapes { path: path.to_owned() });
             }
         }
     }
@@ -168,18 +170,18 @@ fn is_sparse(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<bool> {
 }
 
 /// Limits the total length of a stream, including excluded entries and headers.
-struct Guard<R> {
+struct LimitedReader<R> {
     inner: R,
     count: u64,
-    most: u64,
+    limit: u64,
     stopped: Rc<Cell<bool>>,
 }
 
-impl<R: Read> Read for Guard<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.count += count as u64;
-        if self.count <= self.most {
+        if self.count <= self.limit {
             return Ok(count);
         }
         self.stopped.set(true);

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::path::Path;
 
-use hcl_reader::{Kind, cut_labelled_blocks, parse};
+use hcl_reader::{Kind, extract_labelled_blocks, parse};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -61,7 +61,7 @@ fn in_native(text: &str) -> Vec<(String, Declaration)> {
             Some((name.to_owned(), Declaration { is_secret: true, is_primitive: None }))
         }
     };
-    cut_labelled_blocks(text, "variable").into_iter().filter_map(|block| read(block.text)).collect()
+    extract_labelled_blocks(text, "variable").into_iter().filter_map(|block| read(block.text)).collect()
 }
 
 fn in_json(text: &str) -> Vec<(String, Declaration)> {

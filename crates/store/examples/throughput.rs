@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, PlanOutcome, WorkspaceRights};
+use lifecycle::{Event, Facts, PlanOutcome, WorkspacePermissionSet};
 use store::{Actor, NewRun, NewWorkspace, RunEvent, RunOptions, RunUpdate, Store};
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-const FOR: Duration = Duration::from_secs(3);
+const MEASUREMENT_TIME: Duration = Duration::from_secs(3);
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
@@ -27,7 +27,7 @@ async fn main() -> Result<(), Failure> {
     for writers in [1, 8, 50, 200] {
         let began = Instant::now();
         let tasks: Vec<_> =
-            (0..writers).map(|n| tokio::spawn(changes(store.clone(), n, began + FOR))).collect();
+            (0..writers).map(|n| tokio::spawn(changes(store.clone(), n, began + MEASUREMENT_TIME))).collect();
         let mut waits = Vec::new();
         for task in tasks {
             waits.extend(task.await??);
@@ -48,7 +48,7 @@ fn report(what: &str, mut waits: Vec<Duration>, took: Duration) {
 fn fsyncs(dir: &Path) -> Result<(), Failure> {
     let mut file = File::create(dir.join("fsync"))?;
     let (began, mut waits) = (Instant::now(), Vec::new());
-    while began.elapsed() < FOR {
+    while began.elapsed() < MEASUREMENT_TIME {
         let write = Instant::now();
         file.write_all(&[0; 4096])?;
         file.sync_data()?;
@@ -80,7 +80,7 @@ async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<D
             let happened = RunEvent {
                 run: run.id,
                 event,
-                creator: WorkspaceRights::NONE,
+                creator: WorkspacePermissionSet::NONE,
                 by: Actor::System,
                 why: None,
                 at: Timestamp::now(),
@@ -98,7 +98,7 @@ async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<D
 async fn reads(store: &Store) -> Result<(), Failure> {
     let run = store.journal_after(0, 1).await?[0].run;
     let (began, mut waits) = (Instant::now(), Vec::new());
-    while began.elapsed() < FOR {
+    while began.elapsed() < MEASUREMENT_TIME {
         let read = Instant::now();
         store.run(run).await?;
         waits.push(read.elapsed());
@@ -106,7 +106,7 @@ async fn reads(store: &Store) -> Result<(), Failure> {
     report("reads of one run", waits, began.elapsed());
     let ids: Vec<_> = store.workspaces().await?.iter().map(|workspace| workspace.id).take(200).collect();
     let (began, mut waits) = (Instant::now(), Vec::new());
-    while began.elapsed() < FOR {
+    while began.elapsed() < MEASUREMENT_TIME {
         let read = Instant::now();
         store.current_runs(&ids).await?;
         waits.push(read.elapsed());

@@ -19,7 +19,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use crate::blobs::checksum;
 use crate::data_dir::{DATABASE, KEYS};
 use crate::db::{Db, sqlite};
-use crate::examine::{self, Examined, Findings, Inventory, Problem, Stock, StoredBlob};
+use crate::examine::{self, BlobSource, Findings, IntegrityReport, Inventory, Problem, StoredBlob};
 use crate::storage::{Inspected, Storage};
 use crate::{Digest, Error, SweepLock, blocking, sql};
 
@@ -48,11 +48,11 @@ pub struct Manifest {
 /// The result of a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use = "the backup is incomplete if `contents` has problems"]
-pub struct BackedUp {
+pub struct BackupReport {
     /// Its manifest.
     pub manifest: Manifest,
     /// The verification report for the backed-up data.
-    pub contents: Examined,
+    pub contents: IntegrityReport,
 }
 
 /// Verifies the data and writes everything that is intact to `into`. A daemon may be running. `scratch` is a private
@@ -65,7 +65,7 @@ pub async fn back_up(
     into: File,
     scratch: &Path,
     release: &str,
-) -> Result<BackedUp, Error> {
+) -> Result<BackupReport, Error> {
     let Storage { data_dir, keys, .. } = storage;
     let database = data_dir.join(DATABASE);
     if !database.is_file() {
@@ -86,8 +86,8 @@ pub async fn back_up(
     };
     let findings = Findings::of_file(&copy, true).await?;
     let stock = match bucket {
-        Some(bucket) => Stock::in_bucket(bucket, scratch, true).await?,
-        None => Stock::local(data_dir),
+        Some(bucket) => BlobSource::in_bucket(bucket, scratch, true).await?,
+        None => BlobSource::local(data_dir),
     };
     let mut inventory = Inventory::of(findings, &stock, data_dir, keys, true).await?;
     problems.retain(|problem| !inventory.problems.contains(problem));
@@ -105,7 +105,7 @@ pub async fn back_up(
         };
         write(into, &manifest, &copy, &stock.root, &inventory.blobs)
             .map_err(|error| Error::Refused(format!("cannot write the backup: {error}")))?;
-        Ok(BackedUp { manifest, contents: inventory.into() })
+        Ok(BackupReport { manifest, contents: inventory.into() })
     })
     .await
 }

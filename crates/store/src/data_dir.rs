@@ -86,11 +86,11 @@ impl DataDir {
 }
 
 /// How long to wait for a live lock holder, which may be shutting down.
-const WHILE_IT_STOPS: Duration = Duration::from_secs(1);
+const LIVE_HOLDER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long to wait if the lock holder is dead. A child inherits the lock between fork and exec, and may outlive a
 /// killed parent.
-const WHILE_NOBODY_IS_LEFT: Duration = Duration::from_secs(10);
+const DEAD_HOLDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
@@ -120,8 +120,8 @@ fn lock(dir: &Path) -> Result<File, Error> {
             Err(error) => return Err(unusable(&error.into())),
         }
         let holder = holder(&mut file);
-        let patience = if holder.is_some_and(is_alive) { WHILE_IT_STOPS } else { WHILE_NOBODY_IS_LEFT };
-        if started.elapsed() >= patience {
+        let timeout = if holder.is_some_and(is_alive) { LIVE_HOLDER_TIMEOUT } else { DEAD_HOLDER_TIMEOUT };
+        if started.elapsed() >= timeout {
             return Err(Error::DataDirInUse { path: dir.to_owned(), pid: holder });
         }
         std::thread::sleep(LOCK_PAUSE);

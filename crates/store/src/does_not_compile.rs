@@ -5,22 +5,22 @@
 //! # `record` takes an event, not a state
 //!
 //! ```
-//! use lifecycle::{Event, State, WorkspaceRights};
+//! use lifecycle::{Event, State, WorkspacePermissionSet};
 //! use store::{Actor, RecordError, Run, RunEvent, RunUpdate, Store};
 //!
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
-//!     let (creator, by, at) = (WorkspaceRights::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
+//!     let (creator, by, at) = (WorkspacePermissionSet::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
 //!     store.record(RunEvent { run: run.id, event: Event::Cancel, creator, by, why: None, at, update }).await
 //! }
 //! ```
 //!
 //! ```compile_fail,E0308
-//! use lifecycle::{Event, State, WorkspaceRights};
+//! use lifecycle::{Event, State, WorkspacePermissionSet};
 //! use store::{Actor, RecordError, Run, RunEvent, RunUpdate, Store};
 //!
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
-//!     let (creator, by, at) = (WorkspaceRights::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
+//!     let (creator, by, at) = (WorkspacePermissionSet::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
 //!     store.record(RunEvent { run: run.id, event: State::Applied, creator, by, why: None, at, update }).await
 //! }

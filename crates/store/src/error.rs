@@ -178,11 +178,11 @@ pub enum DatabaseFailure {
 
 impl Error {
     /// Whether a retry may succeed. Callers must report other errors instead of retrying.
-    pub const fn can_pass(&self) -> bool {
+    pub const fn is_transient(&self) -> bool {
         match self {
             // A daemon that is not the owner stops, and must not end runs meanwhile.
             Self::DataDirInUse { .. } | Self::Closed | Self::Bucket(_) | Self::NotOwner(_) => true,
-            Self::DataDir { reason, .. } | Self::Blob { reason, .. } => reason.can_pass(),
+            Self::DataDir { reason, .. } | Self::Blob { reason, .. } => reason.is_transient(),
             Self::Database { kind, .. } => match kind {
                 DatabaseFailure::Full
                 | DatabaseFailure::Busy
@@ -235,7 +235,11 @@ impl Error {
 
 impl From<Error> for lifecycle::StageError {
     fn from(error: Error) -> Self {
-        if error.can_pass() { Self::NotNow(error.to_string()) } else { Self::Impossible(error.to_string()) }
+        if error.is_transient() {
+            Self::Transient(error.to_string())
+        } else {
+            Self::Permanent(error.to_string())
+        }
     }
 }
 
@@ -272,7 +276,7 @@ pub enum RecordError {
     /// The run cannot start (T1), because other runs are ahead or the workspace is locked. Retry when the workspace
     /// changes.
     #[error("{0} has to wait for its turn")]
-    NotItsTurn(RunId),
+    NotNextInQueue(RunId),
     /// See [`Workspace::hold_reason`](crate::Workspace::hold_reason).
     #[error("the workspace's runs are held, because {0}")]
     Held(String),
@@ -286,19 +290,19 @@ pub enum RecordError {
     Denied(RunId, lifecycle::gate::Denied),
     /// The run has left the state on which the caller based its decision.
     #[error("{0} has changed state; check it and try again")]
-    GoneOn(RunId),
+    StateChanged(RunId),
     /// The store failed.
     #[error(transparent)]
     Store(#[from] Error),
 }
 
 impl RecordError {
-    /// Whether a retry may succeed. See [`Error::can_pass`].
-    pub const fn can_pass(&self) -> bool {
+    /// Whether a retry may succeed. See [`Error::is_transient`].
+    pub const fn is_transient(&self) -> bool {
         match self {
             Self::Illegal(_) | Self::Denied(..) => false,
-            Self::NotItsTurn(_) | Self::Held(_) | Self::WorkspaceInUse(_) | Self::GoneOn(_) => true,
-            Self::Store(error) => error.can_pass(),
+            Self::NotNextInQueue(_) | Self::Held(_) | Self::WorkspaceInUse(_) | Self::StateChanged(_) => true,
+            Self::Store(error) => error.is_transient(),
         }
     }
 }

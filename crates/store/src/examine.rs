@@ -9,7 +9,7 @@ use seal::Keyring;
 use serde::{Deserialize, Serialize};
 use sqlx::SqliteConnection;
 
-use crate::blobs::{BlobStore, KeysInUse, Lies, SEALED};
+use crate::blobs::{BlobStore, EncryptionState, KeysInUse, SEALED};
 use crate::bucket::{Bucket, Object};
 use crate::data_dir::{BLOBS, DATABASE, private_dir};
 use crate::db::{Db, sqlite};
@@ -45,7 +45,7 @@ impl fmt::Display for Problem {
 
 /// The result of a verification.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Examined {
+pub struct IntegrityReport {
     /// Empty if the data is intact.
     pub problems: Vec<Problem>,
     /// The number of intact blobs that records refer to.
@@ -64,7 +64,7 @@ pub(crate) struct StoredBlob {
     /// Zero if there is no file.
     pub(crate) inode: u64,
     /// Known only after a deep check.
-    pub(crate) encryption: Option<Lies>,
+    pub(crate) encryption: Option<EncryptionState>,
 }
 
 /// The blobs of a data directory, sorted by the result of their checks.
@@ -81,7 +81,7 @@ pub(crate) struct Inventory {
 ///
 /// # Errors
 /// When the database cannot be read, or was written by a newer release.
-pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
+pub async fn examine(storage: &Storage, deep: bool) -> Result<IntegrityReport, Error> {
     let Storage { data_dir, keys, .. } = storage;
     let Inspected { records, bucket } = Box::pin(storage.inspect()).await?;
     let missing_key = KeysInUse::read(data_dir).and_then(|in_use| in_use.check(keys)).err();
@@ -92,8 +92,8 @@ pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
     let scratch = bucket.as_ref().map(|_| tempfile::tempdir()).transpose();
     let scratch = scratch.map_err(|error| Error::file(std::env::temp_dir(), &error))?;
     let stock = match bucket.zip(scratch.as_ref()) {
-        Some((bucket, scratch)) => Stock::in_bucket(bucket, scratch.path(), false).await?,
-        None => Stock::local(data_dir),
+        Some((bucket, scratch)) => BlobSource::in_bucket(bucket, scratch.path(), false).await?,
+        None => BlobSource::local(data_dir),
     };
     let mut inventory = Inventory::of(findings, &stock, data_dir, keys, deep).await?;
     inventory.problems.splice(0..0, missing_key.map(Problem::new));
@@ -121,7 +121,7 @@ async fn read_records<T>(
         return read(&mut db).await;
     }
     let database = storage.data_dir.join(DATABASE);
-    let mut db = sqlite::to_copy(&database).await?;
+    let mut db = sqlite::open_for_inspection(&database).await?;
     let is_migrated = sqlite::is_migrated(&mut db, &database).await?;
     let mut db = Db::Sqlite(db);
     let found = if is_migrated { read(&mut db).await? } else { Vec::new() };
@@ -129,7 +129,7 @@ async fn read_records<T>(
     Ok(found)
 }
 
-impl From<Inventory> for Examined {
+impl From<Inventory> for IntegrityReport {
     fn from(Inventory { problems, blobs, .. }: Inventory) -> Self {
         Self {
             problems,
@@ -168,14 +168,14 @@ impl Findings {
 }
 
 /// The source of the blobs to verify. With a bucket, its objects are checked, never the daemon's cache.
-pub(crate) struct Stock {
+pub(crate) struct BlobSource {
     /// Has `blobs/`, or receives the downloads.
     pub(crate) root: PathBuf,
     bucket: Option<(Bucket, HashMap<PathBuf, Object>)>,
     keeps_files: bool,
 }
 
-impl Stock {
+impl BlobSource {
     pub(crate) fn local(data_dir: &Path) -> Self {
         Self { root: data_dir.to_owned(), bucket: None, keeps_files: true }
     }
@@ -231,8 +231,8 @@ pub(crate) async fn open_checked(
     if blocking(scan).await? {
         problems.push(Problem::new(format!("{} is damaged: recent changes are lost", log.display())));
     }
-    let mut db = sqlite::to_copy(database).await?;
-    let found = sqlite::structure(&mut db, deep).await?;
+    let mut db = sqlite::open_for_inspection(database).await?;
+    let found = sqlite::check_integrity(&mut db, deep).await?;
     problems.extend(found.iter().map(|line| Problem::new(format!("the database is damaged: {line}"))));
     Ok((db, problems))
 }
@@ -241,7 +241,7 @@ impl Inventory {
     /// Checks the blobs that the records refer to. `data_dir` lists the keys in use.
     pub(crate) async fn of(
         findings: Findings,
-        stock: &Stock,
+        stock: &BlobSource,
         data_dir: &Path,
         keys: &Keyring,
         deep: bool,
@@ -279,12 +279,14 @@ impl Inventory {
                 let _ = fs::remove_file(stock.root.join(&blob.path));
             }
             let encryption = match verified {
-                Ok(blob) => blob.key().map_or(Lies::InClear, Lies::SealedWith),
+                Ok(blob) => blob.key().map_or(EncryptionState::Plaintext, EncryptionState::EncryptedWith),
                 Err(Error::NoKey { key, .. })
-                    if in_use.as_ref().is_some_and(|in_use| in_use.has(Lies::SealedWith(key))) =>
+                    if in_use
+                        .as_ref()
+                        .is_some_and(|in_use| in_use.has(EncryptionState::EncryptedWith(key))) =>
                 {
                     report(&format_args!("cannot be verified: add key {key} to previous_encryption_keys"));
-                    Lies::SealedWith(key)
+                    EncryptionState::EncryptedWith(key)
                 }
                 Err(Error::BlobDamaged { .. }) => {
                     report(&"is damaged: its content does not match its digest");

@@ -63,8 +63,8 @@ mod wal;
 mod writer;
 
 pub use audit_scope::{audited, with_current_audit};
-pub use backup::{BackedUp, Manifest, back_up};
-pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept};
+pub use backup::{BackupReport, Manifest, back_up};
+pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, ReencryptStats, Scratch, SweepStats};
 pub use bucket::BucketSettings;
 pub use change::Change;
 pub use db::DatabaseUrl;
@@ -74,28 +74,28 @@ pub use error::{
     AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
     RecordError, StateConflict, SyncError,
 };
-pub use examine::{Examined, Problem, examine, held_or_orphaned, stalled_runs};
+pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;
 pub use record::{
-    Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
-    Cause, ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
+    Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BackendLocation, Cancel, Cause,
+    ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
     ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, Delivery, Destination, ExecutionMode,
     FileInventory, ForgeLinks, Inventory, InventorySources, JobRecord, JobUpdate, JournalEntry, Labels, Link,
     Lock, Membership, NamePattern, NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace,
     Notification, OAuthClient, Object, ObjectData, ObjectFilter, Operation, Organization, Origin, Page,
     PageRequest, PinnedCommit, PlanSummary, PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts,
-    PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs, Relink,
+    PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, RecordedOutputs, Relink,
     ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate,
-    SALT, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper, StateUpload,
-    StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
-    Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo,
-    Verdict, Visibility, Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
-    change_id,
+    SALT, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateStorage, StateUpload,
+    StateVersion, TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess,
+    TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet,
+    VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace,
+    WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,
 };
-pub use restore::{Restoring, restore};
+pub use restore::{StagedRestore, restore};
 pub use revision::{Extent, Revision};
 pub use sql::run_files::RunFile;
 pub use state_check::check_state;
@@ -105,11 +105,11 @@ pub use state_file::{
 };
 pub use storage::{
     Adoption, Candidate, ConfigStamp, Leadership, Lease, LostApply, Member, Moved, Storage, move_storage,
-    reseal,
+    reencrypt,
 };
 pub use store::{Expired, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
-pub use sync::{FileWorkspaces, Synced, WorkspaceBlock};
+pub use sync::{FileWorkspaces, SyncReport, WorkspaceBlock};
 
 /// Runs file I/O on the blocking thread pool.
 async fn blocking<T: Send + 'static>(

@@ -16,7 +16,7 @@ use seal::Keyring;
 use crate::backup::{FORMAT, MANIFEST, Manifest};
 use crate::blobs::{KeysInUse, checksum, digest_of};
 use crate::data_dir::{BLOBS, DATABASE, KEYS, RESTORING, private_dir};
-use crate::examine::{Findings, Inventory, Problem, Stock, blob_paths};
+use crate::examine::{BlobSource, Findings, Inventory, Problem, blob_paths};
 use crate::{Error, blocking};
 
 /// The entries that are moved into an existing data directory before the database.
@@ -24,7 +24,7 @@ const BEFORE_DATABASE: [&str; 3] = [BLOBS, KEYS, "signalbox.db-wal"];
 
 /// A backup that is unpacked and verified, but not in place yet. Dropping it removes the unpacked files.
 #[derive(Debug)]
-pub struct Restoring {
+pub struct StagedRestore {
     /// Its manifest.
     pub manifest: Manifest,
     /// Missing or damaged data. Everything else is restored.
@@ -41,7 +41,7 @@ pub async fn restore(
     from: impl Read + Send + 'static,
     data_dir: &Path,
     keys: &Keyring,
-) -> Result<Restoring, Error> {
+) -> Result<StagedRestore, Error> {
     let data_dir = data_dir.to_owned();
     let (staging, manifest, blobs) = blocking(move || {
         let staging = Staging::create(data_dir)?;
@@ -51,7 +51,8 @@ pub async fn restore(
     .await?;
     KeysInUse::read(&staging.path)?.check(keys)?;
     let findings = Findings::of_file(&staging.path.join(DATABASE), true).await?;
-    let inventory = Inventory::of(findings, &Stock::local(&staging.path), &staging.path, keys, true).await?;
+    let inventory =
+        Inventory::of(findings, &BlobSource::local(&staging.path), &staging.path, keys, true).await?;
     // some readers do not verify a blob, so a corrupt one is worse than a missing one
     for path in inventory.corrupt.iter().map(|path| staging.path.join(path)) {
         files::remove(&path).map_err(|error| Error::data_dir(&path, &error))?;
@@ -69,10 +70,10 @@ pub async fn restore(
         problems
             .push(Problem::new(format!("the archive holds {blobs} blobs, but its manifest lists {listed}")));
     }
-    Ok(Restoring { manifest, problems, staging })
+    Ok(StagedRestore { manifest, problems, staging })
 }
 
-impl Restoring {
+impl StagedRestore {
     /// The staging directory, which can be opened as a store.
     pub fn path(&self) -> &Path {
         &self.staging.path

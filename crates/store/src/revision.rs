@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use lifecycle::id::WorkspaceId;
 
 /// The maximum number of workspaces tracked individually. Beyond it, all count as changed and tracking restarts.
-const MOST: usize = 4096;
+const MAX_TRACKED_WORKSPACES: usize = 4096;
 
 /// The number of commits since the store was opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +58,7 @@ impl Revisions {
         for extent in extents {
             written.anywhere = next;
             match extent {
-                Extent::Workspace(id) if written.workspaces.len() < MOST => {
+                Extent::Workspace(id) if written.workspaces.len() < MAX_TRACKED_WORKSPACES => {
                     written.workspaces.insert(*id, next);
                 }
                 Extent::Workspace(_) | Extent::All => {
@@ -92,7 +92,9 @@ mod tests {
     #[test]
     fn commit_invalidates_earlier_and_concurrent_reads() {
         let (one, other) = (workspace(), workspace());
-        let many = std::iter::once(one).chain(std::iter::repeat_with(workspace).take(MOST)).collect();
+        let many = std::iter::once(one)
+            .chain(std::iter::repeat_with(workspace).take(MAX_TRACKED_WORKSPACES))
+            .collect();
         for (written, unchanged) in [
             (vec![], [true, true, true]),
             (vec![one], [false, true, false]),

@@ -19,7 +19,7 @@ impl SweepLock {
     }
 
     /// Takes the exclusive lock for garbage collection. Returns `None` if the lock is held.
-    pub fn try_alone(data_dir: &Path) -> Result<Option<Self>, Error> {
+    pub fn try_exclusive(data_dir: &Path) -> Result<Option<Self>, Error> {
         let (file, path) = Self::open(data_dir)?;
         match file.try_lock() {
             Ok(()) => Ok(Some(Self(file))),

@@ -25,10 +25,10 @@ use crate::revision::{Extent, Revisions};
 use crate::storage::Primary;
 
 /// The number of queued writes at which callers start to wait.
-const QUEUE: usize = 1024;
+const QUEUE_CAPACITY: usize = 1024;
 
 /// The maximum number of writes per transaction, which bounds the first write's latency.
-const BATCH: usize = 64;
+const MAX_BATCH_SIZE: usize = 64;
 
 /// A write's future, which borrows the transaction.
 pub(crate) type Job<'t, R> = Pin<Box<dyn Future<Output = R> + Send + 't>>;
@@ -50,18 +50,18 @@ impl Tx {
     }
 
     /// Declares that the write changes only this workspace, so cached reads of others stay valid.
-    pub(crate) fn stays_within(&mut self, workspace: WorkspaceId) {
+    pub(crate) fn invalidate_only(&mut self, workspace: WorkspaceId) {
         self.extent = Some(Extent::Workspace(workspace));
     }
 
-    /// Undoes [`Self::stays_within`], for a write that records a run among other changes.
-    pub(crate) fn reaches_everywhere(&mut self) {
+    /// Undoes [`Self::invalidate_only`], for a write that records a run among other changes.
+    pub(crate) fn invalidate_all(&mut self) {
         self.extent = Some(Extent::All);
     }
 
     /// Declares that the write changes only records outside every [`Extent`], such as deliveries, progress records or
     /// the audit log.
-    pub(crate) fn stays_within_deliveries(&mut self) {
+    pub(crate) fn invalidate_nothing(&mut self) {
         self.extent = None;
     }
 
@@ -134,7 +134,7 @@ impl Writer {
         revisions: Revisions,
         data_dir: Arc<DataDir>,
     ) -> Self {
-        let (queue, requests) = mpsc::channel(QUEUE);
+        let (queue, requests) = mpsc::channel(QUEUE_CAPACITY);
         let (close, closing) = watch::channel(false);
         let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
         tokio::spawn(async move {
@@ -178,11 +178,11 @@ struct Shared {
 
 async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>, shared: &Arc<Shared>) {
     let mut closing = shared.closing.clone();
-    let mut batch = Vec::with_capacity(BATCH);
+    let mut batch = Vec::with_capacity(MAX_BATCH_SIZE);
     loop {
         let received = tokio::select! {
             biased;
-            received = requests.recv_many(&mut batch, BATCH) => received,
+            received = requests.recv_many(&mut batch, MAX_BATCH_SIZE) => received,
             // Writes that are already queued still execute.
             _ = closing.wait_for(|closing| *closing), if !requests.is_closed() => {
                 requests.close();
@@ -192,7 +192,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
         if received == 0 {
             break;
         }
-        let work = carry_out(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
+        let work = execute_batch(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
         // A separate task confines a panic to one batch, which rolls back when its connection drops.
         db = tokio::spawn(work).await.unwrap_or_else(|panic| {
             let reason = panic.try_into_panic().map(reason).unwrap_or_default();
@@ -215,7 +215,7 @@ fn reason(panic: Box<dyn Any + Send>) -> String {
 }
 
 /// Executes a batch and sends its replies. Returns the connection if it is reusable.
-async fn carry_out(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<Shared>) -> Option<Db> {
+async fn execute_batch(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<Shared>) -> Option<Db> {
     let (db, failure) = match Box::pin(transact(db, &mut batch, &shared)).await {
         Ok((db, committed)) => {
             // Sending fails only if there are no subscribers.

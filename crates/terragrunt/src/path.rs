@@ -87,6 +87,6 @@ pub(crate) fn widen(glob: &str) -> String {
 }
 
 /// Replaces the internal placeholders with `**` for display.
-pub(crate) fn shown(text: &str) -> String {
+pub(crate) fn display(text: &str) -> String {
     text.replace(ANY, "**").replace(&ROOT[1..], "**")
 }

@@ -46,7 +46,7 @@ impl Report {
     pub(crate) fn read(&mut self, kind: ReadKind, location: Location, by: &str) -> Option<String> {
         match &location {
             Location::Exact(path) | Location::Pattern(path) if self.spend(path.len() + by.len()) => {
-                self.reads.insert(Read { kind, path: path::shown(path), by: by.to_owned() });
+                self.reads.insert(Read { kind, path: path::display(path), by: by.to_owned() });
             }
             Location::Unknown => self.problem(Subject::Read, by, "computes the path of a file"),
             _ => {}
@@ -55,7 +55,7 @@ impl Report {
     }
 
     /// Records the absolute paths in a value that is passed to code that this crate does not evaluate.
-    pub(crate) fn name_paths(&mut self, value: &Value, by: &str) {
+    pub(crate) fn record_paths(&mut self, value: &Value, by: &str) {
         let texts = if let Value::Matches(form) = value { vec![form.clone()] } else { value.choices() };
         for text in texts {
             for rest in text.split(ROOT).skip(1) {
@@ -68,11 +68,11 @@ impl Report {
                 }
             }
         }
-        value.children().for_each(|child| self.name_paths(child, by));
+        value.children().for_each(|child| self.record_paths(child, by));
     }
 
     /// Records the `../` paths in a value, resolved against `directory`.
-    pub(crate) fn name_relative_paths(&mut self, value: &Value, directory: &str, by: &str) {
+    pub(crate) fn record_relative_paths(&mut self, value: &Value, directory: &str, by: &str) {
         let text = value.choices().join(" ");
         let words = text.split([' ', '\n', '"', '\'', '=', ';']);
         for word in words.filter(|word| word.trim_start_matches("./").starts_with("../")) {
@@ -80,6 +80,6 @@ impl Report {
                 self.read(ReadKind::Named, path::locate(directory, word), by);
             }
         }
-        value.children().for_each(|child| self.name_relative_paths(child, directory, by));
+        value.children().for_each(|child| self.record_relative_paths(child, directory, by));
     }
 }

@@ -64,7 +64,7 @@ impl Summary<'_> {
             let is_command = || path.contains(' ') && self.files.entry(path).is_none();
             *kind != ReadKind::Named || !(is_base || is_command())
         });
-        let hint = |name| configuration.setting(name).known_text().map(|text| path::shown(&text));
+        let hint = |name| configuration.setting(name).known_text().map(|text| path::display(&text));
         Unit {
             file: self.file.to_owned(),
             includes: Vec::new(),
@@ -90,7 +90,7 @@ impl Summary<'_> {
             self.report.problem(Subject::Source, self.file, "computes its source");
             return Source::Unknown;
         }
-        local.pop().unwrap_or_else(|| Source::Remote(path::shown(&value.pattern())))
+        local.pop().unwrap_or_else(|| Source::Remote(path::display(&value.pattern())))
     }
 
     fn source(&mut self, address: &str) -> Source {
@@ -99,7 +99,7 @@ impl Summary<'_> {
         }
         let local = address.trim_start_matches("file::").trim_start_matches("file://");
         if is_remote(local) {
-            return Source::Remote(path::shown(address));
+            return Source::Remote(path::display(address));
         }
         let local = local.split('?').next().unwrap_or(local);
         let root = local.split("//").next().unwrap_or(local);
@@ -159,8 +159,8 @@ impl Summary<'_> {
         let blocks = ["extra_arguments", "before_hook", "after_hook"].map(|kind| terraform.setting(kind));
         let settings = ["inputs", "generate"].map(|name| configuration.setting(name));
         for value in blocks.into_iter().chain(settings) {
-            self.report.name_paths(value, self.file);
-            self.report.name_relative_paths(value, base, self.file);
+            self.report.record_paths(value, self.file);
+            self.report.record_relative_paths(value, base, self.file);
         }
     }
 

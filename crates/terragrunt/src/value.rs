@@ -105,7 +105,7 @@ impl Value {
             Self::Text(text) => text.clone(),
             Self::Bool(value) => value.to_string().into(),
             Self::Integer(value) => value.to_string().into(),
-            Self::OneOf(texts) => format!("{}{ANY}", common_start(texts)).into(),
+            Self::OneOf(texts) => format!("{}{ANY}", common_prefix(texts)).into(),
             _ => ANY.into(),
         }
     }
@@ -120,7 +120,7 @@ impl Value {
         match texts.as_slice() {
             [] => Self::Error,
             [only] => Self::text(only),
-            _ if texts.len() > MAX_CHOICES => Self::concat([common_start(&texts), ANY]),
+            _ if texts.len() > MAX_CHOICES => Self::concat([common_prefix(&texts), ANY]),
             _ => Self::OneOf(texts.into()),
         }
     }
@@ -223,7 +223,7 @@ impl Value {
 
 /// Returns the common prefix of sorted strings. It is empty if `..` follows, because unknown text is assumed not to
 /// leave its directory.
-fn common_start(texts: &[Rc<str>]) -> &str {
+fn common_prefix(texts: &[Rc<str>]) -> &str {
     let [first, .., last] = texts else { return "" };
     let same = first.bytes().zip(last.bytes()).take_while(|(first, last)| first == last).count();
     let start = first[..first.floor_char_boundary(same)].trim_end_matches('.');

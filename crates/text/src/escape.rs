@@ -1,17 +1,17 @@
 //! Escapes text for terminals and shells.
 
 /// Whether `char` is a control character or a bidirectional formatting character.
-pub fn is_steering(char: char) -> bool {
+pub fn is_control_or_bidi(char: char) -> bool {
     char.is_control()
         || matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Escapes control and bidirectional characters as `\n` or `\u{1b}`, producing one terminal-safe line. See
-/// [`is_steering`].
+/// [`is_control_or_bidi`].
 pub fn escaped(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for char in text.chars() {
-        if is_steering(char) { shown.extend(char.escape_debug()) } else { shown.push(char) }
+        if is_control_or_bidi(char) { shown.extend(char.escape_debug()) } else { shown.push(char) }
     }
     shown
 }
@@ -71,7 +71,7 @@ mod tests {
     proptest! {
         #[test]
         fn escaped_text_has_no_control_characters(text in any::<String>()) {
-            prop_assert!(!escaped(&text).contains(is_steering));
+            prop_assert!(!escaped(&text).contains(is_control_or_bidi));
         }
     }
 

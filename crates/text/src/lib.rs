@@ -13,6 +13,6 @@ mod wildcard;
 
 pub use amount::{bytes, count, hex, listed};
 pub use cause::innermost;
-pub use escape::{escaped, is_steering, shell_word, without_colours};
+pub use escape::{escaped, is_control_or_bidi, shell_word, without_colours};
 pub use nearest::nearest;
 pub use wildcard::matches_wildcard;

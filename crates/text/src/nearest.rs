@@ -1,31 +1,32 @@
 //! "Did you mean" suggestions.
 
 /// Longer names are skipped, because edit distance takes quadratic time.
-const LONGEST: usize = 100;
-const MOST: usize = 5_000;
+const MAX_NAME_LEN: usize = 100;
+const MAX_CANDIDATES: usize = 5_000;
 
 /// Suggests the closest known name, allowing for case differences, typos in proportion to length, and truncation.
 pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
-    if name.len() > LONGEST {
+    if name.len() > MAX_NAME_LEN {
         return None;
     }
     let lower = name.to_lowercase();
     let characters = name.chars().count();
-    let most = (characters.max(3) / 3).min(4);
+    let max = (characters.max(3) / 3).min(4);
     let slips = |known: &str| {
         // A UTF-8 character has at most four bytes.
-        if known.len().abs_diff(name.len()) > 4 * most {
+        if known.len().abs_diff(name.len()) > 4 * max {
             return None;
         }
         let slips = strsim::osa_distance(&lower, &known.to_lowercase());
         // At least one character of a short name must match.
-        (slips <= most && slips < characters).then_some(slips)
+        (slips <= max && slips < characters).then_some(slips)
     };
     let likeness = |known: &'n str| {
         let is_cut = || (characters >= 3 && known.starts_with(name)).then_some(usize::MAX);
         Some((slips(known).or_else(is_cut)?, known))
     };
-    let others = known.into_iter().take(MOST).filter(|known| *known != name && known.len() <= LONGEST);
+    let others =
+        known.into_iter().take(MAX_CANDIDATES).filter(|known| *known != name && known.len() <= MAX_NAME_LEN);
     Some(others.filter_map(likeness).min()?.1)
 }
 

@@ -72,7 +72,7 @@ impl Filter {
         if !std::mem::take(&mut self.partial).is_empty() {
             self.char(char::REPLACEMENT_CHARACTER, &mut out);
         }
-        self.settle(&mut out);
+        self.flush_pending(&mut out);
         if std::mem::take(&mut self.coloured) {
             out.push_str("\x1b[0m");
         }
@@ -101,7 +101,7 @@ impl Filter {
             // Several CRs before an LF are one line break.
             State::Return if char == '\r' => {}
             State::Return => {
-                self.settle(out);
+                self.flush_pending(out);
                 if char != '\n' {
                     self.ground(char, out);
                 }
@@ -117,7 +117,7 @@ impl Filter {
                 if fits {
                     sequence.push(char);
                 } else {
-                    self.settle(out);
+                    self.flush_pending(out);
                     self.ground(char, out);
                 }
             }
@@ -133,7 +133,7 @@ impl Filter {
     }
 
     /// Flushes a pending CR or incomplete escape sequence as visible text.
-    fn settle(&mut self, out: &mut String) {
+    fn flush_pending(&mut self, out: &mut String) {
         match std::mem::replace(&mut self.state, State::Ground) {
             State::Ground => {}
             State::Return => out.push('\n'),
@@ -162,7 +162,7 @@ fn visible(char: char) -> char {
         // Unicode's Control Pictures block follows ASCII order.
         '\0'..='\x1f' => char::from_u32(0x2400 + u32::from(char)).unwrap_or(char::REPLACEMENT_CHARACTER),
         '\x7f' => '\u{2421}',
-        char if crate::is_steering(char) => char::REPLACEMENT_CHARACTER,
+        char if crate::is_control_or_bidi(char) => char::REPLACEMENT_CHARACTER,
         char => char,
     }
 }
@@ -258,7 +258,7 @@ mod tests {
     }
 
     /// Generates bytes with many escape sequences and invalid UTF-8.
-    fn trouble() -> impl Strategy<Value = Vec<u8>> {
+    fn hostile_bytes() -> impl Strategy<Value = Vec<u8>> {
         let piece = prop_oneof![
             proptest::collection::vec(any::<u8>(), 0..6),
             "[ -~]{0,8}".prop_map(String::into_bytes),
@@ -288,14 +288,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn output_is_always_safe(bytes in trouble(), colour in any::<bool>()) {
+        fn output_is_always_safe(bytes in hostile_bytes(), colour in any::<bool>()) {
             let shown = filtered(colour, &[&bytes]);
             prop_assert!(is_safe(&shown, colour), "{:?}", shown);
         }
 
         #[test]
         fn chunk_boundaries_do_not_affect_output(
-            bytes in trouble(),
+            bytes in hostile_bytes(),
             colour in any::<bool>(),
             cuts in proptest::collection::vec(any::<proptest::sample::Index>(), 0..8),
         ) {

@@ -57,7 +57,7 @@ impl Assessment<'_> {
             self.add(Kind::Different, "organization/name", &message, &[]);
         }
         for team in original.items(List::TEAMS).iter().filter(|team| team.name() != "owners") {
-            let Some(existing) = self.pairing.namesake(List::TEAMS, Some(&team.id)) else { continue };
+            let Some(existing) = self.pairing.counterpart(List::TEAMS, Some(&team.id)) else { continue };
             let [one, other] = [team, existing].map(|team| &team.attributes["organization-access"]);
             if !settings::agree(one, other) {
                 let id = format!("teams/{}", team.name());
@@ -221,7 +221,7 @@ impl Assessment<'_> {
             format!("{owner}/team-access/{}", team.or(grant.related("team")).unwrap_or_default())
         };
         let same_team = |grant: &Resource, other: &Resource| {
-            let team = pairing.namesake(List::TEAMS, grant.related("team"));
+            let team = pairing.counterpart(List::TEAMS, grant.related("team"));
             team.is_some_and(|team| other.related("team") == Some(&team.id))
         };
         for grant in original.items(list) {

@@ -44,7 +44,7 @@ impl<'a> Pairing<'a> {
     }
 
     /// Finds the destination object with the same name as a source object.
-    pub(crate) fn namesake(&self, list: List, original_id: Option<&str>) -> Option<&'a Resource> {
+    pub(crate) fn counterpart(&self, list: List, original_id: Option<&str>) -> Option<&'a Resource> {
         let original = self.source.organization.item(list, original_id)?;
         self.destination.organization.items(list).iter().find(|other| other.has_name_of(original))
     }
@@ -86,7 +86,7 @@ impl<'a> Pairing<'a> {
             .related("agent-pool")
             .or_else(|| project?.related("default-agent-pool"))
             .or_else(|| self.source.organization.related("default-agent-pool"));
-        self.namesake(List::POOLS, id).filter(|_| workspace.text("execution-mode") == "agent")
+        self.counterpart(List::POOLS, id).filter(|_| workspace.text("execution-mode") == "agent")
     }
 
     /// The token of the only VCS connection to the repository's forge, or else of the one with the original's name.

@@ -32,7 +32,7 @@ pub(crate) fn findings(pairing: &Pairing<'_>, configured_policies: &[Value]) -> 
     }
     for team in organization.items(List::TEAMS) {
         let copied =
-            pairing.namesake(List::TEAMS, Some(&team.id)).and_then(|team| team.number("users-count"));
+            pairing.counterpart(List::TEAMS, Some(&team.id)).and_then(|team| team.number("users-count"));
         if team.number("users-count").unwrap_or(0) > copied.unwrap_or(0) {
             found.push(not_copied(format!("teams/{}/members", team.name()), "add the users in Signalbox"));
         }
@@ -59,7 +59,7 @@ fn label(item: &Resource) -> String {
 }
 
 fn policy_set(pairing: &Pairing<'_>, set: &Resource, configured: &[Value]) -> Option<Finding> {
-    let namesake = pairing.namesake(List::POLICY_SETS, Some(&set.id));
+    let namesake = pairing.counterpart(List::POLICY_SETS, Some(&set.id));
     let namesake = namesake.filter(|set| set.flag("versioned") || set.number("policy-count") > Some(0));
     let configured = configured.iter().find(|other| other["name"] == set.name());
     let is_checked = |workspace: &Object| {
@@ -86,7 +86,7 @@ fn is_mandatory(task: &Resource, workspace: &Object) -> bool {
 }
 
 fn run_task(pairing: &Pairing<'_>, task: &Resource) -> Option<Finding> {
-    let namesake = pairing.namesake(List::TASKS, Some(&task.id));
+    let namesake = pairing.counterpart(List::TASKS, Some(&task.id));
     let holds = pairing.pending_where(&|workspace| {
         is_mandatory(task, workspace)
             && !namesake.zip(pairing.copy(&workspace.id)).is_some_and(|(task, copy)| is_mandatory(task, copy))

@@ -16,9 +16,9 @@ const MAX_LIST: usize = 64 << 20;
 /// The maximum size of an archive, in bytes.
 const MAX_ARCHIVE: u64 = 1 << 30;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-const SILENCE: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of consecutive attempts without progress.
-const ATTEMPTS: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 pub(crate) fn client(url: &Url) -> Result<Client, Error> {
     download_client(|builder| builder)
@@ -30,7 +30,9 @@ pub(crate) fn client(url: &Url) -> Result<Client, Error> {
 /// # Errors
 /// If the settings are invalid.
 pub fn download_client(configure: impl Fn(ClientBuilder) -> ClientBuilder) -> reqwest::Result<Client> {
-    http_client::build(|builder| configure(builder.connect_timeout(CONNECT_TIMEOUT).read_timeout(SILENCE)))
+    http_client::build(|builder| {
+        configure(builder.connect_timeout(CONNECT_TIMEOUT).read_timeout(READ_TIMEOUT))
+    })
 }
 
 /// Downloads a small file into memory. Returns `None` if it does not exist.
@@ -73,13 +75,13 @@ pub async fn fill(
     let mut attempt = 1;
     loop {
         let before = size(&file, path)?;
-        match attempt_to_fill(client, url, path, &mut file, progress).await {
+        match try_download(client, url, path, &mut file, progress).await {
             Ok(()) => return Ok(went_on),
-            Err(Cut::Final(error)) => return Err(error),
-            Err(Cut::Early(why)) => {
+            Err(AttemptError::Permanent(error)) => return Err(error),
+            Err(AttemptError::Transient(why)) => {
                 // Any progress resets the attempt counter.
                 attempt = if size(&file, path)? > before { 1 } else { attempt + 1 };
-                if attempt > ATTEMPTS {
+                if attempt > MAX_ATTEMPTS {
                     return Err(Error::Unreachable { url: url.clone(), why });
                 }
                 tokio::time::sleep(Duration::from_millis(100) * 4u32.pow(attempt - 1)).await;
@@ -88,27 +90,27 @@ pub async fn fill(
     }
 }
 
-enum Cut {
+enum AttemptError {
     /// The download can be retried.
-    Early(String),
-    Final(Error),
+    Transient(String),
+    Permanent(Error),
 }
 
-impl From<Error> for Cut {
+impl From<Error> for AttemptError {
     fn from(error: Error) -> Self {
-        Self::Final(error)
+        Self::Permanent(error)
     }
 }
 
-async fn attempt_to_fill(
+async fn try_download(
     client: &Client,
     url: &Url,
     path: &Path,
     file: &mut File,
     progress: &(dyn Fn(u64, Option<u64>) + Sync),
-) -> Result<(), Cut> {
-    let early = |error: reqwest::Error| Cut::Early(text::innermost(&error));
-    let refused = |why: String| Cut::Final(Error::Unreachable { url: url.clone(), why });
+) -> Result<(), AttemptError> {
+    let early = |error: reqwest::Error| AttemptError::Transient(text::innermost(&error));
+    let refused = |why: String| AttemptError::Permanent(Error::Unreachable { url: url.clone(), why });
     let mut there = size(file, path)?;
     let mut request = client.get(url.clone());
     if there > 0 {
@@ -128,7 +130,7 @@ async fn attempt_to_fill(
             there = 0;
         }
         status if status.is_server_error() => {
-            return Err(Cut::Early(format!("the server responded with {status}")));
+            return Err(AttemptError::Transient(format!("the server responded with {status}")));
         }
         status => return Err(refused(format!("the server responded with {status}"))),
     }

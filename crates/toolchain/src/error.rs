@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use url::Url;
 use versions::{Engine, Version};
 
-use crate::openpgp::{Fingerprint, Refused};
+use crate::openpgp::{Fingerprint, VerifyError};
 
 /// An installation error. No partial installation remains.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +48,7 @@ pub enum Error {
         /// The expected signer.
         key: Fingerprint,
         /// The verification error.
-        why: Refused,
+        why: VerifyError,
     },
     /// The publisher's key can't be used.
     #[error("the key of {from} can't be used: {why}")]

@@ -18,7 +18,7 @@ use crate::{Error, Publisher, archive, download};
 /// The engine versions installed in one or more directories. New versions go into the first.
 #[derive(Debug, Clone)]
 pub struct Toolchain {
-    places: Vec<PathBuf>,
+    directories: Vec<PathBuf>,
 }
 
 /// A version that is installed.
@@ -52,23 +52,24 @@ pub enum Progress<'a> {
 
 /// The subdirectory for partial downloads and lock files.
 const INCOMING: &str = "incoming";
-const TURN: Duration = Duration::from_millis(100);
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Toolchain {
     /// Creates a toolchain over these directories, which need not exist.
     pub fn new(first: PathBuf, others: impl IntoIterator<Item = PathBuf>) -> Self {
-        Self { places: std::iter::once(first).chain(others).collect() }
+        Self { directories: std::iter::once(first).chain(others).collect() }
     }
 
     /// The directories.
-    pub fn places(&self) -> &[PathBuf] {
-        &self.places
+    pub fn directories(&self) -> &[PathBuf] {
+        &self.directories
     }
 
     /// Lists the installed versions by engine, newest first.
     pub fn installed(&self) -> Vec<Installed> {
         let mut all: Vec<Installed> = Vec::new();
-        for (place, engine) in self.places.iter().flat_map(|place| Engine::ALL.map(|engine| (place, engine)))
+        for (place, engine) in
+            self.directories.iter().flat_map(|place| Engine::ALL.map(|engine| (place, engine)))
         {
             let entries = fs::read_dir(place.join(engine.as_str())).into_iter().flatten().flatten();
             for version in entries.filter_map(|entry| Version::parse(entry.file_name().to_str()?).ok()) {
@@ -85,7 +86,7 @@ impl Toolchain {
 
     /// The version, if it is installed.
     pub fn find(&self, engine: Engine, version: &Version) -> Option<Installed> {
-        let programs = self.places.iter().map(|place| program(place, engine, version));
+        let programs = self.directories.iter().map(|place| program(place, engine, version));
         let program = programs.into_iter().find(|program| program.is_file())?;
         Some(Installed { engine, version: version.clone(), program })
     }
@@ -145,7 +146,8 @@ impl Toolchain {
         let incoming = self.first(|place| place.join(INCOMING));
         fs::create_dir_all(&incoming).map_err(Error::file("create", &incoming))?;
         let name = format!("{engine}-{version}");
-        let _turn = turn(&incoming.join(format!("{name}.lock")), || progress(Progress::Waiting)).await?;
+        let _turn =
+            acquire_lock(&incoming.join(format!("{name}.lock")), || progress(Progress::Waiting)).await?;
         if let Some(installed) = self.find(engine, version) {
             return Ok(installed);
         }
@@ -179,11 +181,11 @@ impl Toolchain {
             remove_directory(&unpacked)?;
             return Err(error);
         }
-        self.show(&unpacked, engine, version)
+        self.publish(&unpacked, engine, version)
     }
 
     /// Atomically moves an unpacked, synced version into place.
-    fn show(&self, unpacked: &Path, engine: Engine, version: &Version) -> Result<Installed, Error> {
+    fn publish(&self, unpacked: &Path, engine: Engine, version: &Version) -> Result<Installed, Error> {
         let of_engine = self.first(|place| place.join(engine.as_str()));
         let place = of_engine.join(version.to_string());
         // Remove any leftover directory that lacks its binary.
@@ -198,7 +200,7 @@ impl Toolchain {
     /// unaffected.
     pub async fn uninstall(&self, engine: Engine, version: &Version) -> Result<bool, Error> {
         let mut found = false;
-        for place in &self.places {
+        for place in &self.directories {
             let installed = place.join(engine.as_str()).join(version.to_string());
             if !installed.exists() {
                 continue;
@@ -206,7 +208,7 @@ impl Toolchain {
             let incoming = place.join(INCOMING);
             fs::create_dir_all(&incoming).map_err(Error::file("create", &incoming))?;
             let name = format!("{engine}-{version}");
-            let _turn = turn(&incoming.join(format!("{name}.lock")), || {}).await?;
+            let _turn = acquire_lock(&incoming.join(format!("{name}.lock")), || {}).await?;
             let outgoing = staging(place, engine, version);
             remove_directory(&outgoing)?;
             // Rename first, so that a partially removed version is never visible.
@@ -221,7 +223,7 @@ impl Toolchain {
     }
 
     fn first(&self, path: impl Fn(&Path) -> PathBuf) -> PathBuf {
-        self.places.first().map(|place| path(place)).unwrap_or_default()
+        self.directories.first().map(|place| path(place)).unwrap_or_default()
     }
 }
 
@@ -280,7 +282,7 @@ async fn key(client: &Client, publisher: &Publisher) -> Result<PublicKey, Error>
 }
 
 /// Acquires an exclusive file lock, which is held until the file is dropped.
-async fn turn(path: &Path, waits: impl Fn()) -> Result<File, Error> {
+async fn acquire_lock(path: &Path, waits: impl Fn()) -> Result<File, Error> {
     let file = File::create(path).map_err(Error::file("write", path))?;
     let mut told = false;
     loop {
@@ -292,7 +294,7 @@ async fn turn(path: &Path, waits: impl Fn()) -> Result<File, Error> {
         if !std::mem::replace(&mut told, true) {
             waits();
         }
-        tokio::time::sleep(TURN).await;
+        tokio::time::sleep(LOCK_POLL_INTERVAL).await;
     }
 }
 

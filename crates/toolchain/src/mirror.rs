@@ -49,7 +49,7 @@ pub struct Mirror {
 struct Shared {
     files: BTreeMap<String, Vec<u8>>,
     faults: Mutex<Faults>,
-    asked: Mutex<Vec<String>>,
+    requests: Mutex<Vec<String>>,
 }
 
 impl Releases {
@@ -99,7 +99,7 @@ impl Releases {
 
     /// Applies `spoil` to each file whose name ends with `ending`.
     #[must_use]
-    pub fn spoilt(mut self, ending: &str, spoil: impl Fn(&mut Vec<u8>)) -> Self {
+    pub fn corrupted(mut self, ending: &str, spoil: impl Fn(&mut Vec<u8>)) -> Self {
         self.files.iter_mut().filter(|(name, _)| name.ends_with(ending)).for_each(|(_, file)| spoil(file));
         self
     }
@@ -116,12 +116,12 @@ impl Mirror {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let address = listener.local_addr()?;
         let shared =
-            Arc::new(Shared { files: releases.files, faults: Mutex::default(), asked: Mutex::default() });
+            Arc::new(Shared { files: releases.files, faults: Mutex::default(), requests: Mutex::default() });
         let serving = Arc::downgrade(&shared);
         std::thread::spawn(move || {
             for connection in listener.incoming().flatten() {
                 let Some(shared) = serving.upgrade() else { return };
-                std::thread::spawn(move || answer(&connection, &shared));
+                std::thread::spawn(move || handle_request(&connection, &shared));
             }
         });
         Ok(Self { address, shared })
@@ -138,8 +138,8 @@ impl Mirror {
     }
 
     /// Returns the requested paths, each followed by its range, if any.
-    pub fn asked(&self) -> Vec<String> {
-        self.shared.asked.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub fn requests(&self) -> Vec<String> {
+        self.shared.requests.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
@@ -147,12 +147,12 @@ impl Drop for Mirror {
     fn drop(&mut self) {
         // Drop the shared state, and connect once to wake the accept loop so that it exits.
         self.shared =
-            Arc::new(Shared { files: BTreeMap::new(), faults: Mutex::default(), asked: Mutex::default() });
+            Arc::new(Shared { files: BTreeMap::new(), faults: Mutex::default(), requests: Mutex::default() });
         let _ = TcpStream::connect(self.address);
     }
 }
 
-fn answer(connection: &TcpStream, shared: &Shared) -> io::Result<()> {
+fn handle_request(connection: &TcpStream, shared: &Shared) -> io::Result<()> {
     let mut lines = BufReader::new(connection).lines();
     let request = lines.next().ok_or(io::ErrorKind::UnexpectedEof)??;
     let path = request.split(' ').nth(1).unwrap_or_default().to_owned();
@@ -166,7 +166,7 @@ fn answer(connection: &TcpStream, shared: &Shared) -> io::Result<()> {
             begin.or_else(|| line.strip_prefix("range: bytes=")?.strip_suffix('-')?.parse::<usize>().ok());
     }
     let range = begin.map(|begin| format!(" {begin}-")).unwrap_or_default();
-    shared.asked.lock().unwrap_or_else(PoisonError::into_inner).push(format!("{path}{range}"));
+    shared.requests.lock().unwrap_or_else(PoisonError::into_inner).push(format!("{path}{range}"));
     let (mut cut, mut no_ranges) = (None, false);
     if path.ends_with(".zip") {
         let mut faults = shared.faults.lock().unwrap_or_else(PoisonError::into_inner);

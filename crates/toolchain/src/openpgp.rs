@@ -35,7 +35,7 @@ pub struct PublicKey {
 
 /// Why a key or a signature is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum VerifyError {
     /// The data is malformed.
     #[error("it is damaged, or not OpenPGP")]
     Damaged,
@@ -54,25 +54,27 @@ impl PublicKey {
     /// Parses a binary or ASCII-armored public key.
     ///
     /// # Errors
-    /// [`Refused`] if the key is malformed, unsupported or revoked.
-    pub fn read(text: &[u8]) -> Result<Self, Refused> {
+    /// [`VerifyError`] if the key is malformed, unsupported or revoked.
+    pub fn read(text: &[u8]) -> Result<Self, VerifyError> {
         let bytes = without_armour(text)?;
         let mut packets = Packets(&bytes);
-        let (KEY, primary) = packets.next().ok_or(Refused::Damaged)?? else { return Err(Refused::Damaged) };
+        let (KEY, primary) = packets.next().ok_or(VerifyError::Damaged)?? else {
+            return Err(VerifyError::Damaged);
+        };
         let primary = Rsa::read(primary)?;
         let mut signers = vec![primary.clone()];
         let mut subkey = None;
         for packet in packets {
             match packet? {
                 // A second primary key would be trusted under the first one's fingerprint.
-                (KEY, _) => return Err(Refused::Unsupported),
+                (KEY, _) => return Err(VerifyError::Unsupported),
                 (SUBKEY, body) => subkey = Rsa::read(body).ok(),
                 (SIGNATURE, body) => {
                     // Skip unsupported signatures, such as third-party certifications.
                     let Ok(signature) = Signature::read(body) else { continue };
                     let revokes = signature.kind == KEY_REVOCATION;
                     if revokes && primary.has_signed(&signature, &primary.as_hashed()).is_ok() {
-                        return Err(Refused::Revoked);
+                        return Err(VerifyError::Revoked);
                     }
                     let Some(key) = &subkey else { continue };
                     let bound = [primary.as_hashed(), key.as_hashed()].concat();
@@ -84,7 +86,7 @@ impl PublicKey {
                     if signature.kind == SUBKEY_REVOCATION {
                         signers.retain(|signer| signer.body != key.body);
                         subkey = None;
-                    } else if signature.lets_sign() {
+                    } else if signature.allows_signing() {
                         signers.push(key.clone());
                     }
                 }
@@ -106,16 +108,16 @@ impl PublicKey {
     /// Verifies that `signatures` includes this key's signature of `content`.
     ///
     /// # Errors
-    /// [`Refused`] if no signature is valid.
-    pub fn verify(&self, content: &[u8], signatures: &[u8]) -> Result<(), Refused> {
+    /// [`VerifyError`] if no signature is valid.
+    pub fn verify(&self, content: &[u8], signatures: &[u8]) -> Result<(), VerifyError> {
         let bytes = without_armour(signatures)?;
-        let mut refused = Refused::Damaged;
+        let mut refused = VerifyError::Damaged;
         for packet in Packets(&bytes) {
-            let (SIGNATURE, body) = packet? else { return Err(Refused::Damaged) };
+            let (SIGNATURE, body) = packet? else { return Err(VerifyError::Damaged) };
             let signature = match Signature::read(body) {
-                Ok(signature) if signature.kind == OF_A_FILE => signature,
+                Ok(signature) if signature.kind == BINARY_DOCUMENT => signature,
                 Ok(_) => {
-                    refused = Refused::Unsupported;
+                    refused = VerifyError::Unsupported;
                     continue;
                 }
                 Err(why) => {
@@ -126,7 +128,7 @@ impl PublicKey {
             if self.signers.iter().any(|signer| signer.has_signed(&signature, content).is_ok()) {
                 return Ok(());
             }
-            refused = Refused::NotSigned;
+            refused = VerifyError::NotSigned;
         }
         Err(refused)
     }
@@ -137,7 +139,7 @@ const SIGNATURE: u8 = 2;
 const KEY: u8 = 6;
 const SUBKEY: u8 = 14;
 // Signature types.
-const OF_A_FILE: u8 = 0x00;
+const BINARY_DOCUMENT: u8 = 0x00;
 const SUBKEY_BINDING: u8 = 0x18;
 const KEY_REVOCATION: u8 = 0x20;
 const SUBKEY_REVOCATION: u8 = 0x28;
@@ -156,12 +158,12 @@ struct Rsa {
 }
 
 impl Rsa {
-    fn read(body: &[u8]) -> Result<Self, Refused> {
+    fn read(body: &[u8]) -> Result<Self, VerifyError> {
         let mut rest = body;
         // Skip the four-byte creation time.
-        let [version, _, _, _, _, algorithm] = *take(&mut rest, 6)? else { return Err(Refused::Damaged) };
+        let [version, _, _, _, _, algorithm] = *take(&mut rest, 6)? else { return Err(VerifyError::Damaged) };
         if version != 4 || !RSA.contains(&algorithm) {
-            return Err(Refused::Unsupported);
+            return Err(VerifyError::Unsupported);
         }
         let (modulus, exponent) = (number(&mut rest)?.to_vec(), number(&mut rest)?.to_vec());
         Ok(Self { body: body.to_vec(), modulus, exponent })
@@ -174,20 +176,20 @@ impl Rsa {
         [&[0x99], length.to_be_bytes().as_slice(), &self.body].concat()
     }
 
-    fn has_signed(&self, signature: &Signature<'_>, content: &[u8]) -> Result<(), Refused> {
+    fn has_signed(&self, signature: &Signature<'_>, content: &[u8]) -> Result<(), VerifyError> {
         let parameters = match signature.digest {
             8 => &RSA_PKCS1_2048_8192_SHA256,
             9 => &RSA_PKCS1_2048_8192_SHA384,
             10 => &RSA_PKCS1_2048_8192_SHA512,
-            _ => return Err(Refused::Unsupported),
+            _ => return Err(VerifyError::Unsupported),
         };
-        let length = u32::try_from(signature.hashed.len()).map_err(|_| Refused::Damaged)?;
+        let length = u32::try_from(signature.hashed.len()).map_err(|_| VerifyError::Damaged)?;
         let signed = [content, signature.hashed, &[4, 0xff], &length.to_be_bytes()].concat();
         // Pad to the modulus length, because OpenPGP strips leading zeros.
-        let missing = self.modulus.len().checked_sub(signature.number.len()).ok_or(Refused::NotSigned)?;
+        let missing = self.modulus.len().checked_sub(signature.number.len()).ok_or(VerifyError::NotSigned)?;
         let number = [vec![0; missing].as_slice(), signature.number].concat();
         let key = RsaPublicKeyComponents { n: &self.modulus, e: &self.exponent };
-        key.verify(parameters, &signed, &number).map_err(|_| Refused::NotSigned)
+        key.verify(parameters, &signed, &number).map_err(|_| VerifyError::NotSigned)
     }
 }
 
@@ -201,11 +203,13 @@ struct Signature<'a> {
 }
 
 impl<'a> Signature<'a> {
-    fn read(body: &'a [u8]) -> Result<Self, Refused> {
+    fn read(body: &'a [u8]) -> Result<Self, VerifyError> {
         let mut rest = body;
-        let [version, kind, algorithm, digest] = *take(&mut rest, 4)? else { return Err(Refused::Damaged) };
+        let [version, kind, algorithm, digest] = *take(&mut rest, 4)? else {
+            return Err(VerifyError::Damaged);
+        };
         if version != 4 || !RSA.contains(&algorithm) {
-            return Err(Refused::Unsupported);
+            return Err(VerifyError::Unsupported);
         }
         let subpackets = sized(&mut rest)?;
         let hashed = &body[..6 + subpackets.len()];
@@ -216,7 +220,7 @@ impl<'a> Signature<'a> {
     }
 
     /// Whether a binding signature allows the subkey to sign data.
-    fn lets_sign(&self) -> bool {
+    fn allows_signing(&self) -> bool {
         let mut rest = self.subpackets;
         while !rest.is_empty() {
             let Ok([kind, content @ ..]) = new_length(&mut rest).and_then(|length| take(&mut rest, length))
@@ -235,7 +239,7 @@ impl<'a> Signature<'a> {
 struct Packets<'a>(&'a [u8]);
 
 impl<'a> Iterator for Packets<'a> {
-    type Item = Result<(u8, &'a [u8]), Refused>;
+    type Item = Result<(u8, &'a [u8]), VerifyError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         let (&head, rest) = self.0.split_first()?;
@@ -248,7 +252,7 @@ impl<'a> Iterator for Packets<'a> {
     }
 }
 
-fn packet<'a>(head: u8, rest: &mut &'a [u8]) -> Result<(u8, &'a [u8]), Refused> {
+fn packet<'a>(head: u8, rest: &mut &'a [u8]) -> Result<(u8, &'a [u8]), VerifyError> {
     let (kind, length) = match head {
         0xc0.. => (head & 0x3f, new_length(rest)?),
         0x80.. => {
@@ -257,40 +261,40 @@ fn packet<'a>(head: u8, rest: &mut &'a [u8]) -> Result<(u8, &'a [u8]), Refused> 
                 1 => 2,
                 2 => 4,
                 // Indeterminate length.
-                _ => return Err(Refused::Unsupported),
+                _ => return Err(VerifyError::Unsupported),
             };
             ((head >> 2) & 0xf, big_endian(take(rest, bytes)?))
         }
-        _ => return Err(Refused::Damaged),
+        _ => return Err(VerifyError::Damaged),
     };
     Ok((kind, take(rest, length)?))
 }
 
 /// Reads a new-format packet length or a subpacket length.
-fn new_length(rest: &mut &[u8]) -> Result<usize, Refused> {
+fn new_length(rest: &mut &[u8]) -> Result<usize, VerifyError> {
     match big_endian(take(rest, 1)?) {
         short @ 0..192 => Ok(short),
         first @ 192..224 => Ok(((first - 192) << 8) + big_endian(take(rest, 1)?) + 192),
         255 => Ok(big_endian(take(rest, 4)?)),
         // Partial body length.
-        _ => Err(Refused::Unsupported),
+        _ => Err(VerifyError::Unsupported),
     }
 }
 
 /// Reads a multiprecision integer: a bit count, then the value.
-fn number<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Refused> {
+fn number<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], VerifyError> {
     let bits = big_endian(take(rest, 2)?);
     take(rest, bits.div_ceil(8))
 }
 
 /// Reads a field with a two-byte length prefix.
-fn sized<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Refused> {
+fn sized<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], VerifyError> {
     let length = big_endian(take(rest, 2)?);
     take(rest, length)
 }
 
-fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], Refused> {
-    let (taken, left) = rest.split_at_checked(length).ok_or(Refused::Damaged)?;
+fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], VerifyError> {
+    let (taken, left) = rest.split_at_checked(length).ok_or(VerifyError::Damaged)?;
     *rest = left;
     Ok(taken)
 }
@@ -301,17 +305,17 @@ fn big_endian(bytes: &[u8]) -> usize {
 }
 
 /// Decodes ASCII armor, if present. The armor's CRC is ignored, because the signature makes it redundant.
-fn without_armour(text: &[u8]) -> Result<Vec<u8>, Refused> {
+fn without_armour(text: &[u8]) -> Result<Vec<u8>, VerifyError> {
     if text.first().is_some_and(|head| head & 0x80 != 0) {
         return Ok(text.to_vec());
     }
-    let text = str::from_utf8(text).map_err(|_| Refused::Damaged)?;
+    let text = str::from_utf8(text).map_err(|_| VerifyError::Damaged)?;
     let mut lines = text.lines().map(str::trim).skip_while(|line| !line.starts_with("-----BEGIN PGP "));
-    lines.next().ok_or(Refused::Damaged)?;
+    lines.next().ok_or(VerifyError::Damaged)?;
     // Skip the armor headers, which end at an empty line.
     let lines = lines.skip_while(|line| !line.is_empty()).skip(1);
     let content: String = lines.take_while(|line| !line.starts_with(['=', '-'])).collect();
-    BASE64_STANDARD.decode(content).map_err(|_| Refused::Damaged)
+    BASE64_STANDARD.decode(content).map_err(|_| VerifyError::Damaged)
 }
 
 #[cfg(test)]
@@ -325,7 +329,7 @@ mod tests {
     // GnuPG fixtures: a key, a signing subkey, and a signature from each (tests/openpgp/README.md).
     const KEY: &[u8] = include_bytes!("../tests/openpgp/key.asc");
     const REVOKED: &[u8] = include_bytes!("../tests/openpgp/revoked.asc");
-    const STRANGER: &[u8] = include_bytes!("../tests/openpgp/stranger.asc");
+    const UNRELATED_KEY: &[u8] = include_bytes!("../tests/openpgp/stranger.asc");
     const SIGNED: &[u8] = include_bytes!("../tests/openpgp/SHA256SUMS");
     const BY_KEY: &[u8] = include_bytes!("../tests/openpgp/by-key.sig");
     const BY_SUBKEY: &[u8] = include_bytes!("../tests/openpgp/by-subkey.asc");
@@ -333,22 +337,22 @@ mod tests {
 
     #[test]
     fn signature_requires_matching_file_and_key() {
-        let (key, stranger) = (PublicKey::read(KEY).unwrap(), PublicKey::read(STRANGER).unwrap());
+        let (key, stranger) = (PublicKey::read(KEY).unwrap(), PublicKey::read(UNRELATED_KEY).unwrap());
         for signature in [BY_KEY, BY_SUBKEY] {
             assert_eq!(key.verify(SIGNED, signature), Ok(()));
-            assert_eq!(stranger.verify(SIGNED, signature), Err(Refused::NotSigned));
-            assert_eq!(key.verify(b"else", signature), Err(Refused::NotSigned));
+            assert_eq!(stranger.verify(SIGNED, signature), Err(VerifyError::NotSigned));
+            assert_eq!(key.verify(b"else", signature), Err(VerifyError::NotSigned));
         }
-        assert_eq!(key.verify(SIGNED, WITH_SHA1), Err(Refused::NotSigned));
-        assert_eq!(key.verify(SIGNED, b""), Err(Refused::Damaged));
-        assert_eq!(key.verify(SIGNED, KEY), Err(Refused::Damaged));
-        assert_eq!(PublicKey::read(REVOKED).unwrap_err(), Refused::Revoked);
+        assert_eq!(key.verify(SIGNED, WITH_SHA1), Err(VerifyError::NotSigned));
+        assert_eq!(key.verify(SIGNED, b""), Err(VerifyError::Damaged));
+        assert_eq!(key.verify(SIGNED, KEY), Err(VerifyError::Damaged));
+        assert_eq!(PublicKey::read(REVOKED).unwrap_err(), VerifyError::Revoked);
     }
 
     #[test]
     fn unbound_subkey_is_rejected() {
         // Append the real key's subkey to an unrelated primary key.
-        let (key, mut forged) = (without_armour(KEY).unwrap(), without_armour(STRANGER).unwrap());
+        let (key, mut forged) = (without_armour(KEY).unwrap(), without_armour(UNRELATED_KEY).unwrap());
         let mut packets = Packets(&key);
         let before = loop {
             let left = packets.0.len();
@@ -359,7 +363,7 @@ mod tests {
         forged.extend_from_slice(&key[key.len() - before..]);
         let forged = PublicKey::read(&forged).unwrap();
         assert_eq!(forged.signers.len(), 1);
-        assert_eq!(forged.verify(SIGNED, BY_SUBKEY), Err(Refused::NotSigned));
+        assert_eq!(forged.verify(SIGNED, BY_SUBKEY), Err(VerifyError::NotSigned));
     }
 
     proptest! {

@@ -43,7 +43,7 @@ impl Publisher {
     /// # Errors
     /// [`Error::BadKey`] if the key is invalid.
     pub fn new(engine: Engine, mirror: Option<&Url>, key: Option<&[u8]>) -> Result<Self, Error> {
-        let (index, files, published) = match (engine, mirror.map(below)) {
+        let (index, files, published) = match (engine, mirror.map(with_trailing_slash)) {
             (Engine::Terraform, None) => {
                 let files = known("https://releases.hashicorp.com/terraform/");
                 (join(&files, "index.json"), files, None)
@@ -104,11 +104,11 @@ impl Publisher {
     /// Parses the release index, skipping invalid versions.
     pub(crate) fn releases(&self, index: &[u8]) -> Result<Vec<Version>, serde_json::Error> {
         #[derive(Deserialize)]
-        struct OfTerraform {
+        struct TerraformIndex {
             versions: HashMap<String, IgnoredAny>,
         }
         #[derive(Deserialize)]
-        struct OfTofu {
+        struct TofuIndex {
             versions: Vec<Release>,
         }
         #[derive(Deserialize)]
@@ -116,8 +116,10 @@ impl Publisher {
             id: String,
         }
         let names: Vec<String> = match self.engine {
-            Engine::Terraform => serde_json::from_slice::<OfTerraform>(index)?.versions.into_keys().collect(),
-            Engine::Tofu => serde_json::from_slice::<OfTofu>(index)?
+            Engine::Terraform => {
+                serde_json::from_slice::<TerraformIndex>(index)?.versions.into_keys().collect()
+            }
+            Engine::Tofu => serde_json::from_slice::<TofuIndex>(index)?
                 .versions
                 .into_iter()
                 .map(|release| release.id)
@@ -147,7 +149,7 @@ pub fn sum_of<'s>(sums: &'s str, name: &str) -> Option<&'s str> {
 }
 
 /// Adds a trailing slash, so that joined paths are nested under the URL.
-fn below(mirror: &Url) -> Url {
+fn with_trailing_slash(mirror: &Url) -> Url {
     let mut mirror = mirror.clone();
     if !mirror.path().ends_with('/') {
         mirror.set_path(&format!("{}/", mirror.path()));

@@ -21,12 +21,12 @@ fn release(engine: Engine) -> Releases {
     Releases::of(engine).unwrap().with(&version("1.11.4"), &content).unwrap()
 }
 
-struct Place {
+struct Fixture {
     directory: TempDir,
     toolchain: Toolchain,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
         let toolchain = Toolchain::new(directory.path().join("toolchain"), []);
@@ -65,7 +65,7 @@ fn publisher(engine: Engine, mirror: &Mirror) -> Publisher {
 #[tokio::test]
 async fn installed_binary_runs_and_is_listed() {
     for engine in Engine::ALL {
-        let (place, mirror) = (Place::new(), Mirror::start(release(engine)).unwrap());
+        let (place, mirror) = (Fixture::new(), Mirror::start(release(engine)).unwrap());
         let installed = place.install(engine, &mirror).await.unwrap();
         let said = std::process::Command::new(&installed.program).output().unwrap();
         assert_eq!(said.stdout, b"hello\n");
@@ -75,9 +75,9 @@ async fn installed_binary_runs_and_is_listed() {
             ["LICENSE.txt", engine.as_str()].map(|file| format!("{engine}/1.11.4/{file}"))
         );
         // A second install sends no requests.
-        let asked = mirror.asked().len();
+        let asked = mirror.requests().len();
         assert_eq!(place.install(engine, &mirror).await.unwrap(), installed);
-        assert_eq!(mirror.asked().len(), asked);
+        assert_eq!(mirror.requests().len(), asked);
         assert!(place.toolchain.uninstall(engine, &installed.version).await.unwrap());
         assert!(!place.toolchain.uninstall(engine, &installed.version).await.unwrap());
         assert_eq!((place.files(), place.toolchain.installed()), (vec![], vec![]));
@@ -88,23 +88,27 @@ async fn installed_binary_runs_and_is_listed() {
 async fn unverified_releases_are_rejected() {
     let flip = |file: &mut Vec<u8>| file[200] ^= 1;
     let table: [(&str, Releases, &str); 4] = [
-        ("another archive", release(Engine::Terraform).spoilt(".zip", |file| file.push(0)), "its SHA-256 is"),
+        (
+            "another archive",
+            release(Engine::Terraform).corrupted(".zip", |file| file.push(0)),
+            "its SHA-256 is",
+        ),
         (
             "other sums",
-            release(Engine::Terraform).spoilt("SUMS", |sums| sums.push(b'\n')),
+            release(Engine::Terraform).corrupted("SUMS", |sums| sums.push(b'\n')),
             "is not signed by",
         ),
-        ("another signature", release(Engine::Terraform).spoilt(".sig", flip), "is not signed by"),
-        ("no signature", release(Engine::Terraform).spoilt(".sig", Vec::clear), "is not signed by"),
+        ("another signature", release(Engine::Terraform).corrupted(".sig", flip), "is not signed by"),
+        ("no signature", release(Engine::Terraform).corrupted(".sig", Vec::clear), "is not signed by"),
     ];
     for (what, releases, why) in table {
-        let (place, mirror) = (Place::new(), Mirror::start(releases).unwrap());
+        let (place, mirror) = (Fixture::new(), Mirror::start(releases).unwrap());
         let error = place.install(Engine::Terraform, &mirror).await.unwrap_err().to_string();
         assert!(error.contains(why), "{what}: {error}");
         assert_eq!(place.files(), [""; 0], "{what}");
     }
     // A valid signature, but not HashiCorp's.
-    let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
+    let (place, mirror) = (Fixture::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     let publisher = Publisher::new(Engine::Terraform, Some(&mirror.url().unwrap()), None).unwrap();
     let error =
         place.toolchain.install(&publisher, &version("1.11.4"), &|_| {}).await.unwrap_err().to_string();
@@ -113,13 +117,13 @@ async fn unverified_releases_are_rejected() {
 
 #[tokio::test]
 async fn interrupted_download_resumes() {
-    let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
+    let (place, mirror) = (Fixture::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     mirror.fail(Faults { cut_after: Some(100), no_ranges: false });
     place.install(Engine::Terraform, &mirror).await.unwrap();
-    let archives: Vec<_> = mirror.asked().into_iter().filter(|path| path.contains(".zip")).collect();
+    let archives: Vec<_> = mirror.requests().into_iter().filter(|path| path.contains(".zip")).collect();
     assert!(archives.len() == 2 && archives[1].ends_with(".zip 100-"), "{archives:?}");
     // Without range support, the download restarts.
-    let place = Place::new();
+    let place = Fixture::new();
     mirror.fail(Faults { cut_after: Some(100), no_ranges: true });
     place.install(Engine::Terraform, &mirror).await.unwrap();
 }
@@ -128,9 +132,9 @@ async fn interrupted_download_resumes() {
 async fn install_recovers_from_leftover_files() {
     let mirror = Mirror::start(release(Engine::Terraform)).unwrap();
     for left in [b"PK\x03\x04".as_slice(), b"something else", &[0; 100_000]] {
-        let place = Place::new();
-        let incoming = place.toolchain.places()[0].join("incoming");
-        let partial = place.toolchain.places()[0].join("terraform/.partial-1.11.4");
+        let place = Fixture::new();
+        let incoming = place.toolchain.directories()[0].join("incoming");
+        let partial = place.toolchain.directories()[0].join("terraform/.partial-1.11.4");
         [&incoming, &partial].map(std::fs::create_dir_all).into_iter().for_each(Result::unwrap);
         std::fs::write(partial.join("terraform"), "half").unwrap();
         std::fs::write(incoming.join("terraform-1.11.4.zip"), left).unwrap();
@@ -143,7 +147,7 @@ async fn install_recovers_from_leftover_files() {
 
 #[tokio::test]
 async fn concurrent_installs_share_one_download() {
-    let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
+    let (place, mirror) = (Fixture::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     let waited = Mutex::new(0);
     let publisher = publisher(Engine::Terraform, &mirror);
     let install = async || {
@@ -153,7 +157,7 @@ async fn concurrent_installs_share_one_download() {
     };
     let (one, other, third) = tokio::join!(install(), install(), install());
     assert!(one == other && other == third);
-    assert_eq!(mirror.asked().iter().filter(|path| path.contains(".zip")).count(), 1);
+    assert_eq!(mirror.requests().iter().filter(|path| path.contains(".zip")).count(), 1);
     assert_eq!(*waited.lock().unwrap(), 2);
 }
 
@@ -168,7 +172,7 @@ async fn malicious_archive_leaves_no_files() {
     ];
     for (why, content) in hostile {
         let releases = Releases::of(Engine::Terraform).unwrap().with(&version("1.11.4"), content).unwrap();
-        let (place, mirror) = (Place::new(), Mirror::start(releases).unwrap());
+        let (place, mirror) = (Fixture::new(), Mirror::start(releases).unwrap());
         let error = place.install(Engine::Terraform, &mirror).await.unwrap_err().to_string();
         // `terraform/` does not match the name `terraform`.
         assert!(error.contains(why) || error.contains("there is no"), "{error}");
@@ -202,10 +206,11 @@ async fn constraint_finds_newest_release() {
 #[tokio::test]
 async fn accepts_signature_named_after_key() {
     let signature = std::cell::RefCell::new(Vec::new());
-    let mut releases = release(Engine::Terraform).spoilt(".sig", |file| signature.borrow_mut().append(file));
+    let mut releases =
+        release(Engine::Terraform).corrupted(".sig", |file| signature.borrow_mut().append(file));
     let key = toolchain::PublicKey::read(toolchain::mirror::public_key().unwrap().as_bytes()).unwrap();
     let name = format!("terraform_1.11.4_SHA256SUMS.{}.sig", &key.fingerprint().to_string()[32..]);
     releases.put(&version("1.11.4"), &name, signature.take());
-    let installed = Place::new().install(Engine::Terraform, &Mirror::start(releases).unwrap()).await;
+    let installed = Fixture::new().install(Engine::Terraform, &Mirror::start(releases).unwrap()).await;
     assert_eq!(installed.err().map(|error| error.to_string()), None);
 }

@@ -123,7 +123,7 @@ impl Scope {
 }
 
 impl Trigger {
-    fn shown(&self) -> String {
+    fn display_path(&self) -> String {
         match &self.scope {
             Scope::Matches(wildcard) => contents_prefix(&self.path) + wildcard.as_str(),
             _ if self.path.is_empty() => ".".to_owned(),
@@ -275,7 +275,7 @@ impl<'r> Triggers<'r> {
                 .find_map(|trigger| Some((changes.touching(trigger).find(counts)?, trigger)))?;
             let chain = std::iter::successors(Some(first), |trigger| self.paths.get(trigger.from?));
             let steps: Vec<String> =
-                chain.map(|step| format!("{} is {}", step.shown(), step.reason)).collect();
+                chain.map(|step| format!("{} is {}", step.display_path(), step.reason)).collect();
             Some(format!("{changed} changed; {}", steps.join("; ")))
         };
         let by_pattern = || {
@@ -303,7 +303,7 @@ impl<'r> Triggers<'r> {
     /// Each trigger path with its reason.
     pub fn describe(&self) -> impl Iterator<Item = (String, String)> {
         let unknown = self.unknown.iter().map(|why| ("**".to_owned(), why.clone()));
-        let paths = self.paths.iter().map(|trigger| (trigger.shown(), trigger.reason.clone()));
+        let paths = self.paths.iter().map(|trigger| (trigger.display_path(), trigger.reason.clone()));
         let patterns = self.patterns.as_slice().iter().map(|pattern| {
             let kind = if is_exclusion(pattern) { "exclusion" } else { "pattern" };
             (pattern.clone(), format!("a configured {kind}"))

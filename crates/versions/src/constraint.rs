@@ -32,12 +32,12 @@ enum Operator {
     Below,
     AtMost,
     /// `~>`
-    About,
+    Pessimistic,
 }
 
 /// Operator tokens, with longer tokens before their prefixes.
 const OPERATORS: [(&str, Operator); 7] = [
-    ("~>", Operator::About),
+    ("~>", Operator::Pessimistic),
     ("!=", Operator::Not),
     (">=", Operator::AtLeast),
     ("<=", Operator::AtMost),
@@ -89,7 +89,7 @@ impl Part {
             Operator::AtLeast => comparable && order.is_ge(),
             Operator::Below => comparable && order.is_lt(),
             Operator::AtMost => comparable && order.is_le(),
-            Operator::About => {
+            Operator::Pessimistic => {
                 let fixed = self.written - 1;
                 comparable && order.is_ge() && numbers(version)[..fixed] == numbers(wanted)[..fixed]
             }

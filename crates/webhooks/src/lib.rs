@@ -1,13 +1,13 @@
 //! Sends signed outgoing webhooks.
 //!
 //! # Invariants
-//! * A request times out after [`TIME`], and at most [`MOST`] bytes of the response are read.
+//! * A request times out after [`REQUEST_TIMEOUT`], and at most [`MAX_RESPONSE_BYTES`] bytes of the response are read.
 //! * Bodies are signed with a shared secret, as in Terraform Enterprise, so that receivers can authenticate them.
 //! * Redirects are not followed, so a body goes only to the configured URL.
-//! * [`Reach`] prevents server-side request forgery against loopback and cloud metadata addresses.
+//! * [`EgressPolicy`] prevents server-side request forgery against loopback and cloud metadata addresses.
 //!
 //! # Failure modes
-//! A connection failure or non-2xx response yields an unsuccessful [`Answer`]. The caller decides whether to retry.
+//! A connection failure or non-2xx response yields an unsuccessful [`DeliveryResult`]. The caller decides whether to retry.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,19 +21,19 @@ use serde::{Deserialize, Serialize};
 use sha2::Sha512;
 use url::{Host, Url};
 
-mod reach;
+mod egress;
 
-use reach::OUT_OF_REACH;
-pub use reach::Reach;
+use egress::BLOCKED_ADDRESS;
+pub use egress::EgressPolicy;
 
 /// The timeout for a whole request.
-pub const TIME: Duration = Duration::from_secs(10);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of response body bytes to read and store.
-pub const MOST: usize = 4096;
+pub const MAX_RESPONSE_BYTES: usize = 4096;
 
 /// The maximum number of response headers to store.
-const HEADERS: usize = 40;
+const MAX_RESPONSE_HEADERS: usize = 40;
 
 /// The header with the signature of a notification.
 pub const NOTIFICATION_SIGNATURE: &str = "X-TFE-Notification-Signature";
@@ -41,7 +41,7 @@ pub const NOTIFICATION_SIGNATURE: &str = "X-TFE-Notification-Signature";
 /// The result of a delivery. It omits the URL, because webhook URLs such as Slack's are secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Answer {
+pub struct DeliveryResult {
     /// The start of the response body, or the error if there was no response.
     pub body: String,
     /// The HTTP status; `None` if there was no response.
@@ -55,9 +55,9 @@ pub struct Answer {
 }
 
 /// The longest `Retry-After` delay that is honored.
-const LONGEST_PAUSE: SignedDuration = SignedDuration::from_hours(1);
+const MAX_RETRY_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
-impl Answer {
+impl DeliveryResult {
     /// Returns the earliest time to retry a failed delivery, from its `Retry-After` header.
     pub fn retry_at(&self) -> Option<Timestamp> {
         let value = self.headers.get("retry-after").filter(|_| !self.successful)?.first()?.trim();
@@ -65,7 +65,7 @@ impl Answer {
             Ok(seconds) => SignedDuration::from_secs(seconds.try_into().unwrap_or(i64::MAX)),
             Err(_) => DateTimeParser::new().parse_timestamp(value).ok()?.duration_since(self.sent_at),
         };
-        self.sent_at.checked_add(pause.clamp(SignedDuration::ZERO, LONGEST_PAUSE)).ok()
+        self.sent_at.checked_add(pause.clamp(SignedDuration::ZERO, MAX_RETRY_AFTER)).ok()
     }
 }
 
@@ -74,14 +74,14 @@ impl Answer {
 pub struct Sender {
     /// The client, or its build error, which every request then reports.
     client: Result<reqwest::Client, String>,
-    reach: Reach,
+    reach: EgressPolicy,
 }
 
 impl Sender {
     /// Creates a sender restricted to the destinations that `reach` allows.
-    pub fn new(reach: Reach) -> Self {
+    pub fn new(reach: EgressPolicy) -> Self {
         let client = http_client::build(|builder| {
-            builder.redirect(Policy::none()).dns_resolver(Arc::new(reach)).timeout(TIME)
+            builder.redirect(Policy::none()).dns_resolver(Arc::new(reach)).timeout(REQUEST_TIMEOUT)
         });
         Self { client: client.map_err(|error| text::innermost(&error)), reach }
     }
@@ -103,8 +103,8 @@ impl Sender {
         document: String,
         signed: Option<(&'static str, &str)>,
         now: Timestamp,
-    ) -> Answer {
-        let answer = Answer {
+    ) -> DeliveryResult {
+        let answer = DeliveryResult {
             body: String::new(),
             code: None,
             headers: BTreeMap::new(),
@@ -117,41 +117,41 @@ impl Sender {
             Some(Host::Ipv6(ip)) => Some(ip.into()),
             Some(Host::Domain(_)) | None => None,
         };
-        if entered.is_some_and(|ip| !self.reach.has(ip)) {
-            return Answer { body: OUT_OF_REACH.to_owned(), ..answer };
+        if entered.is_some_and(|ip| !self.reach.allows(ip)) {
+            return DeliveryResult { body: BLOCKED_ADDRESS.to_owned(), ..answer };
         }
         let client = match &self.client {
             Ok(client) => client,
-            Err(why) => return Answer { body: why.clone(), ..answer },
+            Err(why) => return DeliveryResult { body: why.clone(), ..answer },
         };
         let mut request = client.post(url.clone()).header("Content-Type", "application/json");
         if let Some((header, secret)) = signed.filter(|(_, secret)| !secret.is_empty()) {
             request = request.header(header, signature(secret, document.as_bytes()));
         }
         match request.body(document).send().await {
-            Err(error) => Answer { body: text::innermost(&error.without_url()), ..answer },
+            Err(error) => DeliveryResult { body: text::innermost(&error.without_url()), ..answer },
             Ok(response) => read(response, answer).await,
         }
     }
 }
 
-async fn read(mut response: reqwest::Response, answer: Answer) -> Answer {
+async fn read(mut response: reqwest::Response, answer: DeliveryResult) -> DeliveryResult {
     let status = response.status();
     let mut headers = BTreeMap::<String, Vec<String>>::new();
-    for (name, value) in response.headers().iter().take(HEADERS) {
+    for (name, value) in response.headers().iter().take(MAX_RESPONSE_HEADERS) {
         let value = String::from_utf8_lossy(value.as_bytes()).chars().take(256).collect();
         headers.entry(name.to_string()).or_default().push(value);
     }
     let mut body = Vec::new();
     // A truncated body is not a failure, since the status was received.
     while let Ok(Some(piece)) = response.chunk().await {
-        let left = MOST - body.len();
+        let left = MAX_RESPONSE_BYTES - body.len();
         body.extend_from_slice(&piece[..piece.len().min(left)]);
-        if body.len() == MOST {
+        if body.len() == MAX_RESPONSE_BYTES {
             break;
         }
     }
-    Answer {
+    DeliveryResult {
         body: String::from_utf8_lossy(&body).into_owned(),
         code: Some(status.as_u16()),
         successful: status.is_success(),
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     /// Posts to a mock server that responds with `answer`. Returns the result and the raw request.
-    async fn ask(answer: &'static str, secret: &str) -> (Answer, String) {
+    async fn post_to_mock(answer: &'static str, secret: &str) -> (DeliveryResult, String) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/hook", listener.local_addr().unwrap());
         let served = tokio::spawn(async move {
@@ -179,7 +179,7 @@ mod tests {
             String::from_utf8_lossy(&request[..read]).into_owned()
         });
         let signed = Some((NOTIFICATION_SIGNATURE, secret));
-        let answer = Sender::new(Reach::ThisMachineToo)
+        let answer = Sender::new(EgressPolicy::AllowLoopback)
             .post(&url.parse().unwrap(), "{}".to_owned(), signed, Timestamp::UNIX_EPOCH)
             .await;
         (answer, served.await.unwrap())
@@ -187,12 +187,13 @@ mod tests {
 
     #[tokio::test]
     async fn signs_body_and_records_response() {
-        let (answer, request) = ask("HTTP/1.1 200 OK\r\ncontent-length: 2\r\nx-id: 7\r\n\r\nok", "key").await;
+        let (answer, request) =
+            post_to_mock("HTTP/1.1 200 OK\r\ncontent-length: 2\r\nx-id: 7\r\n\r\nok", "key").await;
         assert!(answer.successful && answer.code == Some(200) && answer.body == "ok", "{answer:?}");
         assert_eq!(answer.headers["x-id"], ["7"]);
         let signed = format!("x-tfe-notification-signature: {}", signature("key", b"{}"));
         assert!(request.to_lowercase().contains(&signed), "{request}");
-        let (_, unsigned) = ask("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", "").await;
+        let (_, unsigned) = post_to_mock("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", "").await;
         assert!(!unsigned.to_lowercase().contains("signature"), "{unsigned}");
     }
 
@@ -200,7 +201,7 @@ mod tests {
     fn retry_after_is_parsed_and_capped() {
         let pause = |value: &str, successful| {
             let headers = [("retry-after".to_owned(), vec![value.to_owned()])].into();
-            let answer = Answer {
+            let answer = DeliveryResult {
                 body: String::new(),
                 code: None,
                 headers,
@@ -221,11 +222,11 @@ mod tests {
         let refusal = "HTTP/1.1 500 Oops\r\ncontent-length: 4\r\n\r\nfull";
         let redirect = "HTTP/1.1 302 Found\r\nlocation: http://127.0.0.1:1/\r\ncontent-length: 0\r\n\r\n";
         for (answer, code) in [(refusal, 500), (redirect, 302)] {
-            let (answer, _) = ask(answer, "").await;
+            let (answer, _) = post_to_mock(answer, "").await;
             assert_eq!((answer.successful, answer.code), (false, Some(code)));
         }
         let nobody = "http://127.0.0.1:1/hook".parse().unwrap();
-        let sender = Sender::new(Reach::ThisMachineToo);
+        let sender = Sender::new(EgressPolicy::AllowLoopback);
         let answer = sender.post(&nobody, String::new(), None, Timestamp::UNIX_EPOCH).await;
         assert!(answer.code.is_none() && !answer.successful && !answer.body.is_empty(), "{answer:?}");
     }

@@ -200,16 +200,16 @@ impl JsonSchema for RunState {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        words(|state| state.as_str(), "The state of a run. Newer daemons may have more.")
+        state_enum_schema(|state| state.as_str(), "The state of a run. Newer daemons may have more.")
     }
 }
 
 fn run_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::run_status, "The status in the Terraform Enterprise API.")
+    state_enum_schema(status::run_status, "The status in the Terraform Enterprise API.")
 }
 
 /// Builds a string enum schema from the distinct values that `of` returns across all states.
-pub(crate) fn words(of: impl Fn(State) -> &'static str, description: &str) -> Schema {
+pub(crate) fn state_enum_schema(of: impl Fn(State) -> &'static str, description: &str) -> Schema {
     let mut words: Vec<_> = State::all().into_iter().map(of).collect();
     words.dedup();
     let mut seen = Vec::new();

@@ -4,7 +4,7 @@ use lifecycle::wire as status;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use crate::run::words;
+use crate::run::state_enum_schema;
 use crate::{Attributes, Relationship, Relationships, Resource, Text, Timestamps};
 
 /// The plan of a run.
@@ -185,9 +185,9 @@ pub struct ApplyRelationships {
 impl Relationships for ApplyRelationships {}
 
 fn plan_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::plan_status, "Its progress.")
+    state_enum_schema(status::plan_status, "Its progress.")
 }
 
 fn apply_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::apply_status, "Its progress.")
+    state_enum_schema(status::apply_status, "Its progress.")
 }

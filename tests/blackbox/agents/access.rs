@@ -7,7 +7,12 @@ use serde_json::{Value, json};
 use super::support::{Agent, POOL_TOKEN, gated, setup, with_workspace};
 use crate::support::{World, auto_apply, command, http, terraform, token};
 
-async fn ask(world: &World, [token, version, key]: [&str; 3], method: &str, path: &str) -> (u16, String) {
+async fn agent_request(
+    world: &World,
+    [token, version, key]: [&str; 3],
+    method: &str,
+    path: &str,
+) -> (u16, String) {
     let request = http()
         .build()
         .unwrap()
@@ -28,21 +33,25 @@ async fn agent_can_access_only_own_jobs() {
     let key = std::fs::read_to_string(agent.data_dir.join("agent.key")).unwrap();
     let (own, other) = ([POOL_TOKEN, VERSION, &key], [POOL_TOKEN, VERSION, &"0".repeat(64)]);
     let job = format!("job={}.apply.1", run.id);
-    let (status, grant) = ask(&world, own, "POST", &format!("start?{job}")).await;
+    let (status, grant) = agent_request(&world, own, "POST", &format!("start?{job}")).await;
     assert_eq!(status, 200);
     let grant: Value = serde_json::from_str(&grant).unwrap();
     let plan =
         format!("file?{job}&sha256={}", grant["spec"]["work"]["Apply"]["plan_digest"].as_str().unwrap());
-    assert_eq!(ask(&world, own, "GET", &plan).await.0, 200);
+    assert_eq!(agent_request(&world, own, "GET", &plan).await.0, 200);
     let paths = [("POST", "start"), ("PUT", "file"), ("PUT", "log"), ("POST", "end")]
         .map(|(method, name)| (method, format!("{name}?{job}")));
     for (method, path) in paths.into_iter().chain([("GET", plan)]) {
-        assert_eq!(ask(&world, other, method, &path).await.0, 409, "{path}");
-        assert_eq!(ask(&world, [&token("owner"), VERSION, &key], method, &path).await.0, 401, "{path}");
+        assert_eq!(agent_request(&world, other, method, &path).await.0, 409, "{path}");
+        assert_eq!(
+            agent_request(&world, [&token("owner"), VERSION, &key], method, &path).await.0,
+            401,
+            "{path}"
+        );
     }
     let stored_log = store::Digest::of(world.log(&run, Stage::Plan).await.as_bytes());
-    assert_eq!(ask(&world, own, "GET", &format!("file?{job}&sha256={stored_log}")).await.0, 409);
-    let (status, said) = ask(&world, [POOL_TOKEN, "0", &key], "POST", "poll").await;
+    assert_eq!(agent_request(&world, own, "GET", &format!("file?{job}&sha256={stored_log}")).await.0, 409);
+    let (status, said) = agent_request(&world, [POOL_TOKEN, "0", &key], "POST", "poll").await;
     assert!(status == 422 && said.contains("protocol version"), "{said}");
     let as_user = http().build().unwrap().get(format!("{}/api/v2/runs/{}", world.daemon().address, run.id));
     assert_eq!(as_user.bearer_auth(POOL_TOKEN).send().await.unwrap().status(), 401);
@@ -52,7 +61,7 @@ async fn agent_can_access_only_own_jobs() {
 
 #[tokio::test]
 async fn run_cannot_read_agent_credentials() {
-    if executor::Isolation::of_this_kernel() == executor::Isolation::None {
+    if executor::Isolation::detect() == executor::Isolation::None {
         return;
     }
     let world = with_workspace(terraform::SIMPLE).start();
@@ -74,7 +83,7 @@ async fn revoked_agent_reports_apply_with_new_token() {
     let setup = setup();
     let gate = setup.gate("apply");
     let world = setup.start();
-    let pool = world.makes("organizations/acme/agent-pools", json!({ "name": "edge" })).await;
+    let pool = world.create("organizations/acme/agent-pools", json!({ "name": "edge" })).await;
     let new_token = async || {
         let path = format!("agent-pools/{pool}/authentication-tokens");
         world
@@ -93,7 +102,7 @@ async fn revoked_agent_reports_apply_with_new_token() {
         )
     };
     let attributes = json!({ "name": "net", "execution-mode": "agent", "agent-pool-id": pool });
-    let workspace = world.makes("organizations/acme/workspaces", attributes).await;
+    let workspace = world.create("organizations/acme/workspaces", attributes).await;
     let of_other_pool = Agent::spawn(&world, "other", "other", &world.daemon().address, POOL_TOKEN);
     of_other_pool.logs("connected").await;
     let upload = json!({ "data": { "attributes": { "auto-queue-runs": false } } });
@@ -131,12 +140,12 @@ async fn workspace_can_use_only_allowed_pools() {
         world.api("owner", method, path, json!({ "data": data })).await
     };
     let pool = world
-        .makes("organizations/acme/agent-pools", json!({ "name": "edge", "organization-scoped": false }))
+        .create("organizations/acme/agent-pools", json!({ "name": "edge", "organization-scoped": false }))
         .await;
-    world.makes("organizations", json!({ "name": "other", "email": "other@example.com" })).await;
-    let foreign = world.makes("organizations/other/agent-pools", json!({ "name": "edge" })).await;
+    world.create("organizations", json!({ "name": "other", "email": "other@example.com" })).await;
+    let foreign = world.create("organizations/other/agent-pools", json!({ "name": "edge" })).await;
     let of_file = world.client("owner").in_organization("acme").agent_pools().await.unwrap().remove(0).id;
-    let id = world.makes("organizations/acme/workspaces", json!({ "name": "net" })).await;
+    let id = world.create("organizations/acme/workspaces", json!({ "name": "net" })).await;
     let (workspace, pool_path) = (format!("workspaces/{id}"), format!("agent-pools/{pool}"));
     let choose = |pool: &str| json!({ "attributes": { "name": "new", "execution-mode": "agent", "agent-pool-id": pool } });
     for refused in [&pool, &foreign, &of_file] {
@@ -215,7 +224,10 @@ async fn old_agents_get_only_supported_jobs() {
             (news["claimed"]["run"] == json!(run.id)).then_some(())
         })
         .await;
-        assert_eq!(ask(&world, old, "POST", &format!("start?job={}.plan.1", run.id)).await.0, expected);
+        assert_eq!(
+            agent_request(&world, old, "POST", &format!("start?job={}.plan.1", run.id)).await.0,
+            expected
+        );
         if let Some(feature) = missing {
             let run = world.reaches(&run, "Plan Errored").await;
             assert!(run.error().unwrap().contains(&format!("cannot run {feature}")), "{:?}", run.error());

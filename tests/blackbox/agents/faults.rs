@@ -3,8 +3,8 @@
 use client::{Run, RunAction, Stage};
 
 use super::support::{Agent, IN_POOL, Network, gated, setup};
+use crate::maintenance::run_with_config_ok;
 use crate::support::{World, auto_apply, processes, terraform, wait_for};
-use crate::years::done;
 
 pub const BOTH: [&str; 2] = ["terraform_data.first", "terraform_data.second"];
 
@@ -75,7 +75,7 @@ async fn lost_replies_do_not_repeat_apply() {
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
     agent.is_clean().await;
-    assert!(world.has_struck("job-started") && world.has_struck("job-ended"));
+    assert!(world.fault_fired("job-started") && world.fault_fired("job-ended"));
     assert_eq!(gate.arrivals(), 1);
 }
 
@@ -153,13 +153,13 @@ async fn restore_accepts_in_flight_state_and_locks() {
     let run = world.queue_as("operator", "net", auto_apply()).await;
     gate.reached().await;
     let backup = world.path().join("backup.tar.gz").display().to_string();
-    done(&world, &["backup", &backup]);
+    run_with_config_ok(&world, &["backup", &backup]);
     network.cut();
     world.kill_daemon();
     gate.open();
     apply_has_ended(&world).await;
     std::fs::remove_dir_all(world.data_dir()).unwrap();
-    done(&world, &["restore", &backup]);
+    run_with_config_ok(&world, &["restore", &backup]);
     world.start_daemon();
     network.connect(&world);
     agent.is_clean().await;
@@ -172,7 +172,7 @@ async fn restore_accepts_in_flight_state_and_locks() {
 async fn agent_retains_state_unknown_to_restored_daemon() {
     let (mut world, gate) = gated();
     let backup = world.path().join("backup.tar.gz").display().to_string();
-    done(&world, &["backup", &backup]);
+    run_with_config_ok(&world, &["backup", &backup]);
     let network = Network::to(&world);
     let agent = Agent::via(&world, "one", &network.address).await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -180,7 +180,7 @@ async fn agent_retains_state_unknown_to_restored_daemon() {
     network.cut();
     world.kill_daemon();
     std::fs::remove_dir_all(world.data_dir()).unwrap();
-    done(&world, &["restore", &backup]);
+    run_with_config_ok(&world, &["restore", &backup]);
     world.start_daemon();
     network.connect(&world);
     wait_for("the agent is back", async || {

@@ -80,7 +80,7 @@ async fn start() -> (World, Created) {
 }
 
 /// Sends a request as the pod with this one-character name.
-async fn ask(world: &World, token: &str, pod: &str, method: &str, path: &str) -> (u16, Value) {
+async fn pod_request(world: &World, token: &str, pod: &str, method: &str, path: &str) -> (u16, Value) {
     let body = if path == "poll" {
         json!({
             "name": pod, "version": "1", "platform": "linux_x86_64", "data_dir": "/data", "slots": 8,
@@ -110,18 +110,18 @@ async fn job_token_is_scoped_to_one_pod() {
     let ((job, token), (other_job, other_token)) =
         (created.token_of(&run).await, created.token_of(&other_run).await);
     for _ in 0..2 {
-        assert_eq!(ask(&world, &token, "a", "POST", "poll").await.1["claimed"]["run"], json!(run.id));
+        assert_eq!(pod_request(&world, &token, "a", "POST", "poll").await.1["claimed"]["run"], json!(run.id));
     }
-    assert_eq!(ask(&world, &token, "b", "POST", "poll").await.0, 409);
+    assert_eq!(pod_request(&world, &token, "b", "POST", "poll").await.0, 409);
     for (method, path) in requests_about(&job) {
-        assert_eq!(ask(&world, &token, "b", method, &path).await.0, 409, "{path}");
+        assert_eq!(pod_request(&world, &token, "b", method, &path).await.0, 409, "{path}");
     }
 
-    assert_eq!(ask(&world, &token.replace(&job, &other_job), "a", "POST", "poll").await.0, 401);
-    assert_eq!(ask(&world, &other_token, "a", "POST", "poll").await.0, 200);
+    assert_eq!(pod_request(&world, &token.replace(&job, &other_job), "a", "POST", "poll").await.0, 401);
+    assert_eq!(pod_request(&world, &other_token, "a", "POST", "poll").await.0, 200);
     for foreign in [other_job, job.replace("plan", "apply"), job.replace(".1", ".2")] {
         for (method, path) in requests_about(&foreign) {
-            assert_eq!(ask(&world, &token, "a", method, &path).await.0, 401, "{path}");
+            assert_eq!(pod_request(&world, &token, "a", method, &path).await.0, 401, "{path}");
         }
     }
     for path in [format!("runs/{}", run.id), "account/details".to_owned()] {
@@ -134,13 +134,13 @@ async fn job_token_is_scoped_to_one_pod() {
 
     world.kill_daemon();
     world.start_daemon();
-    assert_eq!(ask(&world, &token, "a", "POST", &format!("start?job={job}")).await.0, 200);
-    assert_eq!(ask(&world, &token, "a", "POST", &format!("end?job={job}")).await.0, 200);
+    assert_eq!(pod_request(&world, &token, "a", "POST", &format!("start?job={job}")).await.0, 200);
+    assert_eq!(pod_request(&world, &token, "a", "POST", &format!("end?job={job}")).await.0, 200);
     world.reaches(&run, "Plan Errored").await;
     for pod in ["a", "b"] {
-        assert_eq!(ask(&world, &token, pod, "POST", "poll").await.0, 401);
+        assert_eq!(pod_request(&world, &token, pod, "POST", "poll").await.0, 401);
         for (method, path) in &requests_about(&job)[..3] {
-            assert_eq!(ask(&world, &token, pod, method, path).await.0, 409, "{path}");
+            assert_eq!(pod_request(&world, &token, pod, method, path).await.0, 409, "{path}");
         }
     }
 }
@@ -151,18 +151,18 @@ async fn job_token_is_rejected_after_cancel_or_elsewhere() {
     let run = world.queue("one").await;
     let (_, token) = created.token_of(&run).await;
     other_created.token_of(&other.queue("one").await).await;
-    assert_eq!(ask(&other, &token, "a", "POST", "poll").await.0, 401);
+    assert_eq!(pod_request(&other, &token, "a", "POST", "poll").await.0, 401);
     world.cancel(&run).await;
     world.ends(&run).await;
     wait_for("the token is refused", async || {
-        (ask(&world, &token, "a", "POST", "poll").await.0 == 401).then_some(())
+        (pod_request(&world, &token, "a", "POST", "poll").await.0 == 401).then_some(())
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn local_run_cannot_read_cluster_credentials() {
-    if executor::Isolation::of_this_kernel() == executor::Isolation::None {
+    if executor::Isolation::detect() == executor::Isolation::None {
         return;
     }
     let (world, _) = start().await;

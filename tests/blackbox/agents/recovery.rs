@@ -5,9 +5,9 @@ use client::Run;
 use super::faults::{BOTH, force_cancel};
 use super::support::{Agent, Network, POOL_TOKEN, gated};
 use crate::apply_gate::waits_for_review;
-use crate::outside::metrics_url;
+use crate::maintenance::run_with_config_ok;
+use crate::monitoring::metrics_url;
 use crate::support::{World, auto_apply, http, processes, wait_for};
-use crate::years::done;
 
 /// Asserts that the run, `doctor` and the metrics all name the agent `one` and `cause`.
 async fn assert_stalled(world: &World, run: &Run, cause: &str) {
@@ -17,7 +17,7 @@ async fn assert_stalled(world: &World, run: &Run, cause: &str) {
     assert!(reason.contains("agent one") && reason.contains(cause), "{reason}");
     let metrics =
         http().build().unwrap().get(metrics_url(world).await).send().await.unwrap().text().await.unwrap();
-    for report in [done(world, &["doctor"]), metrics] {
+    for report in [run_with_config_ok(world, &["doctor"]), metrics] {
         assert!(
             report.lines().any(|line| [&run.id, "agent one", cause].iter().all(|part| line.contains(part))),
             "{report}"

@@ -82,7 +82,7 @@ async fn queued_run_names_pool_without_using_slot() {
     agent.is_clean().await;
     let pool = &pools(&world)[0];
     assert_eq!((&pool["queued_jobs"], &pool["agents"][0]["status"]), (&0.into(), &"idle".into()));
-    let (_, page) = Visitor::signs_in(&world, "reader").await.sees("/app/acme/agents").await;
+    let (_, page) = Visitor::sign_in(&world, "reader").await.get("/app/acme/agents").await;
     assert!(page.contains("one") && page.contains("idle") && !page.contains("<b>one"), "{page}");
 
     world.change_config(|config| config.replace("private", "renamed")).await;

@@ -38,7 +38,7 @@ fn sends_fields_and_files_and_paginates() {
 
 #[test]
 fn never_contacts_other_origins() {
-    let world = Setup::new().at_rest();
+    let world = Setup::new().build();
     let [daemon, other] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [address, elsewhere] = [&daemon, &other].map(|listener| listener.local_addr().unwrap());
     for url in [format!("http://{elsewhere}/api/v2/ping"), format!("//{elsewhere}/api/v2/ping")] {

@@ -5,8 +5,8 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::{WITH_SECRET, fails, ok};
+use crate::maintenance::run_with_config_ok;
 use crate::support::{Setup, World, terraform, wait_for};
-use crate::years::done;
 
 fn entries(world: &World, options: &str) -> Vec<Value> {
     let lines = ok(world, &format!("audit{options}"));
@@ -51,12 +51,12 @@ async fn download_entries_survive_crash_and_restore() {
     let all = entries(&world, " --since 1h");
     assert!(all.len() == 5 && !json!(all).to_string().contains("hunter"), "{all:?}");
     let backup = world.path().join("backup.tar.gz").display().to_string();
-    done(&world, &["backup", &backup]);
+    run_with_config_ok(&world, &["backup", &backup]);
     ok(&world, "workspace create lost");
     let lost = after(&entries(&world, ""));
     world.kill_daemon();
     fs::remove_dir_all(world.data_dir()).unwrap();
-    done(&world, &["restore", &backup]);
+    run_with_config_ok(&world, &["restore", &backup]);
     world.start_daemon();
     assert_eq!(entries(&world, "")[..5], all);
     fails(&world, "owner", &format!("audit{lost}"), 1, "a backup was restored");

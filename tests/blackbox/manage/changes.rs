@@ -53,7 +53,7 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
         listed.lines().nth(1).is_some_and(|row| row.starts_with("app-c") && row.contains("+1 ~1 -1")),
         "{listed}"
     );
-    let page = Visitor::signs_in(&world, "reader").await.sees("/app/acme/workspaces?sort=-plan").await.1;
+    let page = Visitor::sign_in(&world, "reader").await.get("/app/acme/workspaces?sort=-plan").await.1;
     assert!(["app-c", "app-a", "other"].map(|name| page.find(&format!(">{name}<")).unwrap()).is_sorted());
 
     let id = shown["id"].as_str().unwrap();

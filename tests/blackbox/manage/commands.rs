@@ -4,12 +4,12 @@ use serde_json::json;
 
 use super::{each, fails, json_of, ok, piped};
 use crate::follow_up::receiver;
-use crate::support::{PATIENCE, Setup, Terminal, terraform};
+use crate::support::{Setup, Terminal, WAIT_TIMEOUT, terraform};
 
 #[tokio::test]
 async fn workspaces_are_created_edited_filtered_and_deleted() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    world.makes("organizations/acme/projects", json!({ "name": "shop" })).await;
+    world.create("organizations/acme/projects", json!({ "name": "shop" })).await;
     ok(&world, "workspace create app --project shop --tag web --tag env=prod --tag tier=1 --auto-apply");
     ok(&world, "workspace edit net --tag env=test");
     let names =
@@ -105,12 +105,12 @@ fn notification_commands_verify_and_hide_urls() {
     let (status, _, stderr) =
         piped(&world, "admin", "notification create ci -w net --type generic --url -", &format!("{url}\n"));
     assert_eq!(status, 0, "{stderr}");
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap().1, "");
+    assert_eq!(received.recv_timeout(WAIT_TIMEOUT).unwrap().1, "");
     assert_eq!(
         piped(&world, "admin", "notification edit ci -w net --signing-key - --trigger run:created", "key").0,
         0
     );
-    assert_ne!(received.recv_timeout(PATIENCE).unwrap().1, "");
+    assert_ne!(received.recv_timeout(WAIT_TIMEOUT).unwrap().1, "");
     let listed = json_of(&world, "notification list -w net");
     assert_eq!(listed["notifications"][0]["triggers"], json!(["run:created"]));
     assert!(!listed.to_string().contains("/hook"), "{listed}");

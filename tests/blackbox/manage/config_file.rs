@@ -81,7 +81,7 @@ async fn bundled_example_config_loads() {
     let example: Vec<_> =
         example.filter(|line| !left_out.iter().any(|start| line.starts_with(start))).collect();
     let environment = [("DD_API_KEY", "hunter2"), ("SLACK_WEBHOOK_URL", "http://127.0.0.1:1/hunter2")];
-    let world = Setup::new().block(&example.join("\n")).start_in(&environment);
+    let world = Setup::new().block(&example.join("\n")).start_with_env(&environment);
     let projects = data(&world, "organizations/acme/projects").await;
     let counts: Vec<_> =
         projects.as_array().unwrap().iter().map(|one| &one["attributes"]["workspace-count"]).collect();
@@ -122,7 +122,7 @@ resource "terraform_data" "thing" {
     let run = world.queue_as("operator", "gated", crate::support::auto_apply()).await;
     let (question, signature) = next_request(questions).await;
     assert_eq!((&question["stage"], signature.len()), (&json!("post_plan"), 128));
-    assert_eq!(crate::run_tasks::answer(&question, "failed", "no").await, 200);
+    assert_eq!(crate::run_tasks::send_result(&question, "failed", "no").await, 200);
     world.reaches(&run, "Plan Errored").await;
 }
 
@@ -130,7 +130,7 @@ resource "terraform_data" "thing" {
 async fn api_cannot_modify_config_file_objects() {
     let world = declared();
     let net = world.workspace("net").await.resource.id;
-    let other = world.makes("organizations/acme/workspaces", json!({ "name": "other" })).await;
+    let other = world.create("organizations/acme/workspaces", json!({ "name": "other" })).await;
     let project = first_defined(&world, "organizations/acme/projects?q=shop").await;
     let set = first_defined(&world, "organizations/acme/varsets").await;
     let task = first_defined(&world, "organizations/acme/tasks").await;
@@ -184,18 +184,18 @@ async fn api_cannot_modify_config_file_objects() {
     assert!(
         json_of(&world, "notification list --workspace net")["notifications"][0]["defined_at"].is_string()
     );
-    let owner = Visitor::signs_in(&world, "owner").await;
-    let (_, page) = owner.sees(&format!("/app/acme/variable-sets/{set}")).await;
+    let owner = Visitor::sign_in(&world, "owner").await;
+    let (_, page) = owner.get(&format!("/app/acme/variable-sets/{set}")).await;
     assert!(
         page.contains(&place) && !page.contains("Add variable") && !page.contains("Detach<span"),
         "{page}"
     );
     assert!(
-        owner.sees("/app/acme/workspaces/net/settings").await.1.contains("defined in <code>signalbox.hcl:")
+        owner.get("/app/acme/workspaces/net/settings").await.1.contains("defined in <code>signalbox.hcl:")
     );
     for form in [format!("variable-sets/{set}/edit"), format!("workspaces/net/notifications/{notification}")]
     {
-        assert_eq!(owner.sees(&format!("/app/acme/{form}")).await.0, 403, "{form}");
+        assert_eq!(owner.get(&format!("/app/acme/{form}")).await.0, 403, "{form}");
     }
 }
 
@@ -205,7 +205,7 @@ async fn removal_deletes_only_config_file_objects() {
     let net = world.workspace("net").await.resource.id;
     let notifications = format!("workspaces/{net}/notification-configurations");
     world
-        .makes(
+        .create(
             &notifications,
             json!({ "name": "own", "destination-type": "slack", "url": "http://127.0.0.1:1/" }),
         )
@@ -247,7 +247,7 @@ async fn api_conflict_rejects_reload_and_startup() {
     let mut world = declared();
     let original = std::fs::read_to_string(world.config_file()).unwrap();
     let net = world.workspace("net").await.resource.id;
-    let taken = world.makes("organizations/acme/varsets", json!({ "name": "taken" })).await;
+    let taken = world.create("organizations/acme/varsets", json!({ "name": "taken" })).await;
     let colliding = format!("{original}workspace \"new\" {{}}\nvariable_set \"taken\" {{}}\n");
     let error = rejected(&world, &colliding).await;
     let place = format!("signalbox.hcl:{}: ", colliding.lines().count());
@@ -259,7 +259,7 @@ async fn api_conflict_rejects_reload_and_startup() {
     assert!(error.contains("the tag \"tier\" has another value"), "{error}");
 
     world
-        .makes("organizations/acme/reserved-tag-keys", json!({ "key": "team", "disable-overrides": true }))
+        .create("organizations/acme/reserved-tag-keys", json!({ "key": "team", "disable-overrides": true }))
         .await;
     let error = rejected(&world, &original.replace("stage = \"prod\"", "team = \"other\"")).await;
     assert!(error.contains("team is a reserved tag key"), "{error}");

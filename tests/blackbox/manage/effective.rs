@@ -16,7 +16,7 @@ async fn effective_variables_match_run() {
         .workspace("net", MAIN)
         .start();
     world
-        .makes("organizations/acme/varsets", json!({ "name": "all", "global": true, "priority": true }))
+        .create("organizations/acme/varsets", json!({ "name": "all", "global": true, "priority": true }))
         .await;
     ok(&world, "variable set size fixed -s all");
     ok(&world, "variable set TOKEN hunter2 -s all --env --sensitive");
@@ -35,7 +35,7 @@ async fn file_settings_and_audit_facts_are_shown() {
     assert!(
         ok(&world, "team-access list net").lines().any(|row| row.split_whitespace().eq(["planners", "plan"]))
     );
-    let page = Visitor::signs_in(&world, "reader").await.sees(&format!("{NET}/settings")).await.1;
+    let page = Visitor::sign_in(&world, "reader").await.get(&format!("{NET}/settings")).await.1;
     for text in [page, piped(&world, "reader", "workspace show net", "").1] {
         assert!(
             ["planners", "before_plan", "0 3 29 2 *"].iter().all(|part| text.contains(part))
@@ -76,7 +76,7 @@ async fn state_diffs_hide_former_secrets_and_show_taints() {
 async fn forms_check_locks_and_preserve_input() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let (owner, planner) =
-        (Visitor::signs_in(&world, "owner").await, Visitor::signs_in(&world, "planner").await);
+        (Visitor::sign_in(&world, "owner").await, Visitor::sign_in(&world, "planner").await);
     let id = &world.workspace("net").await.resource.id;
     let locked_at = world
         .client("operator")
@@ -85,20 +85,20 @@ async fn forms_check_locks_and_preserve_input() {
         .unwrap()
         .locked_at()
         .unwrap();
-    let page = owner.sees(NET).await.1;
+    let page = owner.get(NET).await.1;
     assert!(
         page.contains("Force unlock") && page.contains(r"moving \u{202e}state") && !page.contains('\u{202e}')
     );
-    assert_eq!(owner.sends(&format!("{NET}/unlock"), "").await.0, 409);
-    assert_eq!(owner.sends(&format!("{NET}/force-unlock"), "locked_at=2020-01-01T00:00:00Z").await.0, 409);
-    assert_eq!(owner.sends(&format!("{NET}/force-unlock"), &format!("locked_at={locked_at}")).await.0, 303);
+    assert_eq!(owner.post(&format!("{NET}/unlock"), "").await.0, 409);
+    assert_eq!(owner.post(&format!("{NET}/force-unlock"), "locked_at=2020-01-01T00:00:00Z").await.0, 409);
+    assert_eq!(owner.post(&format!("{NET}/force-unlock"), &format!("locked_at={locked_at}")).await.0, 303);
 
     let (status, page) =
-        planner.sends(&format!("{NET}/runs"), "message=Why&kind=refresh-only&replace=a.b").await;
+        planner.post(&format!("{NET}/runs"), "message=Why&kind=refresh-only&replace=a.b").await;
     assert_eq!(status, 422);
     for part in ["value=\"Why\"", "value=\"refresh-only\" checked", ">a.b</textarea>", "value=\"apply\""] {
         assert!(page.contains(part), "{part}: {page}");
     }
-    let page = Visitor::signs_in(&world, "stranger").await.sees("/app/acme/workspaces").await.1;
+    let page = Visitor::sign_in(&world, "stranger").await.get("/app/acme/workspaces").await.1;
     assert!(page.contains("no workspaces that you have access to"), "{page}");
 }

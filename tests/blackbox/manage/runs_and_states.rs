@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{WITH_SECRET, apply_two_sizes, each, fails, json_of, ok, piped};
 use crate::support::{Setup, terraform};
-use crate::terraform_cli::{Block, Desk, newest};
+use crate::terraform_cli::{Block, TerraformClient, newest};
 
 #[tokio::test]
 async fn retry_reuses_inputs_but_requires_confirmation() {
@@ -77,7 +77,7 @@ async fn retry_uses_original_commit() {
 #[tokio::test]
 async fn retry_preserves_upload_and_plan_only_flag() {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, Block::Cloud, terraform::SIMPLE).await;
     let upload = async |size: &str, arguments: &[&str]| {
         desk.write("main.tf", &terraform::SIMPLE.replace("small", size));
         desk.terraform(arguments).await.exits(0);

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{Desk, Done};
+use super::{CliOutput, PolicyDir};
 use crate::support::{Setup, World};
 
 const MAIN: &str = r#"
@@ -89,19 +89,19 @@ fn assert_masked(folder: &Path) {
 
 #[test]
 fn plan_mocks_work_with_apply_and_test() {
-    let desk = Desk::new(&[("main.tf", MAIN), ("sizes.sentinel", SIZES)]);
+    let desk = PolicyDir::new(&[("main.tf", MAIN), ("sizes.sentinel", SIZES)]);
     terraform(&desk.path(""), &["init", "-input=false"]);
     terraform(&desk.path(""), &["plan", "-input=false", "-out=plan"]);
     std::fs::write(desk.path("plan.json"), terraform(&desk.path(""), &["show", "-json", "plan"])).unwrap();
 
     desk.run("mocks plan.json -o mocks")
-        .ended(0)
-        .shown("mocks/sentinel.hcl\n")
-        .said("sensitive values are masked")
-        .said("texts that the plan does not mark are masked too")
-        .said("tfrun has only the plan's");
+        .assert_code(0)
+        .assert_stdout("mocks/sentinel.hcl\n")
+        .assert_stderr("sensitive values are masked")
+        .assert_stderr("texts that the plan does not mark are masked too")
+        .assert_stderr("tfrun has only the plan's");
     assert_masked(&desk.path("mocks"));
-    desk.run("apply -config=mocks/sentinel.hcl sizes.sentinel").ended(0);
+    desk.run("apply -config=mocks/sentinel.hcl sizes.sentinel").assert_code(0);
     let mock = |import: &str, file: &str| {
         format!(
             "mock \"{import}\" {{\n  module {{\n    source = \"../../mocks/mock-{file}.sentinel\"\n  }}\n}}\n"
@@ -111,43 +111,53 @@ fn plan_mocks_work_with_apply_and_test() {
         ["tfplan-v2", "tfconfig-v2", "tfrun"].map(|file| mock(&file.replace("-v2", "/v2"), file)).concat();
     desk.write("test/sizes/real.hcl", &mocks);
     desk.write("test/sizes/not.hcl", &(mocks + "test {\n  rules = { small = false }\n}\n"));
-    desk.run("test").ended(1).shown("PASS - test/sizes/real.hcl").shown("FAIL - test/sizes/not.hcl");
+    desk.run("test")
+        .assert_code(1)
+        .assert_stdout("PASS - test/sizes/real.hcl")
+        .assert_stdout("FAIL - test/sizes/not.hcl");
     // Generated mocks are formatted, so they can be committed with the policy.
-    let files = desk.run("mocks --json plan.json -o again").ended(0).json()["files"].clone();
+    let files = desk.run("mocks --json plan.json -o again").assert_code(0).json()["files"].clone();
     for file in
         files.as_array().unwrap().iter().filter_map(Value::as_str).filter(|file| file.ends_with("sentinel"))
     {
-        desk.run(&format!("fmt -check {file}")).ended(0);
+        desk.run(&format!("fmt -check {file}")).assert_code(0);
     }
 
     std::fs::write(desk.path("mocks/mock-tfrun.sentinel"), "changed by hand").unwrap();
-    desk.run("mocks plan.json -o mocks").ended(2).said("already exists").said("--force");
+    desk.run("mocks plan.json -o mocks")
+        .assert_code(2)
+        .assert_stderr("already exists")
+        .assert_stderr("--force");
     assert_eq!(desk.read("mocks/mock-tfrun.sentinel"), "changed by hand");
-    desk.run("mocks plan.json -o mocks --force").ended(0);
-    desk.run("apply -config=mocks sizes.sentinel").ended(0);
+    desk.run("mocks plan.json -o mocks --force").assert_code(0);
+    desk.run("apply -config=mocks sizes.sentinel").assert_code(0);
 }
 
 #[test]
 fn rejects_invalid_plan_input() {
-    let desk = Desk::new(&[
+    let desk = PolicyDir::new(&[
         ("state.json", "{\"format_version\": \"1.0\"}"),
         ("broken.json", "{"),
         ("large.json", "{\"planned_values\": {},\n\"variables\": {\"n\": {\"value\": 1e400}}}"),
     ]);
     desk.run("mocks gone.json -o m")
-        .ended(2)
-        .said("gone.json is not a plan: No such file")
-        .said("terraform show -json");
-    desk.run("mocks broken.json -o m").ended(2).said("broken.json is not a plan: EOF");
-    desk.run("mocks large.json -o m").ended(2).said("the number at line 2 column 30 is too large");
-    desk.run("mocks state.json -o m").ended(2).said("it has no `planned_values`");
-    desk.run("mocks run-4444444444444444 -o m").ended(2).said("no token for");
+        .assert_code(2)
+        .assert_stderr("gone.json is not a plan: No such file")
+        .assert_stderr("terraform show -json");
+    desk.run("mocks broken.json -o m").assert_code(2).assert_stderr("broken.json is not a plan: EOF");
+    desk.run("mocks large.json -o m")
+        .assert_code(2)
+        .assert_stderr("the number at line 2 column 30 is too large");
+    desk.run("mocks state.json -o m").assert_code(2).assert_stderr("it has no `planned_values`");
+    desk.run("mocks run-4444444444444444 -o m").assert_code(2).assert_stderr("no token for");
     assert!(!desk.path("m").exists());
 }
 
-fn mocks_of(world: &World, user: &str, run: &str, desk: &Desk) -> Done {
+fn mocks_of(world: &World, user: &str, run: &str, desk: &PolicyDir) -> CliOutput {
     tokio::task::block_in_place(|| {
-        Done::of(world.cli(user).current_dir(desk.path("")).args(["sentinel", "mocks", run, "-o", "mocks"]))
+        CliOutput::of(
+            world.cli(user).current_dir(desk.path("")).args(["sentinel", "mocks", run, "-o", "mocks"]),
+        )
     })
 }
 
@@ -160,22 +170,27 @@ async fn run_mocks_match_run_and_require_admin() {
     let new_run = client::NewRun { message: Some("by hand".to_owned()), ..client::NewRun::default() };
     let run = world.queue_as("operator", "net", new_run).await;
     world.reaches(&run, "Needs Confirmation").await;
-    let desk = Desk::new(&[("sizes.sentinel", &SIZES.replace("known = rule { ", "known = rule { true or "))]);
+    let desk =
+        PolicyDir::new(&[("sizes.sentinel", &SIZES.replace("known = rule { ", "known = rule { true or "))]);
 
-    mocks_of(&world, "operator", &run.id, &desk).ended(1).said("admin access to its workspace");
-    mocks_of(&world, "stranger", &run.id, &desk).ended(1).said("admin access to its workspace");
+    mocks_of(&world, "operator", &run.id, &desk)
+        .assert_code(1)
+        .assert_stderr("admin access to its workspace");
+    mocks_of(&world, "stranger", &run.id, &desk)
+        .assert_code(1)
+        .assert_stderr("admin access to its workspace");
     assert!(!desk.path("mocks").exists());
-    mocks_of(&world, "admin", &run.id, &desk).ended(0).said("sensitive values are masked");
+    mocks_of(&world, "admin", &run.id, &desk).assert_code(0).assert_stderr("sensitive values are masked");
     assert_masked(&desk.path("mocks"));
-    desk.run("apply -config=mocks sizes.sentinel").ended(0);
+    desk.run("apply -config=mocks sizes.sentinel").assert_code(0);
     let rule = format!(
         "import \"tfrun\"\nmain = rule {{ tfrun.id is \"{}\" and tfrun.workspace.name is \"net\" and tfrun.message is \"by hand\" and tfrun.organization.name is \"acme\" and not tfrun.is_destroy }}\n",
         run.id
     );
     desk.write("run.sentinel", &rule);
-    desk.run("apply -config=mocks run.sentinel").ended(0);
+    desk.run("apply -config=mocks run.sentinel").assert_code(0);
 
     let broken = world.queue("broken").await;
     world.reaches(&broken, "Plan Errored").await;
-    mocks_of(&world, "admin", &broken.id, &desk).ended(1).said("the run needs a plan");
+    mocks_of(&world, "admin", &broken.id, &desk).assert_code(1).assert_stderr("the run needs a plan");
 }

@@ -13,17 +13,17 @@ use serde_json::Value;
 use crate::support::command;
 
 /// A temporary directory in which to run `signalbox sentinel`.
-struct Desk {
+struct PolicyDir {
     dir: tempfile::TempDir,
 }
 
-struct Done {
+struct CliOutput {
     code: Option<i32>,
     out: String,
     err: String,
 }
 
-impl Done {
+impl CliOutput {
     fn of(command: &mut Command) -> Self {
         let output = command.output().expect("the binary runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -31,19 +31,19 @@ impl Done {
     }
 
     #[track_caller]
-    fn ended(self, code: i32) -> Self {
+    fn assert_code(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "stdout:\n{}\nstderr:\n{}", self.out, self.err);
         self
     }
 
     #[track_caller]
-    fn said(self, words: &str) -> Self {
+    fn assert_stderr(self, words: &str) -> Self {
         assert!(self.err.contains(words), "{words:?} is not in stderr:\n{}", self.err);
         self
     }
 
     #[track_caller]
-    fn shown(self, words: &str) -> Self {
+    fn assert_stdout(self, words: &str) -> Self {
         assert!(self.out.contains(words), "{words:?} is not in stdout:\n{}", self.out);
         self
     }
@@ -54,7 +54,7 @@ impl Done {
     }
 }
 
-impl Desk {
+impl PolicyDir {
     fn new(files: &[(&str, &str)]) -> Self {
         let desk = Self { dir: tempfile::tempdir().unwrap() };
         std::fs::create_dir(desk.dir.path().join("work")).unwrap();
@@ -85,8 +85,8 @@ impl Desk {
         command
     }
 
-    fn run(&self, line: &str) -> Done {
-        Done::of(&mut self.command(line))
+    fn run(&self, line: &str) -> CliOutput {
+        CliOutput::of(&mut self.command(line))
     }
 }
 
@@ -95,8 +95,8 @@ const POLICY: &str =
 const GOOD: &str = "test {\n  rules = { main = true }\n}\n";
 const BAD: &str = "param \"limit\" {\n  value = 7\n}\n";
 
-fn policies() -> Desk {
-    Desk::new(&[
+fn policies() -> PolicyDir {
+    PolicyDir::new(&[
         ("few.sentinel", POLICY),
         ("test/few/good.hcl", GOOD),
         ("test/few/bad.hcl", BAD),
@@ -107,7 +107,7 @@ fn policies() -> Desk {
 
 #[test]
 fn errors_include_source_snippets() {
-    let desk = Desk::new(&[
+    let desk = PolicyDir::new(&[
         ("syntax.sentinel", "x = 1\nmain = rule { x is }\n"),
         ("test/syntax/a.hcl", ""),
         ("runtime.sentinel", "m = {}\nx = m.gone\nfor x as y { }\nmain = true\n"),
@@ -119,39 +119,39 @@ fn errors_include_source_snippets() {
     ]);
     let syntax = "error: expected an expression, found `}`\n --> syntax.sentinel:2:20\n  |\n2 | main = rule { x is }\n  |                    ^ expected an expression\n";
     let indented: String = syntax.lines().map(|line| format!("    {line}\n")).collect();
-    desk.run("test -run=syntax").ended(1).shown(&indented).said("1 could not be run");
-    desk.run("apply syntax.sentinel").ended(9).said(syntax);
-    desk.run("fmt syntax.sentinel").ended(1).said(syntax);
+    desk.run("test -run=syntax").assert_code(1).assert_stdout(&indented).assert_stderr("1 could not be run");
+    desk.run("apply syntax.sentinel").assert_code(9).assert_stderr(syntax);
+    desk.run("fmt syntax.sentinel").assert_code(1).assert_stderr(syntax);
     for (arguments, code) in [("test -run=runtime", 1), ("apply runtime.sentinel", 3)] {
         desk.run(arguments)
-            .ended(code)
-            .shown("`for` needs a list or a map, not undefined")
-            .shown("--> runtime.sentinel:3:5")
-            .shown("3 | for x as y { }")
-            .shown("the undefined value came into being at runtime.sentinel:2:5");
+            .assert_code(code)
+            .assert_stdout("`for` needs a list or a map, not undefined")
+            .assert_stdout("--> runtime.sentinel:3:5")
+            .assert_stdout("3 | for x as y { }")
+            .assert_stdout("the undefined value came into being at runtime.sentinel:2:5");
     }
     for (arguments, code) in [("test -run=undefined", 1), ("apply undefined.sentinel", 2)] {
         desk.run(arguments)
-            .ended(code)
-            .shown("the result of `main` is undefined")
-            .shown("--> undefined.sentinel:2:5")
-            .shown("^ the undefined value came into being here");
+            .assert_code(code)
+            .assert_stdout("the result of `main` is undefined")
+            .assert_stdout("--> undefined.sentinel:2:5")
+            .assert_stdout("^ the undefined value came into being here");
     }
-    desk.run("test -run=case").ended(1).shown("--> test/case/a.hcl:");
+    desk.run("test -run=case").assert_code(1).assert_stdout("--> test/case/a.hcl:");
 }
 
 #[test]
 fn completes_commands_and_options() {
-    let desk = Desk::new(&[]);
+    let desk = PolicyDir::new(&[]);
     for shell in ["bash", "zsh", "fish"] {
-        let script = Done::of(command(desk.dir.path()).args(["completions", shell])).ended(0).out;
+        let script = CliOutput::of(command(desk.dir.path()).args(["completions", shell])).assert_code(0).out;
         assert!(script.contains("COMPLETE"), "{shell}: {script}");
     }
     // Invoke completion as the Bash script does.
     let offered = |words: &[&str]| {
         let mut command = command(desk.dir.path());
         command.env("COMPLETE", "bash").env("_CLAP_COMPLETE_INDEX", (words.len() - 1).to_string());
-        let done = Done::of(command.env("_CLAP_IFS", "\n").arg("--").args(words)).ended(0);
+        let done = CliOutput::of(command.env("_CLAP_IFS", "\n").arg("--").args(words)).assert_code(0);
         done.out.lines().map(str::to_owned).collect::<Vec<_>>()
     };
     assert_eq!(offered(&["signalbox", "sent"]), ["sentinel"]);

@@ -42,7 +42,7 @@ impl Daemon {
     }
 
     /// Like [`Self::start`], with extra environment variables.
-    pub fn start_in(config: &Path, home: &Path, environment: &[(&str, &str)]) -> Self {
+    pub fn start_with_env(config: &Path, home: &Path, environment: &[(&str, &str)]) -> Self {
         let mut command = command(home);
         command.envs(environment.iter().copied());
         Self::start_with(command, config)

@@ -27,7 +27,7 @@ pub fn http() -> reqwest::ClientBuilder {
 
 /// The timeout for waits, which only a failing test reaches. The largest plan takes 10 s on an idle machine, and
 /// several times that under load.
-pub const PATIENCE: Duration = Duration::from_secs(180);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Polls `condition` until it returns `Some`.
 pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
@@ -36,7 +36,7 @@ pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<
         if let Some(value) = condition().await {
             return value;
         }
-        assert!(started.elapsed() < PATIENCE, "waited {PATIENCE:?} in vain until {what}");
+        assert!(started.elapsed() < WAIT_TIMEOUT, "waited {WAIT_TIMEOUT:?} in vain until {what}");
         // A poll costs the debug daemon milliseconds, so frequent polls would slow the work that they wait for.
         let pause = (started.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_millis(100));
         tokio::time::sleep(pause).await;

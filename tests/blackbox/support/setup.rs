@@ -206,21 +206,21 @@ impl Setup {
     }
 
     /// Builds the world without starting its daemon.
-    pub fn at_rest(self) -> World {
+    pub fn build(self) -> World {
         self.write();
         World { dir: self.dir, daemon: None }
     }
 
     /// Starts the daemon.
     pub fn start(self) -> World {
-        self.start_in(&[])
+        self.start_with_env(&[])
     }
 
     /// Starts the daemon with extra environment variables.
-    pub fn start_in(self, environment: &[(&str, &str)]) -> World {
+    pub fn start_with_env(self, environment: &[(&str, &str)]) -> World {
         self.write();
         let (config, home) = (self.path().join("signalbox.hcl"), self.path().join("home"));
-        World { daemon: Some(Daemon::start_in(&config, &home, environment)), dir: self.dir }
+        World { daemon: Some(Daemon::start_with_env(&config, &home, environment)), dir: self.dir }
     }
 }
 

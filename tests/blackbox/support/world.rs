@@ -90,7 +90,7 @@ impl World {
     }
 
     /// Whether all faults armed at `point` have fired.
-    pub fn has_struck(&self, point: &str) -> bool {
+    pub fn fault_fired(&self, point: &str) -> bool {
         !self.data_dir().join("faults").join(point).exists()
     }
 
@@ -216,7 +216,7 @@ impl World {
     }
 
     /// Creates an API resource as `owner` and returns its ID.
-    pub async fn makes(&self, path: &str, attributes: serde_json::Value) -> String {
+    pub async fn create(&self, path: &str, attributes: serde_json::Value) -> String {
         let document = serde_json::json!({ "data": { "attributes": attributes } });
         let (status, answer) = self.api("owner", "POST", path, document).await;
         assert_eq!(status, 201, "{path}: {answer}");
@@ -266,7 +266,7 @@ impl World {
     }
 
     /// Asserts that no process other than the daemon is alive. This must hold as soon as all runs are final.
-    pub fn assert_nothing_is_left(&self) {
+    pub fn assert_no_leaked_processes(&self) {
         let daemon = self.daemon.as_ref().map(Daemon::pid);
         let mut left = processes::alive_below(self.path(), daemon);
         // The daemon checks engine versions independently of runs.

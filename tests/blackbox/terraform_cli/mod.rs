@@ -3,13 +3,13 @@
 //! Each test lists the commands that it covers. A test (tests/docs.rs) checks the table in
 //! docs/reference/terraform-commands.md against these lists.
 
-mod desk;
+mod harness;
 mod prompts;
 mod runs;
 mod states;
 mod workspaces;
 
-pub use desk::{Block, Desk, newest};
+pub use harness::{Block, TerraformClient, newest};
 
 /// Generates one test per block type, and lists the commands covered: `[Cloud Remote] test: "terraform plan", …;`.
 macro_rules! shows {

@@ -1,7 +1,7 @@
 //! Terraform's interactive prompts.
 
-use super::desk::newest;
-use super::{Block, Desk, shows};
+use super::harness::newest;
+use super::{Block, TerraformClient, shows};
 use crate::policies;
 use crate::support::{Setup, terraform};
 
@@ -13,7 +13,7 @@ shows! {
 
 async fn confirmation_prompt(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
     for (command, answer, state, resources) in
         [("apply", "no", "Discarded", 0), ("apply", "yes", "Applied", 1), ("destroy", "yes", "Applied", 0)]
     {
@@ -36,7 +36,7 @@ async fn interrupt_during_apply(block: Block) {
     let setup = Setup::new().workspace_without_source("net");
     let gate = setup.gate("apply");
     let world = setup.start();
-    let desk = Desk::at_net(&world, block, &terraform::gated_apply(&gate)).await;
+    let desk = TerraformClient::init_net(&world, block, &terraform::gated_apply(&gate)).await;
     let mut terminal = desk.at_terminal(&["apply"]);
     terminal.shows("Enter a value:", 1).await;
     terminal.types("yes\n");
@@ -67,7 +67,7 @@ async fn interrupt_during_apply(block: Block) {
 async fn policy_override_prompt(block: Block) {
     let (set, rego) = policies::SOFT;
     let world = Setup::new().workspace_without_source("net").policy_set("rules", "net", set, rego).start();
-    let desk = Desk::new(&world, "owner", block, "name = \"net\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "owner", block, "name = \"net\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
     let mut terminal = desk.at_terminal(&["apply"]);
     terminal.shows("Enter a value:", 1).await;

@@ -1,7 +1,7 @@
 //! Non-interactive plans and applies.
 
-use super::desk::newest;
-use super::{Block, Desk, shows};
+use super::harness::newest;
+use super::{Block, TerraformClient, shows};
 use crate::support::{Setup, World, terraform};
 
 shows! {
@@ -42,7 +42,7 @@ fn world() -> World {
 
 async fn plan_options(block: Block) {
     let world = world();
-    let desk = Desk::at_net(&world, block, TWO).await;
+    let desk = TerraformClient::init_net(&world, block, TWO).await;
     let words = desk.terraform(&["plan"]).await.exits(0);
     assert!(words.contains("Plan: 2 to add, 0 to change, 0 to destroy."), "{words}");
     let run = newest(&world).await;
@@ -73,7 +73,7 @@ async fn plan_options(block: Block) {
 
 async fn apply_options(block: Block) {
     let world = world();
-    let desk = Desk::at_net(&world, block, TWO).await;
+    let desk = TerraformClient::init_net(&world, block, TWO).await;
     let apply = async |options: &[&str]| {
         let arguments = [&["apply", "-auto-approve"], options].concat();
         let words = desk.terraform(&arguments).await.exits(0);
@@ -97,7 +97,7 @@ async fn apply_options(block: Block) {
 
 async fn sets_variables(block: Block) {
     let world = world();
-    let desk = Desk::at_net(&world, block, TWO).await;
+    let desk = TerraformClient::init_net(&world, block, TWO).await;
     desk.write("large.tfvars", "size = \"large\"\n");
     let words = desk.terraform(&["plan", "-var", "size=huge"]).await.exits(0);
     assert!(words.contains("\"huge\""), "{words}");
@@ -111,7 +111,7 @@ async fn sets_variables(block: Block) {
 
 async fn saved_plans(block: Block) {
     let world = world();
-    let desk = Desk::at_net(&world, block, TWO).await;
+    let desk = TerraformClient::init_net(&world, block, TWO).await;
     let words = desk.terraform(&["plan", "-out=my.plan"]).await.exits(0);
     assert!(words.contains("terraform apply \"my.plan\""), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Planned and Saved");
@@ -133,7 +133,7 @@ async fn saved_plans(block: Block) {
 async fn generates_config(block: Block) {
     let world = world();
     let import = "import {\n  to = terraform_data.old\n  id = \"an-old-one\"\n}\n";
-    let desk = Desk::at_net(&world, block, import).await;
+    let desk = TerraformClient::init_net(&world, block, import).await;
     desk.terraform(&["plan", "-generate-config-out=generated.tf"]).await.exits(0);
     let generated = desk.read("generated.tf");
     assert!(generated.contains("resource \"terraform_data\" \"old\""), "{generated}");
@@ -145,7 +145,7 @@ async fn generates_config(block: Block) {
 async fn import_block(block: Block) {
     let world = world();
     let main = "import {\n  to = terraform_data.old\n  id = \"an-old-one\"\n}\nresource \"terraform_data\" \"old\" {}\n";
-    let desk = Desk::at_net(&world, block, main).await;
+    let desk = TerraformClient::init_net(&world, block, main).await;
     let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert!(words.contains("1 imported"), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Applied");
@@ -155,7 +155,7 @@ async fn import_block(block: Block) {
 async fn policy_checks(block: Block) {
     let (set, rego) = crate::policies::SOFT;
     let world = Setup::new().workspace_without_source("net").policy_set("rules", "net", set, rego).start();
-    let desk = Desk::at_net(&world, block, "# nothing\n").await;
+    let desk = TerraformClient::init_net(&world, block, "# nothing\n").await;
     desk.terraform(&["plan"]).await.exits(0);
     assert_eq!(newest(&world).await.state_name(), "No Changes");
     desk.write("main.tf", TWO);
@@ -167,7 +167,7 @@ async fn policy_checks(block: Block) {
 
 async fn reports_errors(block: Block) {
     let world = world();
-    let desk = Desk::at_net(&world, block, terraform::BROKEN_PLAN).await;
+    let desk = TerraformClient::init_net(&world, block, terraform::BROKEN_PLAN).await;
     let words = desk.terraform(&["plan"]).await.exits(1);
     assert!(words.contains("Error:"), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Plan Errored");

@@ -1,6 +1,6 @@
 //! Commands that read and write the state.
 
-use super::{Block, Desk, shows};
+use super::{Block, TerraformClient, shows};
 use crate::support::{Setup, terraform};
 
 shows! {
@@ -13,7 +13,7 @@ shows! {
 
 async fn reads_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     for (arguments, says) in [
         (vec!["output"], "size = \"small\""),
@@ -37,7 +37,7 @@ async fn reads_state(block: Block) {
 
 async fn modifies_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     let resources = async || world.resources("net").await;
     desk.terraform(&["state", "mv", "terraform_data.thing", "terraform_data.moved"]).await.exits(0);
@@ -64,7 +64,7 @@ async fn modifies_state(block: Block) {
 
 async fn force_pushes_older_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+    let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     desk.write("old.tfstate", &desk.terraform(&["state", "pull"]).await.exits(0));
     for command in [["taint"].as_slice(), &["untaint"], &["state", "rm"]] {
@@ -81,7 +81,7 @@ async fn force_pushes_older_state(block: Block) {
 
 async fn force_unlock(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::new(&world, "admin", block, "name = \"net\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "admin", block, "name = \"net\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
     let workspace = world.workspace("net").await;
     world.client("operator").lock_workspace(&workspace.id, "by hand").await.unwrap();
@@ -93,7 +93,7 @@ async fn force_unlock(block: Block) {
 
 async fn migrates_local_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
-    let desk = Desk::new(&world, "operator", block, "name = \"net\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "operator", block, "name = \"net\"", terraform::SIMPLE);
     let cloud = desk.read("backend.tf");
     desk.write("backend.tf", "");
     desk.terraform(&["init"]).await.exits(0);

@@ -1,6 +1,6 @@
 //! Creating, selecting and deleting workspaces with the Terraform CLI.
 
-use super::{Block, Desk, shows};
+use super::{Block, TerraformClient, shows};
 use crate::support::{Setup, terraform};
 
 shows! {
@@ -13,12 +13,12 @@ shows! {
 
 async fn init_creates_workspace(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let desk = Desk::new(&world, "owner", block, "name = \"fresh\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "owner", block, "name = \"fresh\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert_eq!(world.resources("fresh").await, ["terraform_data.thing"]);
     // A user who cannot create workspaces gets an error.
-    let desk = Desk::new(&world, "reader", block, "name = \"another\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "reader", block, "name = \"another\"", terraform::SIMPLE);
     let words = desk.terraform(&["init"]).await.exits(1);
     assert!(words.contains("another"), "{words}");
 }
@@ -26,11 +26,11 @@ async fn init_creates_workspace(block: Block) {
 async fn selects_by_tags_and_project(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     // Terraform creates the `shop` project itself. `blog` must already exist, or Terraform would search all projects.
-    world.makes("organizations/acme/projects", serde_json::json!({ "name": "blog" })).await;
+    world.create("organizations/acme/projects", serde_json::json!({ "name": "blog" })).await;
     for (project, stage) in [("shop", "prod"), ("shop", "test"), ("blog", "prod")] {
         let name = format!("{project}-{stage}");
         let workspaces = format!("project = \"{project}\"\n      tags = {{ stage = \"{stage}\" }}");
-        let desk = Desk::new(&world, "owner", block, &workspaces, terraform::SIMPLE);
+        let desk = TerraformClient::new(&world, "owner", block, &workspaces, terraform::SIMPLE);
         // Earlier workspaces do not match, because their tag value or project differs.
         let mut terminal = desk.at_terminal(&["init"]);
         terminal.shows("There are no workspaces", 1).await;
@@ -48,7 +48,7 @@ async fn workspace_subcommands(block: Block) {
         Block::Remote => ("prefix = \"shop-\"", "shop-"),
     };
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let desk = Desk::new(&world, "owner", block, workspaces, terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "owner", block, workspaces, terraform::SIMPLE);
     let mut terminal = desk.at_terminal(&["init"]);
     if block == Block::Cloud {
         terminal.shows("Enter a value:", 1).await;
@@ -78,7 +78,7 @@ async fn workspace_subcommands(block: Block) {
 
 async fn local_execution_mode(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let desk = Desk::new(&world, "owner", block, "name = \"mine\"", terraform::SIMPLE);
+    let desk = TerraformClient::new(&world, "owner", block, "name = \"mine\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
     let client = world.client("owner");
     let local = serde_json::json!({ "data": { "attributes": { "execution-mode": "local" } } });
@@ -95,12 +95,12 @@ async fn local_execution_mode(block: Block) {
 async fn destroy_with_auto_apply_does_not_hang() {
     let world = Setup::new().start();
     world
-        .makes("organizations/acme/workspaces", serde_json::json!({ "name": "auto", "auto-apply": true }))
+        .create("organizations/acme/workspaces", serde_json::json!({ "name": "auto", "auto-apply": true }))
         .await;
     for (block, status, says) in
         [(Block::Remote, 1, "a destroy needs confirmation"), (Block::Cloud, 0, "1 destroyed")]
     {
-        let desk = Desk::new(&world, "owner", block, "name = \"auto\"", terraform::SIMPLE);
+        let desk = TerraformClient::new(&world, "owner", block, "name = \"auto\"", terraform::SIMPLE);
         desk.terraform(&["init"]).await.exits(0);
         desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
         let words = desk.terraform(&["destroy", "-auto-approve"]).await.exits(status);

@@ -127,9 +127,9 @@ fn import_supports_dynamic_functions_and_errors() {
 fn evaluates_in_memory_set() {
     use sentinel::set::{Config, Files, Inputs, PolicySet};
 
-    struct Refusals;
+    struct FailingPolicies;
 
-    impl Files for Refusals {
+    impl Files for FailingPolicies {
         fn read(&self, _: &str) -> std::io::Result<Vec<u8>> {
             Ok(b"main = false".to_vec())
         }
@@ -141,7 +141,7 @@ fn evaluates_in_memory_set() {
 
     let config =
         Config::parse("sentinel.hcl", r#"policy "no" { enforcement_level = "soft-mandatory" }"#).unwrap();
-    let set = PolicySet::of(config, &Refusals, "");
+    let set = PolicySet::of(config, &FailingPolicies, "");
     let outcome = set.evaluate(&Inputs::default(), Limits::default(), &sentinel::SystemHost);
     assert!(outcome.can_override() && outcome.counts().errored == 0, "{}", outcome.log());
 }

@@ -65,7 +65,7 @@ pub(crate) fn measure(rows: &mut Rows) -> anyhow::Result<()> {
             times.push(time);
         }
     }
-    let [written, generated, most, refused] = times.map(median);
+    let [written, generated, max, refused] = times.map(median);
     let build = if cfg!(debug_assertions) { "debug" } else { "release" };
     rows.extend([
         (
@@ -74,10 +74,10 @@ pub(crate) fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         ),
         ("  10,000 generated".into(), milliseconds(generated)),
         ("  ratio (target 2.00)".into(), format!("{:.2}", generated.div_duration_f64(written))),
-        ("  100,000 generated".into(), milliseconds(most)),
+        ("  100,000 generated".into(), milliseconds(max)),
         (
             "  ratio to 10,000 generated (linear is 10)".into(),
-            format!("{:.1}", most.div_duration_f64(generated)),
+            format!("{:.1}", max.div_duration_f64(generated)),
         ),
         ("  refusing 101,000".into(), milliseconds(refused)),
     ]);

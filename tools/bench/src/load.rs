@@ -15,7 +15,7 @@ use crate::measure::{Rows, directory, median, milliseconds, source};
 const FOLLOWERS: usize = 200;
 const POLLING: u32 = 50;
 /// Terraform's shortest poll interval, used for policy checks. It polls runs every 1 to 3 s.
-const EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Run times vary far more than the few percent being measured, so many short rounds are needed.
 const TURNS: u32 = 60;
 const RUNS_IN_TURN: u32 = 2;
@@ -107,7 +107,7 @@ struct Turn {
 
 async fn turn(daemon: &Daemon, workspace: &str) -> anyhow::Result<Turn> {
     // Let the background clients finish connecting or disconnecting.
-    sleep(EVERY).await;
+    sleep(POLL_INTERVAL).await;
     let (started, cpu) = (Instant::now(), daemon.cpu_time()?);
     for _ in 0..RUNS_IN_TURN {
         daemon.follow(&daemon.queue(workspace, true).await?, "Applied").await?;
@@ -125,7 +125,8 @@ async fn others(
     waiting: &[String],
 ) -> anyhow::Result<JoinSet<anyhow::Result<()>>> {
     let mut others = JoinSet::new();
-    let end = daemon.client.log_part(followed, client::Stage::Apply, client::LogPlace::Last(0)).await?.length;
+    let end =
+        daemon.client.log_part(followed, client::Stage::Apply, client::LogPosition::Last(0)).await?.length;
     for _ in 0..FOLLOWERS {
         let (client, run) = (daemon.client.clone(), followed.to_owned());
         others.spawn(async move {
@@ -138,10 +139,10 @@ async fn others(
     for (place, run) in (0..).zip(waiting) {
         let (http, url) = (http.clone(), format!("http://{}/api/v2/runs/{run}", daemon.address));
         others.spawn(async move {
-            sleep(EVERY * place / POLLING).await;
+            sleep(POLL_INTERVAL * place / POLLING).await;
             loop {
                 http.get(&url).bearer_auth(TOKEN).send().await?.error_for_status()?.bytes().await?;
-                sleep(EVERY).await;
+                sleep(POLL_INTERVAL).await;
             }
         });
     }

@@ -41,8 +41,8 @@ pub(crate) fn quantile(mut times: Vec<Duration>, part: f64) -> Duration {
 /// Formats the median and p99.
 pub(crate) fn spread(times: Vec<Duration>) -> String {
     let of = times.len();
-    let (half, most) = (quantile(times.clone(), 0.5), quantile(times, 0.99));
-    format!("{}, p99 {} (of {of})", milliseconds(half), milliseconds(most))
+    let (half, max) = (quantile(times.clone(), 0.5), quantile(times, 0.99));
+    format!("{}, p99 {} (of {of})", milliseconds(half), milliseconds(max))
 }
 
 pub(crate) fn milliseconds(time: Duration) -> String {
@@ -138,7 +138,7 @@ pub(crate) async fn confirm_latency(rows: &mut Rows) -> anyhow::Result<()> {
     let dir = directory()?;
     let source = source(dir.path(), 1)?;
     let note = dir.path().join("note");
-    let terraform = standin::noting(dir.path(), &note)?;
+    let terraform = standin::timestamping(dir.path(), &note)?;
     let daemon =
         Daemon::start(dir, 2, &[Workspace { name: "bench".into(), source: &source, terraform: &terraform }])
             .await?;
@@ -164,7 +164,7 @@ pub(crate) async fn throughput(rows: &mut Rows) -> anyhow::Result<()> {
     const RUNS_EACH: usize = 6;
     let dir = directory()?;
     let source = source(dir.path(), 1)?;
-    let terraform = standin::at_once(dir.path())?;
+    let terraform = standin::no_op(dir.path())?;
     let workspaces: Vec<_> = (0..WORKSPACES)
         .map(|n| Workspace { name: format!("bench-{n}"), source: &source, terraform: &terraform })
         .collect();

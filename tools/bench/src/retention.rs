@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId};
 use lifecycle::retention::Retention;
-use lifecycle::{Event, Facts, PlanOutcome, Stage, WorkspaceRights};
+use lifecycle::{Event, Facts, PlanOutcome, Stage, WorkspacePermissionSet};
 use store::{
     Actor, NewRun, NewStateVersion, NewWorkspace, RunEvent, RunOptions, RunUpdate, StateMeta, Store,
     Workspace,
@@ -28,8 +28,8 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let store = Store::open(&data).await?;
     let begun = Timestamp::now() - SignedDuration::from_hours(24 * 548);
     let names: Vec<String> = (0..WORKSPACES).map(|number| format!("workspace-{number}")).collect();
-    let made = names.iter().map(|name| store.create_workspace(NewWorkspace::named(name.as_str(), begun)));
-    let workspaces = try_join_all(made).await?;
+    let created = names.iter().map(|name| store.create_workspace(NewWorkspace::named(name.as_str(), begun)));
+    let workspaces = try_join_all(created).await?;
     for number in 0..RUNS {
         let at = begun + SignedDuration::from_hours(24 * 365 * number / RUNS);
         try_join_all(workspaces.iter().map(|workspace| finished(&store, workspace, number, at))).await?;
@@ -114,7 +114,7 @@ async fn finished(store: &Store, workspace: &Workspace, number: i64, at: Timesta
     for event in [Event::Start, Event::Launch, ended] {
         let log = (event == ended).then_some((Stage::Plan, log));
         let update = RunUpdate { log, ..RunUpdate::default() };
-        let creator = WorkspaceRights::OWNER;
+        let creator = WorkspacePermissionSet::OWNER;
         run = store
             .record(RunEvent { run: run.id, event, creator, by: Actor::System, why: None, at, update })
             .await?;

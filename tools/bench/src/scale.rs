@@ -9,7 +9,7 @@ use client::NewRun;
 use futures::StreamExt as _;
 use jiff::Timestamp;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
-use lifecycle::{Event, Facts, PlanOutcome, WorkspaceRights};
+use lifecycle::{Event, Facts, PlanOutcome, WorkspacePermissionSet};
 use store::{Actor, RunEvent, RunOptions, RunUpdate, Store};
 
 use crate::daemon::{Daemon, TOKEN, Workspace};
@@ -19,9 +19,9 @@ use crate::standin;
 const WORKSPACES: usize = 10_000;
 const RUNS_EACH: usize = 10;
 /// How many workspaces are seeded concurrently, so that their writes share transactions.
-const TOGETHER: usize = 256;
+const SEED_CONCURRENCY: usize = 256;
 /// The seeding concurrency within one workspace. It is low because each transition reads the whole queue.
-const TOGETHER_IN_ONE: usize = 16;
+const WORKSPACE_SEED_CONCURRENCY: usize = 16;
 const REQUESTS: usize = 200;
 /// The number of plan-only runs in the busiest workspace.
 const RUNS_OF_ONE: usize = 100_000;
@@ -30,7 +30,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let dir = directory()?;
     seed(&dir.path().join("data")).await?;
     let source = source(dir.path(), 1)?;
-    let terraform = standin::at_once(dir.path())?;
+    let terraform = standin::no_op(dir.path())?;
     let workspaces: Vec<_> = (0..WORKSPACES)
         .map(|n| Workspace { name: name(n), source: &source, terraform: &terraform })
         .collect();
@@ -54,7 +54,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     };
     let requests = requests.map(|(what, path)| (what.to_owned(), path)).into_iter();
     for (what, path) in requests.chain([of_one(1), of_one(4000)]) {
-        let times = answers(&daemon, &path).await.with_context(|| path.clone())?;
+        let times = response_times(&daemon, &path).await.with_context(|| path.clone())?;
         rows.push((format!("  {what} (target 5 ms)"), spread(times)));
     }
     Ok(())
@@ -72,7 +72,7 @@ async fn pending_run(daemon: &Daemon) -> anyhow::Result<String> {
 }
 
 /// Times repeated requests for `path` over one connection, including reading the body.
-async fn answers(daemon: &Daemon, path: &str) -> anyhow::Result<Vec<Duration>> {
+async fn response_times(daemon: &Daemon, path: &str) -> anyhow::Result<Vec<Duration>> {
     const WARM_UP: usize = 10;
     let http = reqwest::Client::new();
     let mut times = Vec::new();
@@ -102,17 +102,17 @@ async fn seed(data_dir: &Path) -> anyhow::Result<()> {
             }
             anyhow::Ok(())
         })
-        .buffer_unordered(TOGETHER);
+        .buffer_unordered(SEED_CONCURRENCY);
     while let Some(written) = written.next().await {
         written?;
     }
     drop(written);
-    let Some(one) = store.workspace_named(OrganizationId::OF_FILE, &name(0)).await? else {
+    let Some(one) = store.workspace_named(OrganizationId::CONFIG_FILE, &name(0)).await? else {
         anyhow::bail!("the first workspace is missing");
     };
     let mut written = futures::stream::iter(1..RUNS_OF_ONE)
         .map(|_| finished_run(&store, one.id, true))
-        .buffer_unordered(TOGETHER_IN_ONE);
+        .buffer_unordered(WORKSPACE_SEED_CONCURRENCY);
     while let Some(written) = written.next().await {
         written?;
     }
@@ -143,7 +143,7 @@ async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) ->
         let happened = RunEvent {
             run,
             event,
-            creator: WorkspaceRights::OWNER,
+            creator: WorkspacePermissionSet::OWNER,
             by: Actor::System,
             why: None,
             at: Timestamp::now(),

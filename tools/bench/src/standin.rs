@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 /// Creates a stub that exits immediately and plans no changes.
-pub(crate) fn at_once(dir: &Path) -> std::io::Result<PathBuf> {
+pub(crate) fn no_op(dir: &Path) -> std::io::Result<PathBuf> {
     script(
         dir,
         "at-once",
@@ -19,7 +19,7 @@ exit 0"#,
 
 /// Creates a stub that plans a change and writes its apply's start time to `note`, in nanoseconds since the epoch. The
 /// apply also writes a newer state, or the run would lock its workspace.
-pub(crate) fn noting(dir: &Path, note: &Path) -> std::io::Result<PathBuf> {
+pub(crate) fn timestamping(dir: &Path, note: &Path) -> std::io::Result<PathBuf> {
     let body = format!(
         r#"case "$1" in
 apply) now=$(date +%s%N); echo $now > {}

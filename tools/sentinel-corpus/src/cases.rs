@@ -74,7 +74,7 @@ pub fn run(root: &Path) -> io::Result<Vec<Repository>> {
         find(&path, &path, &mut found)?;
         let cases = found.into_iter().map(|(policy, case)| {
             let outcome = if path.join(&policy).exists() {
-                one(&sources, &policy, &case)
+                run_one(&sources, &policy, &case)
             } else {
                 Outcome::Skipped(Skipped::NoPolicy)
             };
@@ -86,20 +86,20 @@ pub fn run(root: &Path) -> io::Result<Vec<Repository>> {
     Ok(repositories)
 }
 
-fn one(sources: &Sources<'_>, policy: &str, case: &str) -> Outcome {
+fn run_one(sources: &Sources<'_>, policy: &str, case: &str) -> Outcome {
     let host = Offline::default();
     let report = run_case(sources, policy, case, Limits::default(), &host);
     let met = |kind| report.errors.iter().any(|error| error.kind() == kind);
     match report.status {
         Status::Pass => Outcome::Passed,
-        _ if host.was_asked.load(Ordering::Relaxed) => Outcome::Skipped(Skipped::Network),
+        _ if host.http_attempted.load(Ordering::Relaxed) => Outcome::Skipped(Skipped::Network),
         _ if met(ErrorKind::Remote) => Outcome::Skipped(Skipped::RefusedSource),
         _ if met(ErrorKind::File) || met(ErrorKind::Outside) => Outcome::Skipped(Skipped::NoFile),
-        _ => Outcome::Failed(words(&report)),
+        _ => Outcome::Failed(failure_message(&report)),
     }
 }
 
-fn words(report: &CaseReport) -> String {
+fn failure_message(report: &CaseReport) -> String {
     let mut lines: Vec<String> = report.errors.iter().map(sentinel::Error::render).collect();
     for mismatch in &report.mismatches {
         lines.push(format!("{}: expected {:?}, got {:?}", mismatch.rule, mismatch.expected, mismatch.actual));
@@ -110,7 +110,7 @@ fn words(report: &CaseReport) -> String {
 /// A host that rejects HTTP requests and records the attempt.
 #[derive(Default)]
 struct Offline {
-    was_asked: AtomicBool,
+    http_attempted: AtomicBool,
 }
 
 impl Host for Offline {
@@ -119,7 +119,7 @@ impl Host for Offline {
     }
 
     fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
-        self.was_asked.store(true, Ordering::Relaxed);
+        self.http_attempted.store(true, Ordering::Relaxed);
         SystemHost.http(request)
     }
 }

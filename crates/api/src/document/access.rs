@@ -3,7 +3,7 @@
 use std::ops::{BitAnd, BitOr, Not};
 
 use lifecycle::AccessLevel;
-use lifecycle::access::{ProjectRights as P, WorkspaceRights as W};
+use lifecycle::access::{ProjectPermissionSet as P, WorkspacePermissionSet as W};
 use store::{Access, TeamProjectAccess};
 use wire::{
     ProjectAccess, ProjectWorkspaceAccess, TeamAccessAttributes, TeamAccessSettings,
@@ -45,23 +45,26 @@ const VARIABLE_SETS: Scale<P, 3> = [
 ];
 
 /// A set of permission flags.
-trait Rights: Copy + PartialEq + BitAnd<Output = Self> + BitOr<Output = Self> + Not<Output = Self> {}
-impl Rights for W {}
-impl Rights for P {}
+trait PermissionSet:
+    Copy + PartialEq + BitAnd<Output = Self> + BitOr<Output = Self> + Not<Output = Self>
+{
+}
+impl PermissionSet for W {}
+impl PermissionSet for P {}
 
-fn contains<R: Rights>(rights: R, some: R) -> bool {
-    rights & some == some
+fn contains<R: PermissionSet>(permissions: R, some: R) -> bool {
+    permissions & some == some
 }
 
 /// Returns the highest level that the permissions satisfy.
-fn word<R: Rights, const N: usize>(scale: Scale<R, N>, rights: R) -> Text {
-    let reached = scale.iter().rev().find(|(_, given)| contains(rights, *given));
+fn level_name<R: PermissionSet, const N: usize>(scale: Scale<R, N>, permissions: R) -> Text {
+    let reached = scale.iter().rev().find(|(_, given)| contains(permissions, *given));
     reached.map_or("none", |(word, _)| word).into()
 }
 
 /// Replaces the permissions covered by `scale` with those of the named level.
-fn set<R: Rights, const N: usize>(
-    rights: &mut R,
+fn set<R: PermissionSet, const N: usize>(
+    permissions: &mut R,
     scale: Scale<R, N>,
     word: Option<&str>,
     place: &str,
@@ -69,45 +72,45 @@ fn set<R: Rights, const N: usize>(
     let Some(word) = word else { return Ok(()) };
     let Some((_, given)) = scale.iter().find(|(known, _)| *known == word) else {
         let words = scale.map(|(word, _)| word).join(", ");
-        return Err(refused(place, format!("{word:.40?} is not one of {words}")));
+        return Err(invalid_attribute(place, format!("{word:.40?} is not one of {words}")));
     };
     let all = scale.iter().fold(*given, |all, (_, some)| all | *some);
-    *rights = (*rights & !all) | *given;
+    *permissions = (*permissions & !all) | *given;
     Ok(())
 }
 
-fn switch<R: Rights>(rights: &mut R, right: R, on: Option<bool>) {
+fn switch<R: PermissionSet>(permissions: &mut R, permission: R, on: Option<bool>) {
     match on {
         None => {}
-        Some(true) => *rights = *rights | right,
-        Some(false) => *rights = *rights & !right,
+        Some(true) => *permissions = *permissions | permission,
+        Some(false) => *permissions = *permissions & !permission,
     }
 }
 
-fn refused(place: &str, why: impl Into<String>) -> ApiError {
+fn invalid_attribute(place: &str, why: impl Into<String>) -> ApiError {
     ApiError::invalid(vec![Fault::at(format!("/data/attributes/{place}"), why)])
 }
 
 /// Expands a team's workspace access into individual permissions.
 pub(crate) fn attributes(access: Access) -> TeamAccessAttributes {
-    let rights = authz::rights_of(access);
+    let permissions = authz::access_permissions(access);
     TeamAccessAttributes {
         access: match access {
             Access::Level(level) => level.as_str().into(),
             Access::Custom(_) => "custom".into(),
         },
-        runs: word(RUNS, rights),
-        variables: word(VARIABLES, rights),
-        state_versions: word(STATES, rights),
-        sentinel_mocks: word(MOCKS, rights),
-        workspace_locking: contains(rights, W::LOCK),
-        run_tasks: contains(rights, W::MANAGE_RUN_TASKS),
-        policy_overrides: contains(rights, W::OVERRIDE_POLICIES),
+        runs: level_name(RUNS, permissions),
+        variables: level_name(VARIABLES, permissions),
+        state_versions: level_name(STATES, permissions),
+        sentinel_mocks: level_name(MOCKS, permissions),
+        workspace_locking: contains(permissions, W::LOCK),
+        run_tasks: contains(permissions, W::MANAGE_RUN_TASKS),
+        policy_overrides: contains(permissions, W::OVERRIDE_POLICIES),
     }
 }
 
 /// Checks that individual permissions sent with a fixed level match it. Clients send back whole documents.
-fn given_with(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
+fn check_matches_level(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
     let has = attributes(Access::Level(level));
     let words = [
         ("runs", settings.runs.as_deref(), &has.runs),
@@ -132,7 +135,7 @@ fn given_with(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
                 "{subject} is read-only when access level is '{}'; use the 'custom' access level to set this attribute.",
                 level.as_str()
             );
-            Err(refused(name, why))
+            Err(invalid_attribute(name, why))
         }
     }
 }
@@ -150,33 +153,40 @@ pub(crate) fn changed(before: Option<Access>, settings: &TeamAccessSettings) -> 
         policy_overrides,
     } = settings;
     let level = |word: &str| AccessLevel::ALL.into_iter().find(|level| level.as_str() == word);
-    let mut rights = match (access.as_deref(), before) {
+    let mut permissions = match (access.as_deref(), before) {
         (Some("custom"), Some(Access::Custom(bits))) | (None, Some(Access::Custom(bits))) => {
             W::from_bits_truncate(bits)
         }
         (Some("custom"), _) => W::READ_RUNS,
         (Some(word), _) => {
-            let why =
-                || refused("access", format!("{word:.40?} is not one of read, plan, write, admin, custom"));
+            let why = || {
+                invalid_attribute(
+                    "access",
+                    format!("{word:.40?} is not one of read, plan, write, admin, custom"),
+                )
+            };
             let level = level(word).ok_or_else(why)?;
-            return given_with(level, settings).map(|()| Access::Level(level));
+            return check_matches_level(level, settings).map(|()| Access::Level(level));
         }
         (None, Some(Access::Level(_))) if *settings != TeamAccessSettings::default() => {
-            return Err(refused("access", "individual permissions need the access level custom"));
+            return Err(invalid_attribute("access", "individual permissions need the access level custom"));
         }
         (None, Some(Access::Level(level))) => return Ok(Access::Level(level)),
         (None, None) => {
-            return Err(refused("access", "an access level is required: read, plan, write, admin or custom"));
+            return Err(invalid_attribute(
+                "access",
+                "an access level is required: read, plan, write, admin or custom",
+            ));
         }
     };
-    set(&mut rights, RUNS, runs.as_deref(), "runs")?;
-    set(&mut rights, VARIABLES, variables.as_deref(), "variables")?;
-    set(&mut rights, STATES, state_versions.as_deref(), "state-versions")?;
-    set(&mut rights, MOCKS, sentinel_mocks.as_deref(), "sentinel-mocks")?;
-    switch(&mut rights, W::LOCK, *workspace_locking);
-    switch(&mut rights, W::MANAGE_RUN_TASKS, *run_tasks);
-    switch(&mut rights, W::OVERRIDE_POLICIES, *policy_overrides);
-    Ok(Access::Custom(rights.bits()))
+    set(&mut permissions, RUNS, runs.as_deref(), "runs")?;
+    set(&mut permissions, VARIABLES, variables.as_deref(), "variables")?;
+    set(&mut permissions, STATES, state_versions.as_deref(), "state-versions")?;
+    set(&mut permissions, MOCKS, sentinel_mocks.as_deref(), "sentinel-mocks")?;
+    switch(&mut permissions, W::LOCK, *workspace_locking);
+    switch(&mut permissions, W::MANAGE_RUN_TASKS, *run_tasks);
+    switch(&mut permissions, W::OVERRIDE_POLICIES, *policy_overrides);
+    Ok(Access::Custom(permissions.bits()))
 }
 
 /// The fixed project access levels, with their project permissions and workspace access level.
@@ -189,23 +199,24 @@ const PROJECT_LEVELS: [(&str, P, AccessLevel); 4] = [
 
 /// Expands a team's project access into individual permissions.
 pub(crate) fn project_attributes(access: &TeamProjectAccess) -> TeamProjectAccessAttributes {
-    let (project, workspaces) = (P::from_bits_truncate(access.project), authz::rights_of(access.workspaces));
+    let (project, workspaces) =
+        (P::from_bits_truncate(access.project), authz::access_permissions(access.workspaces));
     TeamProjectAccessAttributes {
         access: access.level.clone().into(),
         project_access: ProjectAccess {
-            settings: Some(word(SETTINGS, project)),
-            teams: Some(word(TEAMS, project)),
-            variable_sets: Some(word(VARIABLE_SETS, project)),
+            settings: Some(level_name(SETTINGS, project)),
+            teams: Some(level_name(TEAMS, project)),
+            variable_sets: Some(level_name(VARIABLE_SETS, project)),
         },
         workspace_access: ProjectWorkspaceAccess {
             create: Some(contains(project, P::CREATE_WORKSPACES)),
             r#move: Some(contains(workspaces, W::MOVE)),
             delete: Some(contains(workspaces, W::DELETE)),
             locking: Some(contains(workspaces, W::LOCK)),
-            runs: Some(word(RUNS, workspaces)),
-            variables: Some(word(VARIABLES, workspaces)),
-            state_versions: Some(word(STATES, workspaces)),
-            sentinel_mocks: Some(word(MOCKS, workspaces)),
+            runs: Some(level_name(RUNS, workspaces)),
+            variables: Some(level_name(VARIABLES, workspaces)),
+            state_versions: Some(level_name(STATES, workspaces)),
+            sentinel_mocks: Some(level_name(MOCKS, workspaces)),
             run_tasks: Some(contains(workspaces, W::MANAGE_RUN_TASKS)),
             policy_overrides: Some(contains(workspaces, W::OVERRIDE_POLICIES)),
         },
@@ -221,25 +232,28 @@ pub(crate) fn project_changed(
     const CUSTOM: &str = "custom";
     let level = settings.access.as_deref().or_else(|| Some(before?.level.as_str()));
     let Some(level) = level else {
-        return Err(refused("access", "an access level is required: read, write, maintain, admin or custom"));
+        return Err(invalid_attribute(
+            "access",
+            "an access level is required: read, write, maintain, admin or custom",
+        ));
     };
     let has_single = settings.project_access.is_some() || settings.workspace_access.is_some();
     if level != CUSTOM {
         let Some((_, project, workspaces)) = PROJECT_LEVELS.iter().find(|(word, ..)| *word == level) else {
-            return Err(refused(
+            return Err(invalid_attribute(
                 "access",
                 format!("{level:.40?} is not one of read, write, maintain, admin, custom"),
             ));
         };
         if has_single && settings.access.is_none() {
-            return Err(refused("access", "individual permissions need the access level custom"));
+            return Err(invalid_attribute("access", "individual permissions need the access level custom"));
         }
         let workspaces = Access::Level(*workspaces);
         return Ok(TeamProjectAccess { team, level: level.to_owned(), project: project.bits(), workspaces });
     }
     let known = before.filter(|before| before.level == CUSTOM);
     let mut project = known.map_or(P::READ, |known| P::from_bits_truncate(known.project));
-    let mut workspaces = known.map_or(W::READ_RUNS, |known| authz::rights_of(known.workspaces));
+    let mut workspaces = known.map_or(W::READ_RUNS, |known| authz::access_permissions(known.workspaces));
     if let Some(ProjectAccess { settings, teams, variable_sets }) = &settings.project_access {
         set(&mut project, SETTINGS, settings.as_deref(), "project-access/settings")?;
         set(&mut project, TEAMS, teams.as_deref(), "project-access/teams")?;
@@ -307,8 +321,8 @@ mod tests {
     fn project_access_round_trips() {
         let team = TeamId::generate();
         for (level, ..) in PROJECT_LEVELS {
-            let made = project_changed(None, &read(json!({ "access": level })), team).unwrap();
-            assert_eq!(project_attributes(&made).access, level);
+            let created = project_changed(None, &read(json!({ "access": level })), team).unwrap();
+            assert_eq!(project_attributes(&created).access, level);
         }
         let custom = json!({
             "access": "custom",
@@ -318,10 +332,10 @@ mod tests {
                 "state-versions": "write", "sentinel-mocks": "none", "run-tasks": true, "policy-overrides": false,
             },
         });
-        let made = project_changed(None, &read(custom.clone()), team).unwrap();
-        assert_eq!(serde_json::to_value(project_attributes(&made)).unwrap(), custom);
+        let created = project_changed(None, &read(custom.clone()), team).unwrap();
+        assert_eq!(serde_json::to_value(project_attributes(&created)).unwrap(), custom);
         let changed = json!({ "project-access": { "teams": "manage" } });
-        let changed = project_changed(Some(&made), &read(changed), team).unwrap();
+        let changed = project_changed(Some(&created), &read(changed), team).unwrap();
         let shown = project_attributes(&changed);
         assert_eq!(shown.project_access.teams.as_deref(), Some("manage"));
         assert_eq!(shown.workspace_access.runs.as_deref(), Some("plan"));

@@ -15,7 +15,10 @@ impl id::Kind for Ingress {
 }
 
 /// Builds the resource for a newly created version, including its upload URL.
-pub(crate) fn announced(version: &ConfigurationVersion, upload_url: String) -> wire::ConfigurationVersion {
+pub(crate) fn with_upload_url(
+    version: &ConfigurationVersion,
+    upload_url: String,
+) -> wire::ConfigurationVersion {
     let mut resource = resource(version);
     resource.attributes.upload_url = Some(upload_url);
     resource
@@ -111,7 +114,7 @@ mod tests {
             created_at: fixture::at(0),
             created_by: None,
             finished_at: Some(fixture::at(2)),
-            backing: Backing::Kept,
+            backing: Backing::Available,
         }
     }
 

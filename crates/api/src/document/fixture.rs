@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, OrganizationId, RunEventId, RunId, StateVersionId, WorkspaceId};
-use lifecycle::{Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights};
+use lifecycle::{Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspacePermissionSet};
 use serde::Serialize;
 use store::{Cancel, Digest, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunOptions, Workspace};
 
@@ -22,12 +22,12 @@ pub(crate) fn workspace() -> Workspace {
     Workspace {
         origin: store::Origin::ConfigFile,
         id: WorkspaceId::from_entropy([2; 16]),
-        organization: OrganizationId::OF_FILE,
-        project: OrganizationId::OF_FILE.default_project(),
+        organization: OrganizationId::CONFIG_FILE,
+        project: OrganizationId::CONFIG_FILE.default_project(),
         name: "network-prod".into(),
         lock: None,
         current_state_version: Some(StateVersionId::from_entropy([3; 16])),
-        state_keeper: None,
+        state_storage: None,
         created_at: at(-60),
         updated_at: at(-30),
         access: BTreeMap::new(),
@@ -159,7 +159,7 @@ pub(crate) fn view() -> View<'static> {
     static IDS: std::sync::LazyLock<[RunEventId; 2]> =
         std::sync::LazyLock::new(|| EVENTS.map(RunEventId::from_entropy));
     View {
-        access: WorkspaceRights::OWNER,
+        access: WorkspacePermissionSet::OWNER,
         reader: "owner",
         configured: None,
         plain_variables: &[],

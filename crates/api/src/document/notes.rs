@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-pub(super) fn noted<T: DeserializeOwned>(notes: Option<&BTreeMap<String, Value>>, name: &str) -> Option<T> {
+pub(super) fn stored_attribute<T: DeserializeOwned>(
+    notes: Option<&BTreeMap<String, Value>>,
+    name: &str,
+) -> Option<T> {
     T::deserialize(notes?.get(name)?).ok()
 }

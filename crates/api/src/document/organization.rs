@@ -1,12 +1,12 @@
-use authz::{Directory, Principal};
-use lifecycle::OrganizationRights as Rights;
+use authz::{Authorizer, Principal};
+use lifecycle::OrganizationPermissionSet as Rights;
 use lifecycle::id::OrganizationId;
 use wire::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships, ProjectAttributes, Relationship,
 };
 
-use super::notes::noted;
+use super::notes::stored_attribute;
 
 /// Maps each `permissions` key to the permission that it requires.
 const PERMISSIONS: [(&str, Rights); 18] = [
@@ -31,7 +31,7 @@ const PERMISSIONS: [(&str, Rights); 18] = [
 ];
 
 /// Permissions for unsupported features, which are always false.
-const MAY_NOT: [&str; 5] = [
+const UNSUPPORTED_PERMISSIONS: [&str; 5] = [
     "can-create-module",
     "can-create-provider",
     "can-manage-subscription",
@@ -40,7 +40,7 @@ const MAY_NOT: [&str; 5] = [
 ];
 
 /// Enabled entitlements. `operations: false` would make clients run Terraform locally.
-const DOES: [&str; 8] = [
+const ENABLED_ENTITLEMENTS: [&str; 8] = [
     "vcs-integrations",
     "operations",
     "state-storage",
@@ -51,7 +51,7 @@ const DOES: [&str; 8] = [
     "global-run-tasks",
 ];
 
-const DOES_NOT: [&str; 12] = [
+const DISABLED_ENTITLEMENTS: [&str; 12] = [
     "agents",
     "audit-logging",
     "configuration-designer",
@@ -79,16 +79,16 @@ const LIMITS: [&str; 8] = [
 ];
 
 /// Builds the organization resource for `reader`. Its ID is its name.
-pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, id: OrganizationId) -> Organization {
-    let (name, rights) = (directory.organization_name(id), directory.organization_rights(reader, id));
-    let kept = directory.organization(id);
+pub(crate) fn resource(authorizer: &Authorizer, reader: Principal<'_>, id: OrganizationId) -> Organization {
+    let (name, rights) = (authorizer.organization_name(id), authorizer.organization_permissions(reader, id));
+    let kept = authorizer.organization(id);
     // The config file's organization cannot be changed through the API.
-    let may = |name, right: Rights| {
-        rights.contains(right) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
+    let may = |name, permission: Rights| {
+        rights.contains(permission) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
     };
-    let may = PERMISSIONS.into_iter().map(|(name, right)| (name.into(), may(name, right)));
+    let may = PERMISSIONS.into_iter().map(|(name, permission)| (name.into(), may(name, permission)));
     let notes = kept.map(|kept| &kept.data.notes);
-    let flag = |name| noted(notes, name).unwrap_or(false);
+    let flag = |name| stored_attribute(notes, name).unwrap_or(false);
     let attributes = OrganizationAttributes {
         name: name.to_owned(),
         external_id: id.to_string(),
@@ -105,7 +105,7 @@ pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, id: Organiz
             "send-passing-statuses-for-untriggered-speculative-plans",
         ),
         stacks_enabled: flag("stacks-enabled"),
-        owners_team_saml_role_id: noted(notes, "owners-team-saml-role-id"),
+        owners_team_saml_role_id: stored_attribute(notes, "owners-team-saml-role-id"),
         enforce_hyok: false,
         max_ttl_enabled: false,
         default_execution_mode: kept
@@ -115,7 +115,7 @@ pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, id: Organiz
             .into(),
         assessments_enforced: false,
         allow_force_delete_workspaces: kept.is_some_and(|kept| kept.data.allow_force_delete_workspaces),
-        permissions: may.chain(MAY_NOT.map(|name| (name.into(), false))).collect(),
+        permissions: may.chain(UNSUPPORTED_PERMISSIONS.map(|name| (name.into(), false))).collect(),
     };
     let relationships = OrganizationRelationships {
         entitlement_set: Relationship::one::<EntitlementSetAttributes>(id),
@@ -129,9 +129,9 @@ pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, id: Organiz
 
 /// Builds the entitlement set, which lists supported and unsupported features.
 pub(crate) fn entitlement_set(id: OrganizationId, organization: &str) -> EntitlementSet {
-    let does = DOES.map(|name| (name.into(), Some(true))).into_iter();
+    let does = ENABLED_ENTITLEMENTS.map(|name| (name.into(), Some(true))).into_iter();
     let attributes = does
-        .chain(DOES_NOT.map(|name| (name.into(), Some(false))))
+        .chain(DISABLED_ENTITLEMENTS.map(|name| (name.into(), Some(false))))
         .chain(LIMITS.map(|name| (name.into(), None)))
         .collect();
     EntitlementSet::new(id, EntitlementSetAttributes(attributes))

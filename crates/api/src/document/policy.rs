@@ -8,7 +8,7 @@ use wire::{
     PolicySetVersionRelationships, ProjectAttributes, Relationship, WorkspaceAttributes,
 };
 
-use super::notes::noted;
+use super::notes::stored_attribute;
 
 /// OPA policies have two enforcement levels, and the blocking one is called `mandatory`.
 fn level_name(kind: PolicyKind, level: &str) -> &str {
@@ -52,7 +52,7 @@ pub(crate) fn policy(policy: &Object<store::Policy>, organization: &str, sets: &
 pub(crate) struct Linked {
     pub(crate) policies: Vec<String>,
     pub(crate) applies_to: Vec<String>,
-    pub(crate) leaves_out: Vec<String>,
+    pub(crate) exclusions: Vec<String>,
     /// The most recently created version, which may not be uploaded yet.
     pub(crate) newest_version: Option<PolicySetVersionId>,
 }
@@ -78,10 +78,10 @@ pub(crate) fn set(set: &Object<store::PolicySet>, organization: &str, linked: &L
         kind: data.kind.as_str().into(),
         global: data.global,
         overridable: (data.kind == store::PolicyKind::Opa).then_some(!data.forbids_override),
-        agent_enabled: noted(notes, "agent-enabled").unwrap_or(false),
-        policy_tool_version: noted(notes, "policy-tool-version"),
-        policy_update_patterns: noted(notes, "policy-update-patterns").unwrap_or_default(),
-        policies_path: noted(notes, "policies-path").unwrap_or_else(|| data.policies_path.clone()),
+        agent_enabled: stored_attribute(notes, "agent-enabled").unwrap_or(false),
+        policy_tool_version: stored_attribute(notes, "policy-tool-version"),
+        policy_update_patterns: stored_attribute(notes, "policy-update-patterns").unwrap_or_default(),
+        policies_path: stored_attribute(notes, "policies-path").unwrap_or_else(|| data.policies_path.clone()),
         versioned: data.version.is_some(),
         policy_count: policies.len(),
         workspace_count: to_workspaces.len(),
@@ -97,8 +97,8 @@ pub(crate) fn set(set: &Object<store::PolicySet>, organization: &str, linked: &L
         policies: Relationship::many(policies.iter().map(Identifier::of::<PolicyAttributes>).collect()),
         workspaces: Relationship::many(to_workspaces),
         projects: Relationship::many(to_projects),
-        workspace_exclusions: Relationship::many(workspaces(&linked.leaves_out)),
-        project_exclusions: Relationship::many(projects(&linked.leaves_out)),
+        workspace_exclusions: Relationship::many(workspaces(&linked.exclusions)),
+        project_exclusions: Relationship::many(projects(&linked.exclusions)),
         current_version: version(data.version),
         newest_version: version(linked.newest_version),
     };

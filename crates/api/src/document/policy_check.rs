@@ -1,6 +1,6 @@
 //! The policy check of a run.
 
-use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::{PolicyOutcome, Stage, State, TaskStage, wire as status};
 use serde_json::Value;
 use store::Run;
@@ -44,7 +44,7 @@ pub(crate) fn status(run: &Run) -> &'static str {
 }
 
 /// Builds the policy check resource, with its report if there is one.
-pub(crate) fn resource(run: &Run, access: WorkspaceRights, report: Option<Value>) -> PolicyCheck {
+pub(crate) fn resource(run: &Run, access: WorkspacePermissionSet, report: Option<Value>) -> PolicyCheck {
     let id = run.id.policy_check();
     let path = format!("/api/v2/policy-checks/{id}");
     let duration = report.as_ref().and_then(|report| report.get("duration_ms")?.as_u64());
@@ -112,13 +112,16 @@ mod tests {
     fn soft_failed_check_matches_snapshot() {
         let report = json!({ "format": 1, "duration_ms": 12, "sets": [] });
         let run = fixture::soft_failed_run();
-        fixture::snapshot("policy_check_soft_failed", &resource(&run, WorkspaceRights::OWNER, Some(report)));
+        fixture::snapshot(
+            "policy_check_soft_failed",
+            &resource(&run, WorkspacePermissionSet::OWNER, Some(report)),
+        );
     }
 
     #[test]
     fn pending_check_has_no_result() {
         let run = fixture::run_in(State::Pending, None);
-        let document = serde_json::to_value(resource(&run, WorkspaceRights::NONE, None)).unwrap();
+        let document = serde_json::to_value(resource(&run, WorkspacePermissionSet::NONE, None)).unwrap();
         assert_eq!(document["attributes"]["status"], "pending");
         assert_eq!(document["attributes"]["result"], Value::Null);
         assert_eq!(document["attributes"]["permissions"]["can-override"], false);
@@ -128,7 +131,7 @@ mod tests {
     fn overridable_only_in_policy_override_state() {
         for state in State::all() {
             let run = fixture::run_in(state, Some(PolicyOutcome::SoftFailed));
-            let document = serde_json::to_value(resource(&run, WorkspaceRights::OWNER, None)).unwrap();
+            let document = serde_json::to_value(resource(&run, WorkspacePermissionSet::OWNER, None)).unwrap();
             let legal = lifecycle::step(state, run.facts, lifecycle::Event::Override).is_ok();
             assert_eq!(document["attributes"]["actions"]["is-overridable"], legal, "{state:?}");
         }

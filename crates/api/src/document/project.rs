@@ -1,6 +1,6 @@
 //! Projects and tags.
 
-use lifecycle::access::ProjectRights as Rights;
+use lifecycle::access::ProjectPermissionSet as Rights;
 use lifecycle::id::{OrganizationId, TagId};
 use store::{ExecutionMode, Object};
 use wire::{
@@ -36,11 +36,14 @@ pub(crate) fn resource(project: &Object<store::Project>, view: &View) -> Project
     let path = format!("/api/v2/projects/{}", project.id);
     let own = project.data.default_execution_mode;
     let is_default = project.id == project.organization.default_project();
-    let may = |(name, right): (&'static str, Rights)| {
-        let is_read_only = view.definition.is_some() && [Rights::UPDATE, Rights::DELETE].contains(&right);
+    let may = |(name, permission): (&'static str, Rights)| {
+        let is_read_only =
+            view.definition.is_some() && [Rights::UPDATE, Rights::DELETE].contains(&permission);
         (
             name.into(),
-            view.rights.contains(right) && !is_read_only && !(is_default && right == Rights::DELETE),
+            view.rights.contains(permission)
+                && !is_read_only
+                && !(is_default && permission == Rights::DELETE),
         )
     };
     let attributes = ProjectAttributes {

@@ -1,7 +1,7 @@
 //! Runs.
 
 use jiff::Timestamp;
-use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunEventId;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
@@ -17,7 +17,7 @@ use super::{policy_check, user};
 #[derive(Debug, Clone)]
 pub(crate) struct View<'a> {
     /// The caller's permissions in the run's workspace.
-    pub(crate) access: WorkspaceRights,
+    pub(crate) access: WorkspacePermissionSet,
     /// The caller's name.
     pub(crate) reader: &'a str,
     /// The workspace's current config block, which determines the sensitive variables.
@@ -203,7 +203,7 @@ mod tests {
     use super::super::fixture;
     use super::*;
 
-    fn shown(run: &Run, access: WorkspaceRights) -> Value {
+    fn shown(run: &Run, access: WorkspacePermissionSet) -> Value {
         serde_json::to_value(resource(run, &View { access, ..fixture::view() })).unwrap()
     }
 
@@ -223,7 +223,7 @@ mod tests {
     #[test]
     fn only_canceled_runs_report_cancellation() {
         let told = |run: &Run| {
-            let shown = shown(run, WorkspaceRights::OWNER);
+            let shown = shown(run, WorkspacePermissionSet::OWNER);
             let by = &shown["relationships"]["canceled-by"]["data"]["id"];
             (shown["attributes"]["canceled-at"].is_string(), by.is_string())
         };
@@ -244,16 +244,16 @@ mod tests {
             serde_json::to_value(resource(&run, &view)).unwrap()["attributes"]["variables"][0].clone()
         };
         let shown = json!({ "key": "region", "value": "\"eu-west-1\"" });
-        assert_eq!(value("reader", WorkspaceRights::WRITE), json!({ "key": "region", "value": null }));
-        assert_eq!(value("admin", WorkspaceRights::ADMIN), shown);
-        assert_eq!(value("operator", WorkspaceRights::PLAN), shown);
+        assert_eq!(value("reader", WorkspacePermissionSet::WRITE), json!({ "key": "region", "value": null }));
+        assert_eq!(value("admin", WorkspacePermissionSet::ADMIN), shown);
+        assert_eq!(value("operator", WorkspacePermissionSet::PLAN), shown);
     }
 
     #[test]
     fn actions_do_not_depend_on_permissions() {
         let run = fixture::planned_run();
-        let read = shown(&run, WorkspaceRights::READ);
-        let owner = shown(&run, WorkspaceRights::OWNER);
+        let read = shown(&run, WorkspacePermissionSet::READ);
+        let owner = shown(&run, WorkspacePermissionSet::OWNER);
         assert_eq!(read["attributes"]["actions"], owner["attributes"]["actions"]);
         assert_eq!(read["attributes"]["permissions"]["can-apply"], false);
         assert_eq!(owner["attributes"]["permissions"]["can-override-policy-check"], true);

@@ -11,7 +11,7 @@ use wire::{
 use super::user;
 
 /// A run event or comment, with its includable resources.
-pub(crate) struct Moment {
+pub(crate) struct TimelineEntry {
     pub(crate) event: RunEvent,
     /// The user who acted or commented.
     pub(crate) actor: Option<User>,
@@ -20,7 +20,7 @@ pub(crate) struct Moment {
 }
 
 /// Converts a journal entry to a timeline entry.
-pub(crate) fn happened(entry: &JournalEntry) -> Moment {
+pub(crate) fn from_journal(entry: &JournalEntry) -> TimelineEntry {
     let attributes = RunEventAttributes {
         action: action(entry).into(),
         description: description(entry),
@@ -31,7 +31,7 @@ pub(crate) fn happened(entry: &JournalEntry) -> Moment {
         created_by: entry.by.user().map(str::to_owned),
         created_at: Some(entry.at),
     });
-    moment(entry.id, entry.run, attributes, entry.by.user(), said)
+    timeline_entry(entry.id, entry.run, attributes, entry.by.user(), said)
 }
 
 /// The IDs of a run's events and comments, oldest first.
@@ -43,7 +43,7 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn of(run: RunId, journal: &[JournalEntry], comments: &[Object<Comment>]) -> Self {
-        let said = moments(run, journal, comments).into_iter().filter_map(|moment| moment.comment);
+        let said = timeline(run, journal, comments).into_iter().filter_map(|moment| moment.comment);
         Self {
             events: journal.iter().map(|entry| entry.id).collect(),
             comments: said.map(|comment| Identifier::of::<CommentAttributes>(comment.id)).collect(),
@@ -52,15 +52,19 @@ impl History {
 }
 
 /// Merges a run's events and comments, oldest first.
-pub(crate) fn moments(run: RunId, journal: &[JournalEntry], comments: &[Object<Comment>]) -> Vec<Moment> {
-    let mut moments: Vec<_> = journal.iter().map(happened).collect();
-    moments.extend(comments.iter().map(|comment| said(comment, run)));
+pub(crate) fn timeline(
+    run: RunId,
+    journal: &[JournalEntry],
+    comments: &[Object<Comment>],
+) -> Vec<TimelineEntry> {
+    let mut moments: Vec<_> = journal.iter().map(from_journal).collect();
+    moments.extend(comments.iter().map(|comment| from_comment(comment, run)));
     moments.sort_by_key(|moment| moment.event.attributes.created_at);
     moments
 }
 
 /// Converts a standalone comment to a timeline entry.
-pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
+pub(crate) fn from_comment(comment: &Object<Comment>, run: RunId) -> TimelineEntry {
     let Comment { by, body, .. } = &comment.data;
     let attributes = RunEventAttributes {
         action: RunEventAttributes::COMMENTED.into(),
@@ -72,16 +76,16 @@ pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
         created_by: Some(by.clone()),
         created_at: Some(comment.created_at),
     };
-    moment(comment.id.sibling(), run, attributes, Some(by), Some(said))
+    timeline_entry(comment.id.sibling(), run, attributes, Some(by), Some(said))
 }
 
-fn moment(
+fn timeline_entry(
     id: RunEventId,
     run: RunId,
     attributes: RunEventAttributes,
     by: Option<&str>,
     said: Option<CommentAttributes>,
-) -> Moment {
+) -> TimelineEntry {
     let comment = said.map(|said| CommentResource::new(comment_id(id), said));
     let relationships = RunEventRelationships {
         run: Relationship::one::<RunAttributes>(run),
@@ -92,7 +96,7 @@ fn moment(
     };
     let event =
         RunEvent::new(id, attributes).related(relationships).link("self", format!("/api/v2/run-events/{id}"));
-    Moment { event, actor: by.map(user::resource), comment }
+    TimelineEntry { event, actor: by.map(user::resource), comment }
 }
 
 fn comment_id(entry: RunEventId) -> CommentId {
@@ -261,7 +265,7 @@ mod tests {
         let by = Actor::User("owner".into());
         let entry =
             entry(by, Some(State::PolicyOverride), State::PolicyChecked, Some(Rule::T13), Some("agreed"));
-        let moment = happened(&entry);
+        let moment = from_journal(&entry);
         fixture::snapshot("run_event_overridden", &moment.event);
         fixture::snapshot("comment", &moment.comment.unwrap());
     }
@@ -269,7 +273,7 @@ mod tests {
     #[test]
     fn system_reason_is_not_comment() {
         let entry = entry(Actor::System, None, State::Pending, None, Some("lost"));
-        let moment = happened(&entry);
+        let moment = from_journal(&entry);
         assert!(moment.comment.is_none() && moment.actor.is_none());
     }
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use admin::ShownRunTask;
+use admin::RunTaskView;
 use jiff::Timestamp;
-use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::TaskStageId;
 use lifecycle::integration::enforcement_level as level;
 use lifecycle::{State, TaskStage};
@@ -17,8 +17,8 @@ use wire::{
 };
 
 /// A run task of an organization.
-pub(crate) fn task(shown: &ShownRunTask, organization: &str, definition: Option<FileDefinition>) -> RunTask {
-    let ShownRunTask { task, url, workspace_tasks } = shown;
+pub(crate) fn task(shown: &RunTaskView, organization: &str, definition: Option<FileDefinition>) -> RunTask {
+    let RunTaskView { task, url, workspace_tasks } = shown;
     let words = |terms: &TaskTerms| terms.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
     let everywhere = task.data.everywhere.as_ref().or(task.data.disabled_terms.as_ref());
     let attributes = RunTaskAttributes {
@@ -72,7 +72,7 @@ fn begun_at(run: &Run, stage: TaskStage) -> Option<Timestamp> {
 }
 
 /// A task stage with its task results and policy evaluations.
-pub(crate) struct Asking {
+pub(crate) struct TaskStageView {
     pub(crate) id: TaskStageId,
     pub(crate) stage: TaskStage,
     pub(crate) results: Vec<Object<TaskResult>>,
@@ -82,7 +82,7 @@ pub(crate) struct Asking {
 }
 
 /// Returns the stage's status. Policies are evaluated after the run tasks pass.
-fn status(run: &Run, asked: &Asking) -> &'static str {
+fn status(run: &Run, asked: &TaskStageView) -> &'static str {
     let of_tasks = status_of_tasks(run, asked);
     if !asked.has_policies || (!asked.results.is_empty() && of_tasks != "passed") {
         return of_tasks;
@@ -94,7 +94,7 @@ fn status(run: &Run, asked: &Asking) -> &'static str {
     }
 }
 
-fn status_of_tasks(run: &Run, asked: &Asking) -> &'static str {
+fn status_of_tasks(run: &Run, asked: &TaskStageView) -> &'static str {
     let results = &asked.results;
     let any = |status| results.iter().any(|one| one.data.is_mandatory && one.data.status == status);
     match (run.state, begun_at(run, asked.stage)) {
@@ -109,8 +109,8 @@ fn status_of_tasks(run: &Run, asked: &Asking) -> &'static str {
 }
 
 /// Builds the task stage resource.
-pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire::TaskStage {
-    let Asking { results, evaluations, .. } = asked;
+pub(crate) fn stage(run: &Run, asked: &TaskStageView, access: WorkspacePermissionSet) -> wire::TaskStage {
+    let TaskStageView { results, evaluations, .. } = asked;
     let evaluated_at = || evaluations.first()?.attributes.status_timestamps.get("running-at").copied();
     let begun_at = begun_at(run, asked.stage).or_else(evaluated_at);
     let may = asked.has_policies && access.allows(Action::OverridePolicies);

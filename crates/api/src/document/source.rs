@@ -4,16 +4,16 @@
 pub(crate) const COMMAND_LINE: &str = "signalbox-cli";
 const API: &str = "tfe-api";
 /// Signalbox-specific sources, which clients do not recognize.
-const OWN: [&str; 3] = [COMMAND_LINE, "schedule", store::DRIFT_CHECK];
+const SIGNALBOX_SOURCES: [&str; 3] = [COMMAND_LINE, "schedule", store::DRIFT_CHECK];
 
 /// `source` of a run.
 pub(crate) fn of_run(recorded: &str) -> &str {
-    if OWN.contains(&recorded) { API } else { recorded }
+    if SIGNALBOX_SOURCES.contains(&recorded) { API } else { recorded }
 }
 
 /// Returns the stored sources that match a filter value.
-pub(crate) fn meant_by(word: &str) -> impl Iterator<Item = &str> {
-    std::iter::once(word).chain(OWN.into_iter().filter(move |_| word == API))
+pub(crate) fn matching_filter(word: &str) -> impl Iterator<Item = &str> {
+    std::iter::once(word).chain(SIGNALBOX_SOURCES.into_iter().filter(move |_| word == API))
 }
 
 /// Returns a configuration version's `source`, which has fewer valid values than a run's.

@@ -1,6 +1,6 @@
 //! Plan and apply resources, derived from the run record.
 
-use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::{Stage, State, TaskStage, wire as status};
 use store::{PlanSummary, Run};
 use wire::{
@@ -25,7 +25,7 @@ fn remote() -> ExecutionDetails {
 }
 
 /// The plan of a run.
-pub(crate) fn plan(run: &Run, access: WorkspaceRights, log_read_url: String) -> Plan {
+pub(crate) fn plan(run: &Run, access: WorkspacePermissionSet, log_read_url: String) -> Plan {
     let path = format!("/api/v2/plans/{}", run.id.plan());
     let has_json = run.plan.as_ref().is_some_and(|plan| plan.plan_json.is_some());
     let attributes = PlanAttributes {
@@ -96,7 +96,7 @@ fn apply_timestamps(run: &Run) -> Timestamps {
 
 /// Returns whether the stage's status is final, so that its log is complete. `policies` is whether policy sets
 /// currently apply to the workspace.
-pub(crate) fn is_over(run: &Run, stage: Stage, policies: bool) -> bool {
+pub(crate) fn is_stage_finished(run: &Run, stage: Stage, policies: bool) -> bool {
     match stage {
         Stage::Pending | Stage::Tasks => run.state != State::Pending,
         Stage::Plan => is_final_status(status::plan_status(run.state)),
@@ -129,7 +129,7 @@ mod tests {
     fn plan_and_apply_match_snapshots() {
         let url = || "https://signalbox.example/logs/run/stage/secret".to_owned();
         let run = fixture::planned_run();
-        fixture::snapshot("plan_finished", &plan(&run, WorkspaceRights::OWNER, url()));
+        fixture::snapshot("plan_finished", &plan(&run, WorkspacePermissionSet::OWNER, url()));
         fixture::snapshot("apply_pending", &apply(&run, vec![], url()));
         let run = fixture::canceled_run();
         let state = Identifier::of::<wire::StateVersionAttributes>("sv-1");
@@ -143,7 +143,7 @@ mod tests {
                 for event in Event::all() {
                     let Ok(transition) = step(state, facts, event) else { continue };
                     for stage in Stage::EXECUTED {
-                        let over = |state| is_over(&fixture::run_in(state, None), stage, true);
+                        let over = |state| is_stage_finished(&fixture::run_in(state, None), stage, true);
                         assert!(!over(state) || over(transition.to), "{stage}: {state:?} {event:?}");
                     }
                 }
@@ -155,7 +155,7 @@ mod tests {
     fn log_completion_matches_run_state() {
         for state in State::all() {
             for stage in Stage::EXECUTED {
-                let over = is_over(&fixture::run_in(state, None), stage, true);
+                let over = is_stage_finished(&fixture::run_in(state, None), stage, true);
                 assert!(over || !state.is_final(), "{stage}: {state:?}");
                 assert!(
                     !over || state.execution().is_none_or(|(running, _)| running != stage),

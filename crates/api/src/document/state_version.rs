@@ -34,7 +34,7 @@ impl OutputId {
         format!("{} {self}", Self::NAME)
     }
 
-    pub(crate) fn names(&self, output: &StateOutput) -> bool {
+    pub(crate) fn matches(&self, output: &StateOutput) -> bool {
         *self == Self::of(self.state_version, &output.name)
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn resource(
         lineage: version.meta.lineage.clone(),
         size: version.size,
         state_version: 4,
-        status: if version.backing == Backing::Kept { "finalized" } else { "discarded" }.into(),
+        status: if version.backing == Backing::Available { "finalized" } else { "discarded" }.into(),
         terraform_version: version.meta.terraform_version.clone(),
         intermediate: false,
         resources_processed: true,
@@ -106,7 +106,7 @@ pub(crate) fn resource(
 }
 
 /// Builds the resource for a pending state version, with its raw and JSON upload URLs.
-pub(crate) fn announced(
+pub(crate) fn pending(
     upload: &StateUpload,
     (state_url, json_url): (Option<String>, Option<String>),
 ) -> wire::StateVersion {
@@ -245,7 +245,7 @@ mod tests {
             created_at: fixture::at(5),
             created_by: "operator".into(),
             json: None,
-            backing: Backing::Kept,
+            backing: Backing::Available,
         }
     }
 
@@ -310,8 +310,8 @@ mod tests {
     fn output_id_round_trips() {
         let id = OutputId::of(version().id, "password");
         assert_eq!(id.to_string().parse::<OutputId>().unwrap(), id);
-        assert!(id.names(&output(true)));
-        assert!(!OutputId::of(version().id, "user").names(&output(true)));
+        assert!(id.matches(&output(true)));
+        assert!(!OutputId::of(version().id, "user").matches(&output(true)));
         for text in ["", "wsout-", "wsout-abc", "sv-4444444444444444", "wsout-0000000000000000-ab"] {
             assert!(text.parse::<OutputId>().is_err(), "{text}");
         }

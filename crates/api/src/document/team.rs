@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use admin::membership_id;
-use authz::{Directory, KnownTeam, Principal};
-use lifecycle::OrganizationRights as Rights;
+use authz::{Authorizer, KnownTeam, Principal};
+use lifecycle::OrganizationPermissionSet as Rights;
 use lifecycle::access::ORGANIZATION_ACCESS;
 use lifecycle::id::OrganizationId;
 use store::{Object, Token};
@@ -16,33 +16,35 @@ use wire::{
 use super::user;
 
 /// Builds the team resource for `reader`.
-pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, team: &KnownTeam) -> Team {
-    let members = directory.members_of(team);
-    let own = directory.organization_rights(reader, team.organization);
+pub(crate) fn resource(authorizer: &Authorizer, reader: Principal<'_>, team: &KnownTeam) -> Team {
+    let members = authorizer.members_of(team);
+    let own = authorizer.organization_permissions(reader, team.organization);
     // Managing a team requires every permission that the team has.
-    let manages = !team.of_file && own.contains(Rights::MANAGE_TEAMS | team.rights);
+    let manages = !team.in_config_file && own.contains(Rights::MANAGE_TEAMS | team.permissions);
     let permissions = [
         ("can-update-membership", manages),
         ("can-destroy", manages && team.name != config::OWNERS),
         ("can-update-organization-access", manages && own.contains(Rights::MANAGE_ORGANIZATION_ACCESS)),
-        ("can-update-api-token", directory.may_manage_tokens_of(reader, Principal::Team(team.id))),
+        ("can-update-api-token", authorizer.may_manage_tokens_of(reader, Principal::Team(team.id))),
         ("can-update-visibility", manages),
     ];
-    let access = ORGANIZATION_ACCESS.iter().map(|(key, right)| ((*key).into(), team.rights.contains(*right)));
+    let access = ORGANIZATION_ACCESS
+        .iter()
+        .map(|(key, permission)| ((*key).into(), team.permissions.contains(*permission)));
     let attributes = TeamAttributes {
         name: team.name.clone(),
         sso_team_id: team.sso.clone(),
         users_count: members.len(),
         visibility: if team.secret { "secret" } else { "organization" }.into(),
-        allow_member_token_management: team.members_make_tokens,
+        allow_member_token_management: team.members_manage_tokens,
         organization_access: access.collect(),
         permissions: permissions.map(|(name, may)| (name.into(), may)).into(),
     };
-    let users = members.iter().filter(|member| directory.config.users.contains_key(*member));
+    let users = members.iter().filter(|member| authorizer.config.users.contains_key(*member));
     let memberships = members.iter().map(|member| membership_id(team.organization, member));
     let relationships = TeamRelationships {
         organization: Relationship::one::<OrganizationAttributes>(
-            directory.organization_name(team.organization),
+            authorizer.organization_name(team.organization),
         ),
         users: Relationship::many(users.map(|name| user::identifier(name)).collect()),
         organization_memberships: Relationship::many(
@@ -54,15 +56,15 @@ pub(crate) fn resource(directory: &Directory, reader: Principal<'_>, team: &Know
 
 /// Builds a membership resource. `member` is a user name or an invited email address.
 pub(crate) fn membership(
-    directory: &Directory,
+    authorizer: &Authorizer,
     reader: Principal<'_>,
     organization: OrganizationId,
     member: &str,
 ) -> Membership {
-    let known = directory.config.users.get(member);
+    let known = authorizer.config.users.get(member);
     let id = membership_id(organization, member);
-    let teams = directory.teams_in(organization).into_iter().filter(|team| {
-        directory.sees_team(reader, team) && directory.members_of(team).iter().any(|one| one == member)
+    let teams = authorizer.teams_in(organization).into_iter().filter(|team| {
+        authorizer.sees_team(reader, team) && authorizer.members_of(team).iter().any(|one| one == member)
     });
     let attributes = MembershipAttributes {
         status: if known.is_some() { "active" } else { "invited" }.into(),
@@ -72,7 +74,7 @@ pub(crate) fn membership(
         },
     };
     let relationships = MembershipRelationships {
-        organization: Relationship::one::<OrganizationAttributes>(directory.organization_name(organization)),
+        organization: Relationship::one::<OrganizationAttributes>(authorizer.organization_name(organization)),
         // Clients read this relationship for invited users too.
         user: Relationship::optional(Some(user::identifier(member))),
         teams: Relationship::many(teams.map(|team| Identifier::of::<TeamAttributes>(team.id)).collect()),

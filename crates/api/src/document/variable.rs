@@ -1,6 +1,6 @@
 //! Variables and variable sets.
 
-use admin::ShownVariable;
+use admin::VariableView;
 use lifecycle::id::{PolicySetId, ProjectId, VariableId, VariableSetId, WorkspaceId};
 use store::{Object, Workspace};
 use wire::{
@@ -11,8 +11,8 @@ use wire::{
 
 use super::user::entropy;
 
-fn attributes(variable: &ShownVariable) -> VariableAttributes {
-    let ShownVariable { id, key, category, description, hcl, value, updated_at } = variable.clone();
+fn attributes(variable: &VariableView) -> VariableAttributes {
+    let VariableView { id, key, category, description, hcl, value, updated_at } = variable.clone();
     // Config file variables have no timestamp, so the value determines the version.
     let version = match updated_at {
         Some(at) => at.as_nanosecond().to_string(),
@@ -31,7 +31,7 @@ fn attributes(variable: &ShownVariable) -> VariableAttributes {
 }
 
 /// Builds the resource for a workspace variable.
-pub(crate) fn of_workspace(workspace: &Workspace, variable: &ShownVariable) -> Variable {
+pub(crate) fn of_workspace(workspace: &Workspace, variable: &VariableView) -> Variable {
     let path = format!("/api/v2/workspaces/{}", workspace.id);
     let configurable = Relationship::one::<WorkspaceAttributes>(workspace.id).and_related(&path);
     Variable::new(variable.id, attributes(variable))
@@ -40,7 +40,7 @@ pub(crate) fn of_workspace(workspace: &Workspace, variable: &ShownVariable) -> V
 }
 
 /// A variable of a set.
-pub(crate) fn of_set(set: VariableSetId, variable: &ShownVariable) -> Variable {
+pub(crate) fn of_set(set: VariableSetId, variable: &VariableView) -> Variable {
     let path = format!("/api/v2/varsets/{set}");
     let varset = Relationship::one::<VariableSetAttributes>(set).and_related(&path);
     Variable::new(variable.id, attributes(variable))
@@ -49,7 +49,7 @@ pub(crate) fn of_set(set: VariableSetId, variable: &ShownVariable) -> Variable {
 }
 
 /// A parameter of a policy set.
-pub(crate) fn of_policy_set(set: PolicySetId, variable: &ShownVariable) -> Variable {
+pub(crate) fn of_policy_set(set: PolicySetId, variable: &VariableView) -> Variable {
     let path = format!("/api/v2/policy-sets/{set}");
     let configurable = Relationship::one::<PolicySetAttributes>(set).and_related(&path);
     let attributes = VariableAttributes { category: "policy-set".into(), ..attributes(variable) };

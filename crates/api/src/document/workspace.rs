@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use engine::PublicSettings;
-use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunId;
 use source::without_credentials;
-use store::{ExecutionMode, Origin, Run, Source, StateKeeper, Workspace};
+use store::{ExecutionMode, Origin, Run, Source, StateStorage, Workspace};
 use wire::{
     ConfigurationVersionAttributes, Identifier, OrganizationAttributes, ProjectAttributes, Relationship,
     RunAttributes, SettingOverwrites, SshKeyAttributes, StateVersionAttributes, WorkspaceActions,
     WorkspaceAttributes, WorkspaceExtension, WorkspacePermissions, WorkspaceRelationships, WorkspaceSource,
 };
 
-use super::notes::noted;
+use super::notes::stored_attribute;
 use super::{assessment, user};
 
 /// The context needed to render a workspace.
@@ -22,7 +22,7 @@ pub(crate) struct View<'a> {
     /// The workspace's location in the config file, if defined there.
     pub(crate) defined_at: Option<String>,
     pub(crate) organization: &'a str,
-    pub(crate) access: WorkspaceRights,
+    pub(crate) access: WorkspacePermissionSet,
     /// Whether the caller may delete the workspace while it still manages resources.
     pub(crate) may_force_delete: bool,
     /// Whether settings are shown as they were written, instead of as they take effect.
@@ -45,7 +45,7 @@ pub(crate) fn holder(current_run: Option<&Run>) -> Option<RunId> {
 
 /// Computes the `permissions` attribute. Config file workspaces cannot be updated through the API.
 fn permissions(
-    access: WorkspaceRights,
+    access: WorkspacePermissionSet,
     workspace: &Workspace,
     may_force_delete: bool,
 ) -> WorkspacePermissions {
@@ -134,9 +134,9 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
     let mode = settings.map_or(ExecutionMode::Remote, |settings| settings.execution_mode);
     let own_mode = settings.is_none_or(|settings| settings.own_execution_mode);
     let notes = settings.map(|settings| &settings.notes);
-    let is_noted = |name: &str, default| noted(notes, name).unwrap_or(default);
-    let text = |name: &str| noted(notes, name);
-    let list = |name: &str| noted(notes, name).unwrap_or_default();
+    let is_noted = |name: &str, default| stored_attribute(notes, name).unwrap_or(default);
+    let text = |name: &str| stored_attribute(notes, name);
+    let list = |name: &str| stored_attribute(notes, name).unwrap_or_default();
     let written = |name: &str| text(name).filter(|_| view.as_written);
     let assessments_enabled = settings.is_some_and(|settings| settings.assessments_enabled);
     let repository = settings.and_then(|settings| settings.vcs_repo.as_ref());
@@ -185,7 +185,7 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         actions: WorkspaceActions { is_destroyable: workspace.is_deletable() },
         permissions: permissions(view.access, workspace, view.may_force_delete),
         signalbox: WorkspaceExtension {
-            state_kept_by: workspace.state_keeper.as_ref().map(kept_by),
+            state_kept_by: workspace.state_storage.as_ref().map(state_backend_name),
             source: settings.and_then(|settings| settings.source.as_ref()).map(source),
             terraform_version_in_use: Some(version.unwrap_or("latest").to_owned()),
             terraform_version_unknown: version.err().map(str::to_owned),
@@ -213,7 +213,7 @@ fn vcs_repo(settings: &PublicSettings) -> Option<serde_json::Value> {
     }))
 }
 
-fn commands(settings: &PublicSettings, access: WorkspaceRights) -> wire::CommandSettings {
+fn commands(settings: &PublicSettings, access: WorkspacePermissionSet) -> wire::CommandSettings {
     let options = settings.command_options.clone();
     let shows_values = access.allows(Action::ReadVariables);
     let secrets = settings.sensitive_backend_keys.iter().map(|name| (name.clone(), serde_json::Value::Null));
@@ -239,10 +239,10 @@ fn source(source: &Source) -> WorkspaceSource {
     }
 }
 
-fn kept_by(keeper: &StateKeeper) -> String {
-    match keeper {
-        StateKeeper::Daemon => "signalbox".to_owned(),
-        StateKeeper::Backend(kind) => kind.clone(),
+fn state_backend_name(storage: &StateStorage) -> String {
+    match storage {
+        StateStorage::Daemon => "signalbox".to_owned(),
+        StateStorage::Backend(kind) => kind.clone(),
     }
 }
 
@@ -281,7 +281,7 @@ mod tests {
 
     fn document(workspace: &Workspace, run: Option<&Run>) -> wire::Workspace {
         let settings = settings(Ok("1.11.4".into()));
-        let access = WorkspaceRights::WRITE;
+        let access = WorkspacePermissionSet::WRITE;
         resource(
             workspace,
             &View {
@@ -339,7 +339,7 @@ mod tests {
                 assessment: None,
                 defined_at: None,
                 organization: "acme",
-                access: WorkspaceRights::READ,
+                access: WorkspacePermissionSet::READ,
                 may_force_delete: false,
                 as_written: true,
                 tags: None,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use engine::{AgentError, JobInput};
-use runner::protocol::{MAX_MESSAGE_BYTES, News, Ticket};
+use runner::protocol::{MAX_MESSAGE_BYTES, PollResponse, Ticket};
 use runner::run_files::blocking;
 use runner::transfer::{FileId, MAX_FILE_BYTES};
 use serde::Serialize;
@@ -13,7 +13,8 @@ use serde::de::DeserializeOwned;
 
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{
-    Ask, Binary, NoContent, OnAgent, Operation, PoolToken, Raw, TerraformJson, Upload, get, post, put,
+    AuthorizedRequest, Binary, NoContent, OnAgent, Operation, PoolToken, Raw, TerraformJson, Upload, get,
+    post, put,
 };
 use crate::spool::{self, Limits};
 
@@ -25,7 +26,7 @@ const OFFSET: Parameter = Parameter::new("offset", "The position of the chunk in
 const MESSAGE: Limits = Limits { size: MAX_MESSAGE_BYTES, time: Duration::from_secs(45) };
 const FILE: Limits = Limits { size: MAX_FILE_BYTES, time: Duration::from_secs(3600) };
 
-const OF_JOB: &str = "is part of a run, which has its own history";
+const UNAUDITED_REASON: &str = "is part of a run, which has its own history";
 
 type Json = Raw<TerraformJson>;
 
@@ -33,63 +34,68 @@ pub(super) fn operations() -> Vec<Operation> {
     const FILES: &str = "/api/signalbox/v1/agent/file";
     vec![
         post("/api/signalbox/v1/agent/poll", PoolToken)
-            .says("Renews an agent's leases, and long-polls for jobs and instructions.")
+            .summary("Renews an agent's leases, and long-polls for jobs and instructions.")
             .conflicts()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(poll),
         post("/api/signalbox/v1/agent/start", PoolToken)
-            .says("Starts a claimed job.")
+            .summary("Starts a claimed job.")
             .parameters(&[JOB])
             .conflicts()
             .refuses()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(start),
         post("/api/signalbox/v1/agent/launch", PoolToken)
-            .says("Authorizes a single execution of a started job.")
+            .summary("Authorizes a single execution of a started job.")
             .parameters(&[JOB, EXECUTION])
             .conflicts()
             .refuses()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(launch),
         put("/api/signalbox/v1/agent/checkpoint", PoolToken)
-            .says("Uploads the state of a running apply.")
+            .summary("Uploads the state of a running apply.")
             .parameters(&[JOB])
             .conflicts()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(checkpoint),
         get(FILES, PoolToken)
-            .says("Downloads a job's input file.")
+            .summary("Downloads a job's input file.")
             .parameters(&[JOB, SHA256])
             .conflicts()
             .refuses()
             .to(download),
         put(FILES, PoolToken)
-            .says("Uploads a job's output file.")
+            .summary("Uploads a job's output file.")
             .parameters(&[JOB])
             .conflicts()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(upload),
         put("/api/signalbox/v1/agent/log", PoolToken)
-            .says("Appends to a job's log.")
+            .summary("Appends to a job's log.")
             .parameters(&[JOB, OFFSET])
             .conflicts()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(log),
         post("/api/signalbox/v1/agent/end", PoolToken)
-            .says("Stores a job's result.")
+            .summary("Stores a job's result.")
             .parameters(&[JOB])
             .conflicts()
-            .unaudited(OF_JOB)
+            .unaudited(UNAUDITED_REASON)
             .to(end),
     ]
 }
 
-fn ticket<B>(ask: &Ask<B>) -> Result<Ticket> {
-    ask.query.get("job").unwrap_or_default().parse().map_err(|why: &str| ApiError::bad_parameter("job", why))
+fn ticket<B>(request: &AuthorizedRequest<B>) -> Result<Ticket> {
+    request
+        .query
+        .get("job")
+        .unwrap_or_default()
+        .parse()
+        .map_err(|why: &str| ApiError::bad_parameter("job", why))
 }
 
-async fn message<T: DeserializeOwned>(ask: Ask<Upload>) -> Result<T> {
-    let bytes = spool::receive(&ask.headers, ask.body.0, MESSAGE, Vec::new()).await?;
+async fn message<T: DeserializeOwned>(request: AuthorizedRequest<Upload>) -> Result<T> {
+    let bytes = spool::receive(&request.headers, request.body.0, MESSAGE, Vec::new()).await?;
     serde_json::from_slice(&bytes)
         .map_err(|error| ApiError::bad_request(format!("the body is not an agent's message: {error}")))
 }
@@ -98,38 +104,39 @@ fn reply(message: &impl Serialize) -> Result<Json> {
     Ok(Raw::with(serde_json::to_vec(message).map_err(io::Error::from)?, []))
 }
 
-async fn poll(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
-    let poll = message(ask).await?;
+async fn poll(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<Json> {
+    let poll = message(request).await?;
     tokio::select! {
         news = on.api.engine().poll_for_agent(on.caller, poll) => reply(&news?),
-        () = on.api.shutdown().cancelled() => reply(&News::default()),
+        () = on.api.shutdown().cancelled() => reply(&PollResponse::default()),
     }
 }
 
-async fn start(on: OnAgent, ask: Ask) -> Result<Json> {
-    let ticket = ticket(&ask)?;
-    reply(&to_its_end(async move { on.api.engine().start_job(on.caller, ticket).await }).await?)
+async fn start(on: OnAgent, request: AuthorizedRequest) -> Result<Json> {
+    let ticket = ticket(&request)?;
+    reply(&run_to_completion(async move { on.api.engine().start_job(on.caller, ticket).await }).await?)
 }
 
-async fn launch(on: OnAgent, ask: Ask) -> Result<Json> {
-    let (ticket, execution) = (ticket(&ask)?, ask.query.get("execution").unwrap_or_default().to_owned());
-    to_its_end(async move { on.api.engine().launch_job(on.caller, ticket, execution).await }).await?;
+async fn launch(on: OnAgent, request: AuthorizedRequest) -> Result<Json> {
+    let (ticket, execution) =
+        (ticket(&request)?, request.query.get("execution").unwrap_or_default().to_owned());
+    run_to_completion(async move { on.api.engine().launch_job(on.caller, ticket, execution).await }).await?;
     // A body, so that a proxy's own success page is not taken for permission.
     reply(&ticket)
 }
 
-async fn checkpoint(on: OnAgent, ask: Ask<Upload>) -> Result<NoContent> {
-    let ticket = ticket(&ask)?;
+async fn checkpoint(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<NoContent> {
+    let ticket = ticket(&request)?;
     let file = on.api.engine().begin_job_file(on.caller, ticket).await?.ok_or(AgentError::Withdrawn)?;
-    let file = spool::receive(&ask.headers, ask.body.0, FILE, file).await?;
-    to_its_end(async move { on.api.engine().store_checkpoint(on.caller, ticket, file).await }).await?;
+    let file = spool::receive(&request.headers, request.body.0, FILE, file).await?;
+    run_to_completion(async move { on.api.engine().store_checkpoint(on.caller, ticket, file).await }).await?;
     Ok(NoContent)
 }
 
-async fn download(on: OnAgent, ask: Ask) -> Result<Raw<Binary>> {
-    let id = FileId::try_from(ask.query.get("sha256").unwrap_or_default().to_owned());
+async fn download(on: OnAgent, request: AuthorizedRequest) -> Result<Raw<Binary>> {
+    let id = FileId::try_from(request.query.get("sha256").unwrap_or_default().to_owned());
     let id = id.map_err(|why| ApiError::bad_parameter("sha256", why))?;
-    let body = match on.api.engine().job_input(on.caller, ticket(&ask)?, &id).await? {
+    let body = match on.api.engine().job_input(on.caller, ticket(&request)?, &id).await? {
         JobInput::Blob(blob) => {
             let length = blob.len();
             spool::blob(blob, 0..length)
@@ -146,34 +153,36 @@ async fn download(on: OnAgent, ask: Ask) -> Result<Raw<Binary>> {
     Ok(Raw::with(body, []))
 }
 
-async fn upload(on: OnAgent, ask: Ask<Upload>) -> Result<NoContent> {
-    match on.api.engine().begin_job_file(on.caller, ticket(&ask)?).await? {
+async fn upload(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<NoContent> {
+    match on.api.engine().begin_job_file(on.caller, ticket(&request)?).await? {
         Some(file) => {
-            let file = spool::receive(&ask.headers, ask.body.0, FILE, file).await?;
+            let file = spool::receive(&request.headers, request.body.0, FILE, file).await?;
             blocking(move || file.finish(true)).await.map_err(AgentError::from)?;
         }
-        None => drop(spool::receive(&ask.headers, ask.body.0, FILE, io::sink()).await?),
+        None => drop(spool::receive(&request.headers, request.body.0, FILE, io::sink()).await?),
     }
     Ok(NoContent)
 }
 
-async fn log(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
-    let (ticket, offset) = (ticket(&ask)?, ask.query.number("offset")?.unwrap_or_default());
-    let chunk = spool::receive(&ask.headers, ask.body.0, MESSAGE, Vec::new()).await?;
+async fn log(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<Json> {
+    let (ticket, offset) = (ticket(&request)?, request.query.number("offset")?.unwrap_or_default());
+    let chunk = spool::receive(&request.headers, request.body.0, MESSAGE, Vec::new()).await?;
     reply(
-        &to_its_end(async move { on.api.engine().append_job_log(on.caller, ticket, offset, chunk).await })
-            .await?,
+        &run_to_completion(
+            async move { on.api.engine().append_job_log(on.caller, ticket, offset, chunk).await },
+        )
+        .await?,
     )
 }
 
-async fn end(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
-    let ticket = ticket(&ask)?;
-    let report = message(ask).await?;
-    reply(&to_its_end(async move { on.api.engine().end_job(on.caller, ticket, report).await }).await?)
+async fn end(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<Json> {
+    let ticket = ticket(&request)?;
+    let report = message(request).await?;
+    reply(&run_to_completion(async move { on.api.engine().end_job(on.caller, ticket, report).await }).await?)
 }
 
 /// Continues if the agent disconnects, so that its next request does not overlap with writes of this one.
-async fn to_its_end<T: Send + 'static>(
+async fn run_to_completion<T: Send + 'static>(
     work: impl Future<Output = Result<T, AgentError>> + Send + 'static,
 ) -> Result<T> {
     Ok(tokio::spawn(work).await.map_err(io::Error::other)??)

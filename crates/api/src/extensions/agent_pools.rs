@@ -4,9 +4,9 @@ use wire::AgentPoolStatus;
 
 use crate::document::agent::attributes;
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnOrganization, Plain};
+use crate::operation::{AuthorizedRequest, OnOrganization, Plain};
 
-pub(super) async fn list(on: OnOrganization, _: Ask) -> Result<Plain<Vec<AgentPoolStatus>>> {
+pub(super) async fn list(on: OnOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<AgentPoolStatus>>> {
     let pools =
         on.reader.api.engine().agent_pools().await?.into_iter().filter(|pool| pool.organization == on.id);
     let shown = pools.map(|pool| AgentPoolStatus {

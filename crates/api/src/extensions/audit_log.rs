@@ -4,11 +4,11 @@ use std::fmt::Display;
 use std::io;
 use std::str::FromStr;
 
-use authz::Directory;
+use authz::Authorizer;
 use store::{AuditEntry, AuditEvent, AuditResource};
 
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
-use crate::operation::{Ask, JsonLines, OnDaemon, Raw};
+use crate::operation::{AuthorizedRequest, JsonLines, OnDaemon, Raw};
 use crate::reader::Reader;
 
 pub(super) const PARAMETERS: [Parameter; 2] = [
@@ -18,16 +18,19 @@ pub(super) const PARAMETERS: [Parameter; 2] = [
 
 const PAGE_SIZE: u32 = 1000;
 
-pub(super) async fn export(on: OnDaemon, ask: Ask) -> Result<Raw<JsonLines<wire::AuditLine>>> {
+pub(super) async fn export(
+    on: OnDaemon,
+    request: AuthorizedRequest,
+) -> Result<Raw<JsonLines<wire::AuditLine>>> {
     let Reader { api, user } = &on.reader;
-    let (after, since) = (parameter(&ask.query, "after")?, parameter(&ask.query, "since")?);
+    let (after, since) = (parameter(&request.query, "after")?, parameter(&request.query, "since")?);
     let entries = api.store().audit_log(after, since, PAGE_SIZE).await.map_err(|error| match error {
         store::Error::Refused(why) => ApiError::conflict(why),
         other => other.into(),
     })?;
     let mut lines = Vec::new();
     for entry in entries {
-        serde_json::to_writer(&mut lines, &line(entry, &user.directory)).map_err(io::Error::other)?;
+        serde_json::to_writer(&mut lines, &line(entry, &user.authorizer)).map_err(io::Error::other)?;
         lines.push(b'\n');
     }
     Ok(Raw::with(lines, []))
@@ -38,7 +41,7 @@ fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> Result<Opti
     query.get(name).map(str::parse).transpose().map_err(invalid)
 }
 
-fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Directory) -> wire::AuditLine {
+fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Authorizer) -> wire::AuditLine {
     let AuditEvent { actor, token, action, target, attributes, facts, resources } = event;
     let resource = |AuditResource { id, name }| {
         // The store does not know the teams of the config file, whose IDs derive from their names.

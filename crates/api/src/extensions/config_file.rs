@@ -9,7 +9,7 @@ use config::diff::{Action, BlockChange, SettingChange, Snapshot};
 use config::{Config, Severity, SystemHost};
 use engine::SyncError;
 use schemars::SchemaGenerator;
-use store::{Resources, Synced};
+use store::{Resources, SyncReport};
 use wire::{
     ConfigAction, ConfigBlockChange, ConfigDiffRequest, ConfigPreview, ConfigSettingChange, ConfigStatus,
     WorkspaceEffect, WorkspaceEffectKind,
@@ -17,22 +17,25 @@ use wire::{
 
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{Ask, Body, BodyInfo, OnDaemon, Outline, Plain};
+use crate::operation::{AuthorizedRequest, Body, BodyInfo, OnDaemon, Outline, Plain};
 use crate::spool::{self, Limits};
 
 /// Enough for the settings of about 30,000 workspaces.
 const CANDIDATE: Limits = Limits { size: 16 << 20, time: Duration::from_secs(60) };
 
-pub(super) async fn status(on: OnDaemon, _: Ask) -> Result<Plain<ConfigStatus>> {
+pub(super) async fn status(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<ConfigStatus>> {
     let api = &on.reader.api;
     let file = api.engine().config().file.display().to_string();
     Ok(Plain(ConfigStatus { file, rejected_reload: api.rejected_reload().borrow().clone() }))
 }
 
 /// The client evaluates a candidate, because the daemon would give its `file` and `env` calls access to the daemon's secrets.
-pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Plain<ConfigPreview>> {
+pub(super) async fn diff(
+    on: OnDaemon,
+    request: AuthorizedRequest<ConfigDiffRequest>,
+) -> Result<Plain<ConfigPreview>> {
     let engine = on.reader.api.engine();
-    let (running, candidate) = (engine.config(), ask.body.candidate.map(Snapshot));
+    let (running, candidate) = (engine.config(), request.body.candidate.map(Snapshot));
     let loading =
         tokio::task::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
     let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
@@ -68,7 +71,7 @@ fn load(running: &Config, candidate: Option<&Snapshot>) -> std::result::Result<C
     })
 }
 
-fn effects(synced: &Synced) -> Vec<WorkspaceEffect> {
+fn effects(synced: &SyncReport) -> Vec<WorkspaceEffect> {
     use WorkspaceEffectKind::{Adopt, Hold, Remove, Rename, Restore, SkipRename};
     let mut all = Vec::new();
     let mut add = |name: &String, action, message, old: Option<&String>, count| {

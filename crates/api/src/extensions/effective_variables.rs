@@ -7,7 +7,7 @@ use store::{Object, ObjectFilter, Origin, Variable, VariableCategory, VariableVa
 use wire::{EffectiveVariable, EffectiveVariables};
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnWorkspace, Plain};
+use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 
 /// Variable definitions, keyed by `(is_environment, key)`.
 #[derive(Default)]
@@ -52,7 +52,7 @@ impl Definitions {
 
 pub(super) async fn list(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
-    _: Ask,
+    _: AuthorizedRequest,
 ) -> Result<Plain<EffectiveVariables>> {
     let (store, config) = (reader.api.store(), reader.api.engine().config());
     let (own, block): (Vec<Object<Variable>>, _) = match workspace.origin {

@@ -13,24 +13,27 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::time::timeout;
 use wire::ChangeEvent;
 
-use super::sse::{self, Broken, Outlet, REREAD};
+use super::sse::{self, EventSender, POLL_INTERVAL, StreamAborted};
 use crate::ApiState;
 use crate::jsonapi::{Result, User};
-use crate::operation::{Ask, EventStream, OnWhatIsVisible, Raw};
+use crate::operation::{AuthorizedRequest, EventStream, OnVisibleWorkspaces, Raw};
 use crate::reader::Reader;
 
 /// The number of journal entries read per query.
 const BATCH: u32 = 500;
 
 /// The capacity of the run-to-workspace cache.
-const REMEMBERED: usize = 10_000;
+const MAX_CACHED_RUNS: usize = 10_000;
 
 /// Streams `change` events. `data` has the run, its workspace and its new status; `id` is the journal position, from
 /// which a client can resume.
-pub(super) async fn stream(on: OnWhatIsVisible, ask: Ask) -> Result<Raw<EventStream<ChangeEvent>>> {
+pub(super) async fn stream(
+    on: OnVisibleWorkspaces,
+    request: AuthorizedRequest,
+) -> Result<Raw<EventStream<ChangeEvent>>> {
     let Reader { api, user } = on.reader;
     let changes = api.store().changes();
-    let seen = match sse::resume(&ask.headers, &ask.query, "after")? {
+    let seen = match sse::resume(&request.headers, &request.query, "after")? {
         Some(seen) => seen,
         None => newest(api.store()).await?,
     };
@@ -49,28 +52,28 @@ impl Watcher {
     async fn watch(
         mut self,
         mut changes: tokio::sync::broadcast::Receiver<Change>,
-        outlet: Outlet,
-    ) -> Result<(), Broken> {
+        outlet: EventSender,
+    ) -> Result<(), StreamAborted> {
         loop {
-            self.pass_on(&outlet).await?;
-            match timeout(REREAD, changes.recv()).await {
-                Ok(Ok(Change::Workspace { id })) if self.sees(id).await? => {
+            self.send_new_entries(&outlet).await?;
+            match timeout(POLL_INTERVAL, changes.recv()).await {
+                Ok(Ok(Change::Workspace { id })) if self.can_read(id).await? => {
                     let data = ChangeEvent { run: None, workspace: id.to_string(), status: None };
                     outlet.send("change", None, &data).await?;
                 }
-                Ok(Err(RecvError::Closed)) => return Err(Broken),
+                Ok(Err(RecvError::Closed)) => return Err(StreamAborted),
                 _ => {}
             }
         }
     }
 
     /// Sends the journal entries after `self.seen`.
-    async fn pass_on(&mut self, outlet: &Outlet) -> Result<(), Broken> {
+    async fn send_new_entries(&mut self, outlet: &EventSender) -> Result<(), StreamAborted> {
         loop {
             let entries = self.api.store().journal_after(self.seen, BATCH).await?;
             for entry in &entries {
                 let workspace = self.workspace_of(entry).await?;
-                if self.sees(workspace).await? {
+                if self.can_read(workspace).await? {
                     let data = ChangeEvent {
                         run: Some(entry.run.to_string()),
                         workspace: workspace.to_string(),
@@ -86,11 +89,11 @@ impl Watcher {
         }
     }
 
-    async fn workspace_of(&mut self, entry: &JournalEntry) -> Result<WorkspaceId, Broken> {
+    async fn workspace_of(&mut self, entry: &JournalEntry) -> Result<WorkspaceId, StreamAborted> {
         if let Some(workspace) = self.workspaces.get(&entry.run) {
             return Ok(*workspace);
         }
-        if self.workspaces.len() >= REMEMBERED {
+        if self.workspaces.len() >= MAX_CACHED_RUNS {
             self.workspaces.clear();
         }
         let workspace = self.api.store().run(entry.run).await?.workspace;
@@ -99,8 +102,8 @@ impl Watcher {
     }
 
     /// Checks read access against the current configuration, which may have changed since the stream began.
-    async fn sees(&self, workspace: WorkspaceId) -> Result<bool, Broken> {
-        let user = self.user.now(self.api.engine()).ok_or(Broken)?;
+    async fn can_read(&self, workspace: WorkspaceId) -> Result<bool, StreamAborted> {
+        let user = self.user.reauthenticate(self.api.engine()).ok_or(StreamAborted)?;
         let workspace: Workspace = self.api.store().workspace(workspace).await?;
         Ok(user.access(&workspace).allows(Action::Read))
     }

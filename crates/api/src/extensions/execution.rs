@@ -4,10 +4,10 @@ use executor::{StepEnd, StepResult};
 use wire::ExecutedStep;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnStage, Plain};
+use crate::operation::{AuthorizedRequest, OnStage, Plain};
 
 /// Lists the steps that started. Returns `None` until the stage has ended.
-pub(super) async fn show(on: OnStage, _: Ask) -> Result<Option<Plain<Vec<ExecutedStep>>>> {
+pub(super) async fn show(on: OnStage, _: AuthorizedRequest) -> Result<Option<Plain<Vec<ExecutedStep>>>> {
     let result = on.reader.api.engine().execution(on.run, on.stage).await;
     Ok(result.map(|result| Plain(result.steps.iter().filter_map(step).collect())))
 }

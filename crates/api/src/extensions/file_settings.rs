@@ -6,11 +6,11 @@ use store::Origin;
 use wire::{FileSetting, FileSettings};
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnWorkspace, Plain};
+use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 
 pub(super) async fn show(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
-    _: Ask,
+    _: AuthorizedRequest,
 ) -> Result<Plain<FileSettings>> {
     let config = reader.api.engine().config();
     let is_in_file = workspace.origin == Origin::ConfigFile && workspace.removed_at.is_none();

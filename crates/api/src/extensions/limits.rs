@@ -3,9 +3,9 @@
 use wire::WorkspaceLimits;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnWorkspace, Plain};
+use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
 
-pub(super) async fn show(on: OnWorkspace, _: Ask) -> Result<Plain<WorkspaceLimits>> {
+pub(super) async fn show(on: OnWorkspace, _: AuthorizedRequest) -> Result<Plain<WorkspaceLimits>> {
     let max_state_size = on.reader.api.engine().config().server.max_state_size;
     Ok(Plain(WorkspaceLimits { max_state_size }))
 }

@@ -11,39 +11,39 @@ use store::Run;
 use tokio::time::sleep;
 use wire::{LogEndEvent, LogEvent, LogPart};
 
-use super::sse::{self, Broken, Outlet, REREAD};
+use super::sse::{self, EventSender, POLL_INTERVAL, StreamAborted};
 use crate::ApiState;
 use crate::changes::{changed, grown};
-use crate::document::stage::is_over;
+use crate::document::stage::is_stage_finished;
 use crate::jsonapi::{Parameter, Result, User};
 use crate::log;
-use crate::operation::{Ask, EventStream, OnStage, Plain, Raw};
+use crate::operation::{AuthorizedRequest, EventStream, OnStage, Plain, Raw};
 use crate::reader::Reader;
 
 /// Streams `log` events, then one `end` event with the total length. `id` is the offset after the chunk; `data` has the
 /// chunk's `offset` and its bytes in base64.
-pub(super) async fn stream(on: OnStage, ask: Ask) -> Result<Raw<EventStream<LogEvent>>> {
-    let offset = sse::resume(&ask.headers, &ask.query, "offset")?.unwrap_or(0);
+pub(super) async fn stream(on: OnStage, request: AuthorizedRequest) -> Result<Raw<EventStream<LogEvent>>> {
+    let offset = sse::resume(&request.headers, &request.query, "offset")?.unwrap_or(0);
     let (run, stage, Reader { api, user }) = (on.run, on.stage, on.reader);
     let follower = Follower { api: api.clone(), user, run, stage, file: None, tail: None, offset };
     Ok(sse::response(&api, |outlet| follower.follow(outlet)))
 }
 
-pub(super) const OF_PART: [Parameter; 3] = [
+pub(super) const PART_PARAMETERS: [Parameter; 3] = [
     Parameter::new("offset", "The offset of the first byte."),
     Parameter::new("last", "The number of bytes from the end, instead of an offset."),
     Parameter::new("limit", "The maximum number of bytes. The default and the limit are 65536."),
 ];
 
 /// Returns part of the log without waiting for more output.
-pub(super) async fn part(on: OnStage, ask: Ask) -> Result<Plain<LogPart>> {
+pub(super) async fn part(on: OnStage, request: AuthorizedRequest) -> Result<Plain<LogPart>> {
     let OnStage { reader, run, stage, .. } = on;
-    let limit = ask.query.number::<u64>("limit")?.unwrap_or(log::MAX_LIMIT).min(log::MAX_LIMIT);
-    let last = ask.query.number::<u64>("last")?;
-    let offset = ask.query.number::<u64>("offset")?;
+    let limit = request.query.number::<u64>("limit")?.unwrap_or(log::MAX_LIMIT).min(log::MAX_LIMIT);
+    let last = request.query.number::<u64>("last")?;
+    let offset = request.query.number::<u64>("offset")?;
     // Read the run before the file: if the stage has finished, the file is complete.
     let (run, workspace) = reader.run(run).await?;
-    let complete = is_over(&run, stage, reader.user.policies(&workspace));
+    let complete = is_stage_finished(&run, stage, reader.user.policies(&workspace));
     let file = reader.api.engine().open_log(&run, stage).await?.map(Arc::new);
     let length = file.as_ref().map_or(Ok(0), |file| file.len(complete))?;
     let offset = match last {
@@ -72,26 +72,26 @@ struct Follower {
 }
 
 impl Follower {
-    async fn follow(mut self, outlet: Outlet) -> Result<(), Broken> {
+    async fn follow(mut self, outlet: EventSender) -> Result<(), StreamAborted> {
         let mut changes = self.api.store().changes();
         let following = self.api.followers().join();
         loop {
             // Read the run before the file: if the stage has finished, the file is complete.
-            let user = self.user.now(self.api.engine()).ok_or(Broken)?;
+            let user = self.user.reauthenticate(self.api.engine()).ok_or(StreamAborted)?;
             let reader = Reader { api: self.api.clone(), user };
             let (run, workspace) = reader.run(self.run).await?;
-            let over = is_over(&run, self.stage, reader.user.policies(&workspace));
+            let over = is_stage_finished(&run, self.stage, reader.user.policies(&workspace));
             // Start tailing before reading the file, so that no write is missed.
             let works = run.state.execution().is_some_and(|(stage, _)| stage == self.stage);
             self.tail = works.then(|| self.tail.take().unwrap_or_else(|| self.tail_log()));
-            let length = self.pass_on(&run, over, &outlet).await?;
+            let length = self.send_new_output(&run, over, &outlet).await?;
             if over {
                 return outlet.send("end", None, &LogEndEvent { offset: length }).await;
             }
-            let mut reread = std::pin::pin!(sleep(REREAD));
+            let mut reread = std::pin::pin!(sleep(POLL_INTERVAL));
             loop {
                 let more = async {
-                    following.gathered().await;
+                    following.next_batch().await;
                     grown(&mut self.tail).await;
                 };
                 tokio::select! {
@@ -99,7 +99,7 @@ impl Follower {
                     () = &mut reread => break,
                     () = more => {}
                 }
-                self.pass_on(&run, false, &outlet).await?;
+                self.send_new_output(&run, false, &outlet).await?;
             }
         }
     }
@@ -109,7 +109,12 @@ impl Follower {
     }
 
     /// Sends the output after `self.offset` and returns the file's length.
-    async fn pass_on(&mut self, run: &Run, over: bool, outlet: &Outlet) -> Result<u64, Broken> {
+    async fn send_new_output(
+        &mut self,
+        run: &Run,
+        over: bool,
+        outlet: &EventSender,
+    ) -> Result<u64, StreamAborted> {
         if self.file.is_none() {
             self.file = self.api.engine().open_log(run, self.stage).await?.map(Arc::new);
         }
@@ -118,7 +123,7 @@ impl Follower {
         while self.offset < length {
             let bytes = log::read(file, self.offset, log::MAX_LIMIT).await?;
             if bytes.is_empty() {
-                return Err(Broken);
+                return Err(StreamAborted);
             }
             let data = LogEvent { offset: self.offset, data: BASE64_STANDARD.encode(&bytes) };
             self.offset += bytes.len() as u64;

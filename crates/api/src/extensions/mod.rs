@@ -23,7 +23,7 @@ mod vcs;
 mod workspace_counts;
 mod workspace_notices;
 
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 
 use crate::compound::RUN_INCLUDES;
 use crate::jsonapi::Parameter;
@@ -40,96 +40,98 @@ const OFFSET: [Parameter; 1] =
 pub(crate) fn operations() -> Vec<Operation> {
     let all = vec![
         get("/api/signalbox/v1/runs/{run}/logs/{stage}/stream", Action::Read)
-            .says("Streams a log as `log` events, followed by an `end` event.")
+            .summary("Streams a log as `log` events, followed by an `end` event.")
             .parameters(&OFFSET)
             .to(log::stream),
         get("/api/signalbox/v1/runs/{run}/logs/{stage}", Action::Read)
-            .says("Reads part of a log without waiting for more output.")
-            .parameters(&log::OF_PART)
+            .summary("Reads part of a log without waiting for more output.")
+            .parameters(&log::PART_PARAMETERS)
             .to(log::part),
         get("/api/signalbox/v1/runs/{run}/executions/{stage}", Action::Read)
-            .says("Reads the duration and result of each step of a stage.")
+            .summary("Reads the duration and result of each step of a stage.")
             .to(execution::show),
         get("/api/signalbox/v1/runs/{run}/events", Action::Read)
-            .says("Streams `run` events until the run reaches a final state.")
+            .summary("Streams `run` events until the run reaches a final state.")
             .includes(&RUN_INCLUDES)
             .to(run::stream),
         get("/api/signalbox/v1/events", Visible)
-            .says("Streams `change` events for all visible runs and workspaces.")
+            .summary("Streams `change` events for all visible runs and workspaces.")
             .parameters(&AFTER)
             .to(events::stream),
         get("/api/signalbox/v1/runs/{run}/review", Action::Read)
-            .says("Reads a run's planned changes, most destructive first, without values.")
+            .summary("Reads a run's planned changes, most destructive first, without values.")
             .to(review::show),
         get("/api/signalbox/v1/runs/{run}/review/values", Action::Read)
-            .says("Reads the values of planned changes, except sensitive ones.")
-            .parameters(&review::OF_VALUES)
+            .summary("Reads the values of planned changes, except sensitive ones.")
+            .parameters(&review::VALUES_PARAMETERS)
             .to(review::values),
-        get("/api/signalbox/v1/organizations/{organization}/policy-sets", OrganizationRights::SEE)
-            .says("Lists the policy sets of the config file.")
+        get("/api/signalbox/v1/organizations/{organization}/policy-sets", OrganizationPermissionSet::SEE)
+            .summary("Lists the policy sets of the config file.")
             .to(policy_sets::configured),
-        get("/api/signalbox/v1/organizations/{organization}/modules", OrganizationRights::SEE)
-            .says("Lists the modules of the private registry, with their versions.")
+        get("/api/signalbox/v1/organizations/{organization}/modules", OrganizationPermissionSet::SEE)
+            .summary("Lists the modules of the private registry, with their versions.")
             .to(modules::list),
         get("/api/signalbox/v1/hostname-aliases", Token)
-            .says("Lists the configured hostname aliases.")
+            .summary("Lists the configured hostname aliases.")
             .to(modules::hostname_aliases),
-        get("/api/signalbox/v1/organizations/{organization}/agent-pools", OrganizationRights::SEE)
-            .says("Lists the agent pools of the config file and of the API, with their agents.")
+        get("/api/signalbox/v1/organizations/{organization}/agent-pools", OrganizationPermissionSet::SEE)
+            .summary("Lists the agent pools of the config file and of the API, with their agents.")
             .to(agent_pools::list),
         get("/api/signalbox/v1/organizations/{organization}/workspace-counts", Visible)
-            .says("Counts the workspaces by the status of their runs.")
+            .summary("Counts the workspaces by the status of their runs.")
             .to(workspace_counts::show),
         get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
-            .says("Lists workspaces that a config conflict blocks, or that were removed with resources.")
+            .summary("Lists workspaces that a config conflict blocks, or that were removed with resources.")
             .to(workspace_notices::list),
         get("/api/signalbox/v1/organizations/{organization}/search", Visible)
-            .says("Searches workspaces by resource address, provider, module or engine version.")
+            .summary("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)
             .to(search::search),
         get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
-            .says("Lists the addresses of all resources in the current state.")
+            .summary("Lists the addresses of all resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
         get("/api/signalbox/v1/workspaces/{workspace}/effective-variables", Action::ReadVariables)
-            .says("Lists the variables of the next run, each with its source and what it overrides.")
+            .summary("Lists the variables of the next run, each with its source and what it overrides.")
             .to(effective_variables::list),
         get("/api/signalbox/v1/workspaces/{workspace}/file-settings", Action::Read)
-            .says("Reads a workspace's teams, hooks, VCS settings and schedules from the config file.")
+            .summary("Reads a workspace's teams, hooks, VCS settings and schedules from the config file.")
             .to(file_settings::show),
         get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
-            .says("Reads the size limit for states.")
+            .summary("Reads the size limit for states.")
             .to(limits::show),
         get("/api/signalbox/v1/runs/{run}/tfrun", Action::ReadPlanJson)
-            .says("Reads the run data that is passed to policies.")
+            .summary("Reads the run data that is passed to policies.")
             .to(tfrun::show),
         post("/api/signalbox/v1/organizations/{organization}/vcs/sync", Visible)
-            .says("Polls the repositories of the workspaces in which the caller may queue runs.")
+            .summary("Polls the repositories of the workspaces in which the caller may queue runs.")
             .to(vcs::sync),
         get("/api/signalbox/v1/workspaces/{workspace}/vcs", Action::Read)
-            .says("Explains why pushes and pull requests did or did not start runs.")
+            .summary("Explains why pushes and pull requests did or did not start runs.")
             .conflicts()
             .to(vcs::explain),
         post("/api/signalbox/v1/workspaces/{workspace}/vcs/plan", Action::QueueRun)
-            .says("Plans a trusted pull request, or plans it again.")
+            .summary("Plans a trusted pull request, or plans it again.")
             .conflicts()
             .to(vcs::plan::<false>),
         post("/api/signalbox/v1/workspaces/{workspace}/vcs/approve", Action::Apply)
-            .says("Approves one commit of an untrusted pull request, and plans it.")
+            .summary("Approves one commit of an untrusted pull request, and plans it.")
             .conflicts()
             .to(vcs::plan::<true>),
-        get("/api/signalbox/v1/config", OrganizationRights::OWN)
-            .says("Reads the status of the last config file reload.")
+        get("/api/signalbox/v1/config", OrganizationPermissionSet::OWN)
+            .summary("Reads the status of the last config file reload.")
             .to(config_file::status),
-        post("/api/signalbox/v1/config/diff", OrganizationRights::OWN)
-            .says(
+        post("/api/signalbox/v1/config/diff", OrganizationPermissionSet::OWN)
+            .summary(
                 "Compares the config files, or a candidate, with the running configuration. Changes nothing.",
             )
             .unaudited("changes nothing")
             .to(config_file::diff),
-        get("/api/signalbox/v1/audit-log", OrganizationRights::OWN)
-            .says("Exports a page of the audit log as JSON lines, oldest first. An empty page marks the end.")
+        get("/api/signalbox/v1/audit-log", OrganizationPermissionSet::OWN)
+            .summary(
+                "Exports a page of the audit log as JSON lines, oldest first. An empty page marks the end.",
+            )
             .parameters(&audit_log::PARAMETERS)
             .conflicts()
             .to(audit_log::export),
@@ -137,6 +139,6 @@ pub(crate) fn operations() -> Vec<Operation> {
     all.into_iter()
         .chain(changes::operations())
         .chain(agent::operations())
-        .map(|operation| operation.of_group("Extensions"))
+        .map(|operation| operation.with_group("Extensions"))
         .collect()
 }

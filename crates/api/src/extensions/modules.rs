@@ -5,11 +5,11 @@ use lifecycle::id::OrganizationId;
 use wire::{ModuleVersion, RegistryModule};
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnAccount, OnOrganization, Plain};
+use crate::operation::{AuthorizedRequest, OnAccount, OnOrganization, Plain};
 
-pub(super) async fn list(on: OnOrganization, _: Ask) -> Result<Plain<Vec<RegistryModule>>> {
+pub(super) async fn list(on: OnOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<RegistryModule>>> {
     let (engine, mut modules) = (on.reader.api.engine(), Vec::new());
-    if on.id != OrganizationId::OF_FILE {
+    if on.id != OrganizationId::CONFIG_FILE {
         return Ok(Plain(modules));
     }
     for name in engine.config().modules.keys() {
@@ -48,6 +48,6 @@ fn version(release: Release) -> ModuleVersion {
     }
 }
 
-pub(super) async fn hostname_aliases(on: OnAccount, _: Ask) -> Result<Plain<Vec<String>>> {
+pub(super) async fn hostname_aliases(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Vec<String>>> {
     Ok(Plain(on.reader.api.engine().config().server.hostname_aliases.clone()))
 }

@@ -4,12 +4,15 @@ use lifecycle::id::OrganizationId;
 use wire::ConfiguredPolicySet;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnOrganization, Plain};
+use crate::operation::{AuthorizedRequest, OnOrganization, Plain};
 
 /// Lists the sets in file order. Only the config file's organization has any.
-pub(super) async fn configured(on: OnOrganization, _: Ask) -> Result<Plain<Vec<ConfiguredPolicySet>>> {
+pub(super) async fn configured(
+    on: OnOrganization,
+    _: AuthorizedRequest,
+) -> Result<Plain<Vec<ConfiguredPolicySet>>> {
     let config = on.reader.api.engine().config();
-    let of_file = config.policy_sets.values().filter(|_| on.id == OrganizationId::OF_FILE);
+    let of_file = config.policy_sets.values().filter(|_| on.id == OrganizationId::CONFIG_FILE);
     let shown = of_file.map(|set| ConfiguredPolicySet {
         name: set.name.clone(),
         workspaces: set.workspaces.iter().map(|pattern| pattern.as_str().to_owned()).collect(),

@@ -7,28 +7,28 @@ use ::review::{Review, Values};
 use store::Digest;
 
 use crate::jsonapi::{ApiError, Parameter, Result};
-use crate::operation::{Ask, OnRun, Plain};
+use crate::operation::{AuthorizedRequest, OnRun, Plain};
 use crate::routes::plan_json;
 
 /// Summarizes the plan with the workspace's secrets masked. Returns `None` if there is no plan yet.
-pub(super) async fn show(on: OnRun, _: Ask) -> Result<Option<Plain<Review>>> {
-    let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
+pub(super) async fn show(on: OnRun, _: AuthorizedRequest) -> Result<Option<Plain<Review>>> {
+    let Some(digest) = plan_json::masked_digest(&on.run)? else { return Ok(None) };
     review(&on, digest).await.map(|review| Some(Plain(Review::clone(&review))))
 }
 
-pub(super) const OF_VALUES: [Parameter; 3] = [
+pub(super) const VALUES_PARAMETERS: [Parameter; 3] = [
     Parameter::new("first", "The index of the first change in the review, from 0."),
     Parameter::new("count", "The number of changes. The default is 1, and the limit is 100."),
     Parameter::new("list", "The list to read: changes (the default), drift or outputs."),
 ];
 
 /// Returns the values for a range of a review's changes, in review order.
-pub(super) async fn values(on: OnRun, ask: Ask) -> Result<Option<Plain<Vec<Values>>>> {
-    let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
-    let first = ask.query.number::<usize>("first")?.unwrap_or(0);
-    let count = ask.query.number::<usize>("count")?.unwrap_or(1).min(100);
+pub(super) async fn values(on: OnRun, request: AuthorizedRequest) -> Result<Option<Plain<Vec<Values>>>> {
+    let Some(digest) = plan_json::masked_digest(&on.run)? else { return Ok(None) };
+    let first = request.query.number::<usize>("first")?.unwrap_or(0);
+    let count = request.query.number::<usize>("count")?.unwrap_or(1).min(100);
     let review = review(&on, digest).await?;
-    let values = match ask.query.get("list").unwrap_or("changes") {
+    let values = match request.query.get("list").unwrap_or("changes") {
         list @ ("changes" | "drift") => {
             let of_drift = list == "drift";
             let changes = if of_drift { &review.drift } else { &review.changes };
@@ -50,13 +50,13 @@ pub(super) async fn values(on: OnRun, ask: Ask) -> Result<Option<Plain<Vec<Value
 async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
     let reviews = on.reader.api.reviews();
     // Plans that differ only in their secrets have the same masked digest.
-    let original = plan_json::whole(&on.run)?.unwrap_or(digest);
+    let original = plan_json::unmasked_digest(&on.run)?.unwrap_or(digest);
     let key = Digest::of(&[*original.as_bytes(), *digest.as_bytes()].concat());
     if let Some(review) = reviews.get(key) {
         return Ok(review);
     }
     let review = Arc::new(read(on, digest, |plan| Review::read(plan)).await?);
-    reviews.keep(key, &review);
+    reviews.insert(key, &review);
     Ok(review)
 }
 

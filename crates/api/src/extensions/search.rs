@@ -6,10 +6,10 @@ use inventory::Query;
 use wire::{SearchMatch, SearchResult};
 
 use crate::jsonapi::{ApiError, Parameter, Result};
-use crate::operation::{Action, Ask, InOrganization, Plain};
+use crate::operation::{Action, AuthorizedRequest, InOrganization, Plain};
 
 pub(super) const PARAMETERS: [Parameter; 2] = [
-    Parameter::needed("q", "Words that must all occur in one address, provider, module or engine version."),
+    Parameter::required("q", "Words that must all occur in one address, provider, module or engine version."),
     Parameter::new("limit", "How many matches to list for each workspace. The default is 10."),
 ];
 
@@ -19,7 +19,7 @@ const MAX_LISTED: usize = 50_000;
 
 pub(super) async fn search(
     InOrganization { reader, id, .. }: InOrganization,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Plain<SearchResult>> {
     let query = Query::new(ask.query.get("q").unwrap_or_default())
         .map_err(|error| ApiError::bad_parameter("q", error.to_string()))?;

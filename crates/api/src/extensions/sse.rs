@@ -17,67 +17,67 @@ use crate::jsonapi::{ApiError, Query, Result};
 use crate::operation::{EventStream, Raw};
 
 /// The number of events buffered for a slow client before the writer blocks.
-const WAITING: usize = 8;
+const BUFFER_SIZE: usize = 8;
 
 /// The polling interval in the absence of change notifications.
-pub(super) const REREAD: Duration = Duration::from_secs(5);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The sending half of an event stream.
 #[derive(Clone)]
-pub(super) struct Outlet(mpsc::Sender<Event>);
+pub(super) struct EventSender(mpsc::Sender<Event>);
 
 /// The stream ended early. The client is expected to reconnect and resume.
-pub(super) struct Broken;
+pub(super) struct StreamAborted;
 
-impl From<ApiError> for Broken {
+impl From<ApiError> for StreamAborted {
     fn from(_: ApiError) -> Self {
         Self
     }
 }
 
-impl From<store::Error> for Broken {
+impl From<store::Error> for StreamAborted {
     fn from(error: store::Error) -> Self {
         ApiError::from(error).into()
     }
 }
 
-impl From<std::io::Error> for Broken {
+impl From<std::io::Error> for StreamAborted {
     fn from(error: std::io::Error) -> Self {
         ApiError::from(error).into()
     }
 }
 
-impl From<Closed> for Broken {
+impl From<Closed> for StreamAborted {
     fn from(_: Closed) -> Self {
         Self
     }
 }
 
-impl Outlet {
+impl EventSender {
     /// Sends an event, waiting if the buffer is full.
     pub(super) async fn send(
         &self,
         event: &str,
         id: Option<String>,
         data: &impl Serialize,
-    ) -> Result<(), Broken> {
-        let mut sent = Event::default().event(event).json_data(data).map_err(|_| Broken)?;
+    ) -> Result<(), StreamAborted> {
+        let mut sent = Event::default().event(event).json_data(data).map_err(|_| StreamAborted)?;
         if let Some(id) = id {
             sent = sent.id(id);
         }
-        self.0.send(sent).await.map_err(|_| Broken)
+        self.0.send(sent).await.map_err(|_| StreamAborted)
     }
 }
 
 /// Spawns `work` and returns a response that streams its events.
 pub(super) fn response<D, W, F>(api: &ApiState, work: W) -> Raw<EventStream<D>>
 where
-    W: FnOnce(Outlet) -> F,
-    F: Future<Output = Result<(), Broken>> + Send + 'static,
+    W: FnOnce(EventSender) -> F,
+    F: Future<Output = Result<(), StreamAborted>> + Send + 'static,
 {
-    let (sender, receiver) = mpsc::channel(WAITING);
+    let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
     let shutdown = api.shutdown().clone();
-    let work = work(Outlet(sender.clone()));
+    let work = work(EventSender(sender.clone()));
     tokio::spawn(async move {
         tokio::select! {
             () = shutdown.cancelled() => {}

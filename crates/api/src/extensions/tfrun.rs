@@ -3,10 +3,10 @@
 use serde_json::Value;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, OnRun, Plain};
+use crate::operation::{AuthorizedRequest, OnRun, Plain};
 
 /// Returns the document behind `tfrun` and `input.run`. It lists variables, so it requires permission to read the plan
 /// JSON.
-pub(super) async fn show(on: OnRun, _: Ask) -> Result<Plain<Value>> {
+pub(super) async fn show(on: OnRun, _: AuthorizedRequest) -> Result<Plain<Value>> {
     Ok(Plain(on.reader.api.engine().run_document(&on.run, &on.workspace).await?))
 }

@@ -8,9 +8,9 @@ use wire::{
 
 use crate::document::commit::pull_request;
 use crate::jsonapi::Result;
-use crate::operation::{Ask, Created, InOrganization, OnWorkspace, Plain};
+use crate::operation::{AuthorizedRequest, Created, InOrganization, OnWorkspace, Plain};
 
-pub(super) async fn sync(on: InOrganization, _: Ask) -> Result<Plain<Vec<SyncedRepository>>> {
+pub(super) async fn sync(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<SyncedRepository>>> {
     let synced = on.reader.api.engine().sync(on.reader.user.principal(), on.id).await?;
     Ok(Plain(
         synced
@@ -20,7 +20,7 @@ pub(super) async fn sync(on: InOrganization, _: Ask) -> Result<Plain<Vec<SyncedR
     ))
 }
 
-pub(super) async fn explain(on: OnWorkspace, _: Ask) -> Result<Plain<VcsExplanation>> {
+pub(super) async fn explain(on: OnWorkspace, _: AuthorizedRequest) -> Result<Plain<VcsExplanation>> {
     let Explanation {
         repository,
         follows,
@@ -54,11 +54,13 @@ pub(super) async fn explain(on: OnWorkspace, _: Ask) -> Result<Plain<VcsExplanat
 
 pub(super) async fn plan<const APPROVES: bool>(
     on: OnWorkspace,
-    ask: Ask<PullRequestPlanRequest>,
+    request: AuthorizedRequest<PullRequestPlanRequest>,
 ) -> Result<Created<One<RunAttributes>>> {
-    let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), ask.body);
+    let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), request.body);
     let run = engine
         .plan_pull_request(on.reader.user.principal(), on.workspace.id, number, commit.as_deref(), APPROVES)
         .await?;
-    Ok(Created(on.reader.run_document(&engine.store().run(run).await?, &on.workspace, &ask.include).await?))
+    Ok(Created(
+        on.reader.run_document(&engine.store().run(run).await?, &on.workspace, &request.include).await?,
+    ))
 }

@@ -4,10 +4,10 @@ use lifecycle::wire as status;
 use wire::WorkspaceCounts;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, InOrganization, Plain};
+use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 
 /// Counts the workspaces visible to the user.
-pub(super) async fn show(on: InOrganization, _: Ask) -> Result<Plain<WorkspaceCounts>> {
+pub(super) async fn show(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<WorkspaceCounts>> {
     let InOrganization { reader, id, .. } = on;
     let mut counts = WorkspaceCounts::default();
     for (state, number) in reader.api.store().count_workspaces(&reader.user.visible(id)).await? {

@@ -5,9 +5,9 @@ use store::Workspace;
 use wire::WorkspaceNotice;
 
 use crate::jsonapi::Result;
-use crate::operation::{Ask, InOrganization, Plain};
+use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 
-pub(super) async fn list(on: InOrganization, _: Ask) -> Result<Plain<Vec<WorkspaceNotice>>> {
+pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<WorkspaceNotice>>> {
     let InOrganization { reader, id, .. } = on;
     let mut all = reader.api.store().held_or_orphaned().await?;
     all.retain(|workspace| {

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use authz::{Directory, Principal};
+use authz::{Authorizer, Principal};
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use config::TokenDigest;
 use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::id::OrganizationId;
-use lifecycle::{OrganizationRights, WorkspaceRights};
+use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{Visibility, Workspace};
 
 use super::ApiError;
@@ -18,7 +18,7 @@ use super::ApiError;
 #[derive(Clone)]
 pub(crate) struct User {
     pub(crate) name: String,
-    pub(crate) directory: Arc<Directory>,
+    pub(crate) authorizer: Arc<Authorizer>,
     /// Whether the client is the Terraform or OpenTofu CLI (docs/internals/client-quirks.md, "Requests").
     pub(crate) is_terraform: bool,
     token: TokenDigest,
@@ -26,15 +26,15 @@ pub(crate) struct User {
 
 impl User {
     fn of(token: TokenDigest, is_terraform: bool, engine: &Engine) -> Option<Self> {
-        let name = engine.who_has(&token, Timestamp::now())?;
-        Some(Self { name, directory: engine.directory(), is_terraform, token })
+        let name = engine.authenticate(&token, Timestamp::now())?;
+        Some(Self { name, authorizer: engine.authorizer(), is_terraform, token })
     }
 
     /// Authenticates the request's bearer token.
     ///
     /// # Errors
     /// 401 if the token is missing or unknown.
-    pub(crate) fn admit(engine: &Engine, headers: &HeaderMap) -> Result<Self, ApiError> {
+    pub(crate) fn authenticate(engine: &Engine, headers: &HeaderMap) -> Result<Self, ApiError> {
         let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
         // The lookup is by digest, so its timing reveals nothing about the token.
         Self::of(TokenDigest::of(token), headers.contains_key("terraform-version"), engine)
@@ -42,7 +42,7 @@ impl User {
     }
 
     /// Reauthenticates the user during a long-lived stream. Returns `None` if the token is no longer valid.
-    pub(crate) fn now(&self, engine: &Engine) -> Option<Self> {
+    pub(crate) fn reauthenticate(&self, engine: &Engine) -> Option<Self> {
         Self::of(self.token, self.is_terraform, engine)
     }
 
@@ -53,34 +53,34 @@ impl User {
 
     /// Returns the token's ID for the audit log.
     pub(crate) fn token_id(&self) -> Option<String> {
-        self.directory.token_id(&self.token)
+        self.authorizer.token_id(&self.token)
     }
 
     /// Whether policy sets apply to the workspace.
     pub(crate) fn policies(&self, workspace: &Workspace) -> bool {
-        self.directory.has_policies(workspace)
+        self.authorizer.has_policies(workspace)
     }
 
     /// Looks up an organization by name, if it is visible to the user.
     pub(crate) fn organization(&self, name: &str) -> Result<OrganizationId, ApiError> {
-        let found = self.directory.organization_named(name);
-        let seen = found.filter(|id| self.rights(*id).contains(OrganizationRights::SEE));
+        let found = self.authorizer.organization_named(name);
+        let seen = found.filter(|id| self.permissions(*id).contains(OrganizationPermissionSet::SEE));
         seen.ok_or_else(|| ApiError::not_found(format_args!("organization {name:.64}")))
     }
 
     /// Returns the user's permissions in the organization.
-    pub(crate) fn rights(&self, organization: OrganizationId) -> OrganizationRights {
-        self.directory.organization_rights(self.principal(), organization)
+    pub(crate) fn permissions(&self, organization: OrganizationId) -> OrganizationPermissionSet {
+        self.authorizer.organization_permissions(self.principal(), organization)
     }
 
     /// Returns a filter for the workspaces that the user may read.
     pub(crate) fn visible(&self, organization: OrganizationId) -> Visibility {
-        self.directory.visible(self.principal(), organization)
+        self.authorizer.visible(self.principal(), organization)
     }
 
     /// Returns the user's permissions in the workspace.
-    pub(crate) fn access(&self, workspace: &Workspace) -> WorkspaceRights {
-        self.directory.workspace_rights(self.principal(), workspace)
+    pub(crate) fn access(&self, workspace: &Workspace) -> WorkspacePermissionSet {
+        self.authorizer.workspace_permissions(self.principal(), workspace)
     }
 }
 

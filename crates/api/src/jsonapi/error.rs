@@ -102,7 +102,7 @@ impl ApiError {
     }
 
     /// 416: the range starts past the end of the content.
-    pub(crate) fn past_the_end(length: u64) -> Self {
+    pub(crate) fn range_not_satisfiable(length: u64) -> Self {
         let words = format!("the range begins past the end: there are {length} bytes");
         Self { length: Some(length), ..Self::new(StatusCode::RANGE_NOT_SATISFIABLE, words) }
     }
@@ -140,13 +140,13 @@ impl ApiError {
     }
 
     /// 408: the body did not arrive in time.
-    pub(crate) fn too_slow(limit: std::time::Duration) -> Self {
+    pub(crate) fn request_timeout(limit: std::time::Duration) -> Self {
         let detail = format!("the body did not arrive within {} seconds", limit.as_secs());
         Self::new(StatusCode::REQUEST_TIMEOUT, detail)
     }
 
     /// 429: the token exceeded its rate limit, which resets within a second.
-    pub(crate) fn too_often(limit: u32) -> Self {
+    pub(crate) fn rate_limited(limit: u32) -> Self {
         let detail = format!(
             "this token is limited to {limit} requests per second; wait for X-RateLimit-Reset seconds, or raise \
              max_requests_per_second"
@@ -302,9 +302,9 @@ fn title(status: StatusCode) -> &'static str {
 /// Converts the message to a valid HTTP reason phrase.
 fn reason(fault: &Fault) -> Option<ReasonPhrase> {
     /// Short enough to read in a terminal.
-    const LONGEST: usize = 500;
+    const MAX_LEN: usize = 500;
     let plain = |c: char| if c == ' ' || c.is_ascii_graphic() { c } else { '?' };
-    let words: String = fault.detail.chars().map(plain).take(LONGEST).collect();
+    let words: String = fault.detail.chars().map(plain).take(MAX_LEN).collect();
     ReasonPhrase::try_from(words).ok()
 }
 
@@ -343,11 +343,17 @@ mod tests {
         let table = [
             (ApiError::from(Refusal::NotFound { what: "run run-1".into() }), 404),
             (
-                Refusal::NotAuthorized { workspace: "dns".into(), needs: lifecycle::WorkspaceRights::OWNER }
-                    .into(),
+                Refusal::NotAuthorized {
+                    workspace: "dns".into(),
+                    needs: lifecycle::WorkspacePermissionSet::OWNER,
+                }
+                .into(),
                 404,
             ),
-            (Refusal::Forbidden { place: "organization acme".into(), takes: "an owner".into() }.into(), 404),
+            (
+                Refusal::Forbidden { scope: "organization acme".into(), requires: "an owner".into() }.into(),
+                404,
+            ),
             (Refusal::Illegal(illegal).into(), 409),
             (Refusal::Conflict("locked".into()).into(), 409),
             (Refusal::Invalid { pointer: "/data", detail: "no".into() }.into(), 422),

@@ -10,7 +10,7 @@ use store::Digest;
 use super::MEDIA_TYPE;
 
 /// Larger documents are streamed from a file and get no `ETag`.
-const LARGEST: u64 = 256 * 1024;
+const MAX_DOCUMENT_BYTES: u64 = 256 * 1024;
 
 /// Adds an `ETag`, and responds with 304 if it matches `If-None-Match`.
 pub(super) async fn compare(request: Request, next: Next) -> Response {
@@ -18,7 +18,7 @@ pub(super) async fn compare(request: Request, next: Next) -> Response {
     let is_read = request.method() == Method::GET;
     let response = next.run(request).await;
     let is_document = response.headers().get(header::CONTENT_TYPE) == Some(&MEDIA_TYPE);
-    let is_small = response.body().size_hint().exact().is_some_and(|length| length <= LARGEST);
+    let is_small = response.body().size_hint().exact().is_some_and(|length| length <= MAX_DOCUMENT_BYTES);
     if !(is_read && is_document && is_small && response.status() == StatusCode::OK) {
         return response;
     }

@@ -29,7 +29,7 @@ const HEADERS: [(HeaderName, HeaderValue); 4] = [
 #[derive(Clone)]
 struct RequestId(String);
 
-async fn named(mut request: Request, next: Next) -> Response {
+async fn assign_request_id(mut request: Request, next: Next) -> Response {
     let mut id = [0; 8];
     // On failure, request IDs are merely not unique.
     let _ = getrandom::fill(&mut id);
@@ -67,7 +67,7 @@ pub(crate) fn layered(router: Router) -> Router {
             ApiError::internal().into_response()
         }))
         .layer(trace)
-        .layer(from_fn(named))
+        .layer(from_fn(assign_request_id))
         .layer(from_fn(etag::compare))
         .layer(map_response(async |mut response: Response| {
             for (name, value) in HEADERS {

@@ -6,7 +6,7 @@ mod etag;
 mod layers;
 mod path;
 mod query;
-mod secret;
+mod signed_url;
 
 use axum::http::HeaderValue;
 
@@ -15,9 +15,9 @@ pub(crate) use error::{ApiError, Fault, Result};
 pub(crate) use layers::layered;
 pub(crate) use path::{Identity, identity};
 pub use query::Parameter;
-pub(crate) use query::{Include, Query, cut, pagination, uncounted};
-pub use secret::AddressKeyError;
-pub(crate) use secret::{AddressKey, Secret, Subject};
+pub(crate) use query::{Include, Query, paginate, pagination, uncounted};
+pub use signed_url::UrlSigningKeyError;
+pub(crate) use signed_url::{SignatureStatus, Subject, UrlSigningKey};
 
 /// The media type of every document.
 pub(crate) const MEDIA_TYPE: HeaderValue = HeaderValue::from_static("application/vnd.api+json");

@@ -20,18 +20,18 @@ pub struct Parameter {
     /// The parameter's name.
     pub name: &'static str,
     /// The parameter's description.
-    pub about: &'static str,
+    pub description: &'static str,
     /// Whether the parameter is required.
-    pub needed: bool,
+    pub required: bool,
 }
 
 impl Parameter {
     pub(crate) const fn new(name: &'static str, about: &'static str) -> Self {
-        Self { name, about, needed: false }
+        Self { name, description: about, required: false }
     }
 
-    pub(crate) const fn needed(name: &'static str, about: &'static str) -> Self {
-        Self { name, about, needed: true }
+    pub(crate) const fn required(name: &'static str, about: &'static str) -> Self {
+        Self { name, description: about, required: true }
     }
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct Query {
 }
 
 /// Parameters that need no explicit declaration.
-const ALWAYS: [&str; 3] = ["include", "page[number]", "page[size]"];
+const IMPLICIT_PARAMETERS: [&str; 3] = ["include", "page[number]", "page[size]"];
 
 impl Query {
     pub(crate) fn parse(path: &str, query: &str) -> Self {
@@ -63,7 +63,7 @@ impl Query {
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         let is_declared = |declared: &[Parameter]| declared.iter().any(|parameter| parameter.name == name);
         debug_assert!(
-            ALWAYS.contains(&name) || self.declared.as_deref().is_none_or(is_declared),
+            IMPLICIT_PARAMETERS.contains(&name) || self.declared.as_deref().is_none_or(is_declared),
             "{name} is read, and not declared",
         );
         let values = self.pairs.iter().filter(|(key, value)| key == name && !value.trim().is_empty());
@@ -158,7 +158,7 @@ impl Query {
 }
 
 /// Extracts one page from a complete list.
-pub(crate) fn cut<T>(page: PageRequest, all: Vec<T>) -> store::Page<T> {
+pub(crate) fn paginate<T>(page: PageRequest, all: Vec<T>) -> store::Page<T> {
     let total = all.len() as u64;
     let (number, size) = (page.number as usize, page.size as usize);
     let items = all.into_iter().skip((number - 1).saturating_mul(size)).take(size).collect();
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn page_past_end_is_empty() {
-        let cut = |number| cut(PageRequest { number, size: 2 }, vec![1, 2, 3]).items;
+        let cut = |number| paginate(PageRequest { number, size: 2 }, vec![1, 2, 3]).items;
         assert_eq!((cut(1), cut(2), cut(3), cut(u32::MAX)), (vec![1, 2], vec![3], vec![], vec![]));
     }
 

@@ -8,9 +8,9 @@ use axum::response::{IntoResponse as _, Response};
 use futures::future::BoxFuture;
 use store::{AuditEvent, AuditResource};
 
-use super::answer::SchemaOf;
 use super::outline::{Outline, property_names};
-use super::right::{Action, Right};
+use super::permission::{Action, Permission};
+use super::response::SchemaOf;
 use crate::ApiState;
 use crate::jsonapi::ApiError;
 
@@ -27,9 +27,11 @@ pub enum Audit {
 
 impl Audit {
     /// A new operation is recorded unless it is declared exempt. Unredacted plans count as state, which they contain.
-    pub(super) fn by_default(method: &Method, right: Right) -> Self {
-        let reads_state =
-            matches!(right, Right::In(Action::ReadState | Action::ReadOutputs | Action::ReadPlanJson));
+    pub(super) fn by_default(method: &Method, permission: Permission) -> Self {
+        let reads_state = matches!(
+            permission,
+            Permission::Workspace(Action::ReadState | Action::ReadOutputs | Action::ReadPlanJson)
+        );
         if method != Method::GET || reads_state { Self::Recorded } else { Self::NotNeeded }
     }
 }

@@ -12,11 +12,11 @@ use serde_json::Value;
 use store::Blob;
 use wire::{CreateRun, NewStateVersion};
 
-use super::answer::SchemaOf;
 use super::outline::Outline;
+use super::response::SchemaOf;
 use crate::ApiState;
 use crate::budget::Share;
-use crate::json_values::{Counted, Values, too_many};
+use crate::json_values::{Counted, ValueCounter, too_many};
 use crate::jsonapi::{ApiError, Result};
 use crate::spool::{self, Limits};
 
@@ -27,13 +27,13 @@ const LIMIT: u64 = 1024 * 1024;
 const STATE_LIMIT: u64 = 64 * 1024 * 1024;
 
 /// JSON bodies up to this size do not count against the [`budget`](crate::budget).
-const SMALL: u64 = 16 * 1024;
+const MAX_UNBUDGETED_BYTES: u64 = 16 * 1024;
 
 /// The worst-case ratio of parsed size to encoded size (see [`json_values`](crate::json_values)).
-const WEIGHT: u64 = 16;
+const MEMORY_FACTOR: u64 = 16;
 
 /// The timeout for receiving a JSON body.
-const TIME: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The OpenAPI description of a request body.
 pub struct BodyInfo {
@@ -107,10 +107,10 @@ async fn receive_json(api: &ApiState, request: Request) -> Result<Received> {
     let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
     // Reserve memory before reading, so that no request waits for budget while holding a partial body.
     let share = match announced {
-        Some(length) if length <= SMALL => None,
-        length => Some(api.budget().take(WEIGHT * length.unwrap_or(LIMIT).min(LIMIT)).await?),
+        Some(length) if length <= MAX_UNBUDGETED_BYTES => None,
+        length => Some(api.budget().take(MEMORY_FACTOR * length.unwrap_or(LIMIT).min(LIMIT)).await?),
     };
-    let limits = Limits { size: LIMIT, time: TIME };
+    let limits = Limits { size: LIMIT, time: READ_TIMEOUT };
     let bytes = spool::receive(&head.headers, body, limits, Vec::new()).await?;
     if !bytes.is_empty() {
         check_media_type(&head.headers)?;
@@ -194,16 +194,16 @@ impl Body for StateBody {
         // One copy for the parser's buffer and one for the parsed string.
         let share = api.budget().take(2 * blob.len()).await?;
         let (value, state) =
-            tokio::task::spawn_blocking(move || state_apart(&blob)).await.map_err(io::Error::other)??;
-        share.keep(state.as_ref().map_or(0, |state| state.len() as u64));
+            tokio::task::spawn_blocking(move || split_state(&blob)).await.map_err(io::Error::other)??;
+        share.hold(state.as_ref().map_or(0, |state| state.len() as u64));
         let body: wire::Body<NewStateVersion> = wire::read(&value)?;
         Ok((Self(NewStateVersion { state, ..body.data.attributes }), Outline::of(&value)))
     }
 }
 
 /// Parses the document and splits off its inline state. Drops the JSON state attributes, which are redundant.
-fn state_apart(body: &Blob) -> Result<(Value, Option<String>)> {
-    let reader = Counted { inner: body.reader(), values: Values::default() };
+fn split_state(body: &Blob) -> Result<(Value, Option<String>)> {
+    let reader = Counted { inner: body.reader(), values: ValueCounter::default() };
     let mut value: Value = match serde_json::from_reader(BufReader::with_capacity(64 * 1024, reader)) {
         Ok(value) => value,
         Err(error) if error.io_error_kind() == Some(io::ErrorKind::InvalidData) => {
@@ -284,7 +284,7 @@ fn json(bytes: &[u8]) -> Result<Option<Value>> {
     if bytes.trim_ascii().is_empty() {
         return Ok(None);
     }
-    if !Values::default().are_few(bytes) {
+    if !ValueCounter::default().within_limit(bytes) {
         return Err(ApiError::bad_request(too_many()));
     }
     serde_json::from_slice(bytes).map(Some).map_err(|error| not_json(&error))

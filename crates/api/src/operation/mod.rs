@@ -6,16 +6,16 @@
 //! async fn read(on: OnRun, request: AuthorizedRequest) -> Result<One<RunAttributes>>
 //! ```
 //!
-//! Each request is authenticated ([`Requirement::admit`]), and its path is resolved with the declared permission
+//! Each request is authenticated ([`Requirement::authenticate`]), and its path is resolved with the declared permission
 //! ([`Scope::resolve`]). The query and body are then parsed, and only then does the handler run.
 
-mod answer;
 mod audit;
 mod body;
 mod outline;
+mod permission;
 mod purpose;
 mod request;
-mod right;
+mod response;
 mod scope;
 
 use std::collections::BTreeSet;
@@ -28,24 +28,24 @@ use crate::ApiState;
 pub use crate::jsonapi::Parameter;
 use crate::jsonapi::Result;
 
-pub(crate) use answer::{
-    Accepted, Answer, Archive, Binary, Created, Download, EventStream, JsonLines, ModuleLocation, NoContent,
-    Nothing, Page, Plain, PlainText, Raw, TerraformJson,
-};
-pub use answer::{Content, SchemaOf, Success};
 pub use audit::Audit;
 use audit::Auditor;
 pub(crate) use audit::NO_STATE_VALUES;
 pub use body::BodyInfo;
 pub(crate) use body::{Body, StateBody, Upload};
 pub(crate) use outline::Outline;
-use purpose::Bearer;
-pub(crate) use request::Ask;
-use request::{Handler, Rules, Serve};
-pub use right::Right;
-pub(crate) use right::{
-    Action, Asked, Own, PoolToken, Public, Requirement, SecretInPath, Signed, Token, Visible,
+pub use permission::Permission;
+pub(crate) use permission::{
+    Action, Own, PoolToken, Public, Requirement, RunTaskToken, SecretInPath, Signed, Token, Visible,
 };
+use purpose::Bearer;
+pub(crate) use request::AuthorizedRequest;
+use request::{Handler, Rules, Serve};
+pub(crate) use response::{
+    Accepted, Archive, Binary, Created, Download, EmptyOk, EventStream, IntoReply, JsonLines, ModuleLocation,
+    NoContent, Page, Plain, PlainText, Raw, TerraformJson,
+};
+pub use response::{Content, SchemaOf, Success};
 pub use scope::Variable;
 pub(crate) use scope::*;
 
@@ -60,7 +60,7 @@ pub struct Operation {
     /// A one-sentence summary.
     pub summary: &'static str,
     /// The permission that the caller needs.
-    pub right: Right,
+    pub permission: Permission,
     /// The name of the handler's scope.
     pub scope: &'static str,
     /// The path parameters, in order.
@@ -76,7 +76,7 @@ pub struct Operation {
     /// The success responses. Empty if the operation always fails.
     pub successes: Vec<Success>,
     /// The possible client error statuses.
-    pub refusals: BTreeSet<StatusCode>,
+    pub error_statuses: BTreeSet<StatusCode>,
     /// Whether a well-formed request can be permanently rejected with 422.
     pub refuses: bool,
     /// Whether requests are recorded in the audit log.
@@ -90,7 +90,7 @@ impl Operation {
         self.route.clone()
     }
 
-    pub(crate) fn of_group(self, group: &'static str) -> Self {
+    pub(crate) fn with_group(self, group: &'static str) -> Self {
         Self { group, ..self }
     }
 }
@@ -107,49 +107,49 @@ struct Signature {
 
 /// An operation that has no handler yet.
 pub(crate) struct Declaration<R> {
-    address: Address<R>,
+    endpoint: Endpoint<R>,
     summary: &'static str,
     includes: &'static [&'static str],
     parameters: Arc<[Parameter]>,
     conflicts: bool,
     refuses: bool,
-    asks_others: bool,
-    on_the_way: bool,
+    calls_external_service: bool,
+    allow_run_tokens: bool,
     audit: Audit,
 }
 
 /// The first builder step for an operation: its method, path and permission.
-pub(crate) struct Address<R> {
+pub(crate) struct Endpoint<R> {
     method: Method,
     filter: MethodFilter,
     path: &'static str,
-    right: R,
+    permission: R,
 }
 
 macro_rules! methods {
     ($($name:ident $method:ident)*) => {$(
-        pub(crate) fn $name<R: Requirement>(path: &'static str, right: R) -> Address<R> {
-            Address { method: Method::$method, filter: MethodFilter::$method, path, right }
+        pub(crate) fn $name<R: Requirement>(path: &'static str, right: R) -> Endpoint<R> {
+            Endpoint { method: Method::$method, filter: MethodFilter::$method, path, permission: right }
         }
     )*};
 }
 
 methods! { get GET post POST put PUT patch PATCH delete DELETE }
 
-impl<R: Requirement> Address<R> {
+impl<R: Requirement> Endpoint<R> {
     /// Sets the one-sentence OpenAPI summary.
-    pub(crate) fn says(self, summary: &'static str) -> Declaration<R> {
+    pub(crate) fn summary(self, summary: &'static str) -> Declaration<R> {
         let parameters = Arc::default();
         Declaration {
-            audit: Audit::by_default(&self.method, self.right.right()),
-            address: self,
+            audit: Audit::by_default(&self.method, self.permission.permission()),
+            endpoint: self,
             summary,
             includes: &[],
             parameters,
             conflicts: false,
             refuses: false,
-            asks_others: false,
-            on_the_way: false,
+            calls_external_service: false,
+            allow_run_tokens: false,
         }
     }
 }
@@ -166,8 +166,8 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     }
 
     /// Allows run and run task tokens, because clients call this operation while locating a workspace or module.
-    pub(crate) fn on_the_way(self) -> Self {
-        Self { on_the_way: true, ..self }
+    pub(crate) fn allow_run_tokens(self) -> Self {
+        Self { allow_run_tokens: true, ..self }
     }
 
     /// Exempts the operation from the audit log, although it is not a GET or needs access to state.
@@ -181,8 +181,8 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     }
 
     /// Declares that the operation calls an external service, and returns 400 if that fails.
-    pub(crate) fn asks_others(self) -> Self {
-        Self { asks_others: true, ..self }
+    pub(crate) fn calls_external_service(self) -> Self {
+        Self { calls_external_service: true, ..self }
     }
 
     /// Declares that a well-formed request can return 422, for example if the config file manages the resource.
@@ -193,10 +193,10 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     /// Attaches the handler, whose scope must match the permission. Its types supply the request and response schemas.
     pub(crate) fn to<S, B, A, H, F>(self, handler: H) -> Operation
     where
-        S: Scope<Right = R>,
+        S: Scope<Permission = R>,
         B: Body,
-        A: Answer + 'static,
-        H: Fn(S, Ask<B>) -> F + Send + Sync + 'static,
+        A: IntoReply + 'static,
+        H: Fn(S, AuthorizedRequest<B>) -> F + Send + Sync + 'static,
         F: Future<Output = Result<A>> + Send + 'static,
     {
         let signature = Signature {
@@ -207,21 +207,22 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             successes: A::successes(),
             paged: A::PAGED,
         };
-        let handler: Handler<S, B> = Arc::new(move |scope, ask| answer::erase(Box::pin(handler(scope, ask))));
-        let serve = request::serve(self.address.right, handler);
+        let handler: Handler<S, B> =
+            Arc::new(move |scope, ask| response::erase(Box::pin(handler(scope, ask))));
+        let serve = request::serve(self.endpoint.permission, handler);
         self.served_by(signature, serve)
     }
 
     fn served_by(self, signature: Signature, serve: Serve) -> Operation {
-        let refusals = self.refusals(&signature);
+        let refusals = self.error_statuses(&signature);
         let Signature { scope, variables, body, successes, paged, .. } = signature;
-        let Address { method, filter, path, right } = self.address;
+        let Endpoint { method, filter, path, permission } = self.endpoint;
         let rules = Arc::new(Rules {
             path,
-            right: right.right(),
+            permission: permission.permission(),
             includes: self.includes,
             parameters: self.parameters.clone(),
-            on_the_way: self.on_the_way,
+            allow_run_tokens: self.allow_run_tokens,
             paged,
             auditor: (self.audit == Audit::Recorded)
                 .then(|| Auditor::new(method.clone(), path, body.as_ref().and_then(|body| body.schema))),
@@ -236,7 +237,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             method,
             path,
             summary: self.summary,
-            right: right.right(),
+            permission: permission.permission(),
             scope,
             variables,
             includes: self.includes,
@@ -244,7 +245,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             parameters: self.parameters,
             body,
             successes,
-            refusals,
+            error_statuses: refusals,
             refuses: self.refuses,
             audit: self.audit,
             route: rules.route(filter, serve),
@@ -252,7 +253,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     }
 
     /// Derives the possible client error statuses from the declaration and the handler's signature.
-    fn refusals(&self, signature: &Signature) -> BTreeSet<StatusCode> {
+    fn error_statuses(&self, signature: &Signature) -> BTreeSet<StatusCode> {
         let reads_query = signature.paged || !self.includes.is_empty() || !self.parameters.is_empty();
         let reads_body = signature.body.is_some();
         let reads_json = signature.body.as_ref().is_some_and(|body| body.schema.is_some());
@@ -261,10 +262,13 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             signature.successes.iter().any(|success| success.status == StatusCode::PARTIAL_CONTENT);
         let table = [
             (is_ranged, StatusCode::RANGE_NOT_SATISFIABLE),
-            (reads_query || reads_body || self.asks_others, StatusCode::BAD_REQUEST),
-            (self.address.right.right().has_token(), StatusCode::UNAUTHORIZED),
+            (reads_query || reads_body || self.calls_external_service, StatusCode::BAD_REQUEST),
+            (self.endpoint.permission.permission().requires_token(), StatusCode::UNAUTHORIZED),
             (signature.may_be_absent, StatusCode::NOT_FOUND),
-            (self.address.right.right().has_token() && !self.on_the_way, StatusCode::NOT_FOUND),
+            (
+                self.endpoint.permission.permission().requires_token() && !self.allow_run_tokens,
+                StatusCode::NOT_FOUND,
+            ),
             (self.conflicts, StatusCode::CONFLICT),
             (reads_body, StatusCode::REQUEST_TIMEOUT),
             (reads_body, StatusCode::PAYLOAD_TOO_LARGE),

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::SchemaGenerator;
 use serde_json::Value;
 
-use super::answer::SchemaOf;
+use super::response::SchemaOf;
 
 /// The maximum length of an ID, user name or relationship name.
-const LONGEST: usize = 256;
+const MAX_NAME_LEN: usize = 256;
 
 /// The attributes whose text is a level, a mode, a version or a date.
 const PUBLIC_TEXTS: [&str; 20] = [
@@ -100,7 +100,7 @@ impl Outline {
 }
 
 fn is_printable(text: &str) -> bool {
-    (1..=LONGEST).contains(&text.len()) && !text.contains(char::is_control)
+    (1..=MAX_NAME_LEN).contains(&text.len()) && !text.contains(char::is_control)
 }
 
 /// The names of all properties in a schema, at any depth.

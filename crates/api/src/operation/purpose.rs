@@ -5,7 +5,7 @@ use authz::Principal;
 use lifecycle::id::RunId;
 
 use super::audit::Actor;
-use super::right::{Action, Right};
+use super::permission::{Action, Permission};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::Reader;
@@ -23,13 +23,13 @@ pub(crate) enum Purpose {
 
 impl Purpose {
     /// Checks that the token may call an operation that requires this permission. See also
-    /// [`Declaration::on_the_way`](super::Declaration::on_the_way).
-    pub(super) fn admit(self, right: Right, on_the_way: bool) -> Result<()> {
-        match (self, right) {
-            _ if on_the_way => Ok(()),
+    /// [`Declaration::allow_run_tokens`](super::Declaration::allow_run_tokens).
+    pub(super) fn admit(self, permission: Permission, allow_run_tokens: bool) -> Result<()> {
+        match (self, permission) {
+            _ if allow_run_tokens => Ok(()),
             (Self::Any, _)
-            | (Self::States, Right::In(Action::ReadState | Action::ReadOutputs))
-            | (Self::Review(_), Right::In(_) | Right::Asked) => Ok(()),
+            | (Self::States, Permission::Workspace(Action::ReadState | Action::ReadOutputs))
+            | (Self::Review(_), Permission::Workspace(_) | Permission::RunTaskToken) => Ok(()),
             (Self::States, _) => {
                 Err(ApiError::other_purpose("the token of a run reads states and their outputs"))
             }
@@ -38,22 +38,24 @@ impl Purpose {
     }
 
     /// Checks that the token may access the resolved resource, which belongs to `run`, if any.
-    pub(super) fn admit_subject(self, run: Option<RunId>, on_the_way: bool) -> Result<()> {
+    pub(super) fn admit_subject(self, run: Option<RunId>, allow_run_tokens: bool) -> Result<()> {
         match self {
-            Self::Review(own) if !on_the_way && run != Some(own) => Err(ApiError::other_purpose(REVIEW)),
+            Self::Review(own) if !allow_run_tokens && run != Some(own) => {
+                Err(ApiError::other_purpose(REVIEW))
+            }
             _ => Ok(()),
         }
     }
 
     /// Returns whether the token may use this `include`. An included run would expose its signed log URLs.
-    pub(super) fn includes(self, name: &str, on_the_way: bool) -> bool {
+    pub(super) fn includes(self, name: &str, allow_run_tokens: bool) -> bool {
         let is_harmless =
             ["outputs", "current_state_version", "organization", "entitlement_set"].contains(&name);
         match self {
             Self::Any => true,
             Self::States => is_harmless,
             // Resources included from the task's own run belong to that run.
-            Self::Review(_) => is_harmless || !on_the_way,
+            Self::Review(_) => is_harmless || !allow_run_tokens,
         }
     }
 }

@@ -14,19 +14,19 @@ use futures::future::BoxFuture;
 use store::PageRequest;
 use wire::{Attributes, Resource};
 
-use super::answer::{self, Page, Replying};
 use super::audit::{Actor, Auditor};
 use super::body::Body;
 use super::outline::Outline;
+use super::permission::{Permission, Requirement};
 use super::purpose::{Bearer, Purpose};
-use super::right::{Requirement, Right};
-use super::scope::{Names, Scope};
+use super::response::{self, Page, ReplyFuture};
+use super::scope::{PathValues, Scope};
 use crate::applies_read::is_terraform;
 use crate::jsonapi::{ApiError, Include, Parameter, Query, Result, pagination, uncounted};
 use crate::{ApiState, budget};
 
 /// An authorized request, passed to the handler along with its scope.
-pub(crate) struct Ask<B = ()> {
+pub(crate) struct AuthorizedRequest<B = ()> {
     pub(crate) headers: HeaderMap,
     pub(crate) query: Query,
     /// The related resources to include.
@@ -36,7 +36,7 @@ pub(crate) struct Ask<B = ()> {
     pub(crate) body: B,
 }
 
-impl<B> Ask<B> {
+impl<B> AuthorizedRequest<B> {
     /// Builds the requested page of a list of `total` items.
     pub(crate) fn paged<A: Attributes>(&self, total: u64, resources: Vec<Resource<A>>) -> Page<A> {
         let pagination = pagination(self.page, total);
@@ -50,20 +50,20 @@ impl<B> Ask<B> {
     }
 }
 
-impl Ask {
-    fn with_body<B>(self, body: B) -> Ask<B> {
+impl AuthorizedRequest {
+    fn with_body<B>(self, body: B) -> AuthorizedRequest<B> {
         let Self { headers, query, include, page, body: () } = self;
-        Ask { headers, query, include, page, body }
+        AuthorizedRequest { headers, query, include, page, body }
     }
 }
 
 /// The parts of an operation's declaration that are needed at request time.
 pub(super) struct Rules {
     pub(super) path: &'static str,
-    pub(super) right: Right,
+    pub(super) permission: Permission,
     pub(super) includes: &'static [&'static str],
     pub(super) parameters: Arc<[Parameter]>,
-    pub(super) on_the_way: bool,
+    pub(super) allow_run_tokens: bool,
     pub(super) paged: bool,
     /// `None` unless the audit log records the operation.
     pub(super) auditor: Option<Auditor>,
@@ -76,7 +76,7 @@ pub(super) type Serve = Arc<
 >;
 
 /// A handler with a type-erased return value.
-pub(super) type Handler<S, B> = Arc<dyn Fn(S, Ask<B>) -> Replying + Send + Sync>;
+pub(super) type Handler<S, B> = Arc<dyn Fn(S, AuthorizedRequest<B>) -> ReplyFuture + Send + Sync>;
 
 /// The actor, path parameters and additional scope IDs of an audited request.
 type Audited = (Actor, Vec<(String, String)>, Vec<String>);
@@ -85,19 +85,19 @@ type Audited = (Actor, Vec<(String, String)>, Vec<String>);
 pub(super) struct Call {
     audited: Option<Box<Audited>>,
     outline: Outline,
-    reply: Replying,
+    reply: ReplyFuture,
 }
 
 /// Compiled for each pair of a scope and a body, so it only joins parts that depend on at most one of them.
-pub(super) fn serve<S, B>(right: S::Right, handler: Handler<S, B>) -> Serve
+pub(super) fn serve<S, B>(permission: S::Permission, handler: Handler<S, B>) -> Serve
 where
-    S: Scope<Right: Requirement<Caller: Bearer>>,
+    S: Scope<Permission: Requirement<Caller: Bearer>>,
     B: Body,
 {
     Arc::new(move |rules, api, request| {
         let handler = handler.clone();
         Box::pin(async move {
-            let (scope, head, audited) = rules.admit::<S>(right, api, request).await?;
+            let (scope, head, audited) = rules.authorize::<S>(permission, api, request).await?;
             let (body, outline) = B::read(api, std::mem::take(request)).await?;
             Ok(Call { audited, outline, reply: handler(scope, head.with_body(body)) })
         })
@@ -121,22 +121,22 @@ impl Rules {
     }
 
     /// Authenticates the caller, resolves the path with the declared permission, and reads the query.
-    async fn admit<S>(
+    async fn authorize<S>(
         &self,
-        right: S::Right,
+        permission: S::Permission,
         api: &ApiState,
         request: &mut Request,
-    ) -> Result<(S, Box<Ask>, Option<Box<Audited>>)>
+    ) -> Result<(S, Box<AuthorizedRequest>, Option<Box<Audited>>)>
     where
-        S: Scope<Right: Requirement<Caller: Bearer>>,
+        S: Scope<Permission: Requirement<Caller: Bearer>>,
     {
-        let caller = S::Right::admit(api, request.headers())?;
+        let caller = S::Permission::authenticate(api, request.headers())?;
         let purpose = caller.purpose();
-        purpose.admit(self.right, self.on_the_way)?;
+        purpose.admit(self.permission, self.allow_run_tokens)?;
         let actor = self.auditor.is_some().then(|| caller.actor());
         let names = names(request).await?;
-        let scope = S::resolve(caller, values(&names), right).await?;
-        purpose.admit_subject(scope.run(), self.on_the_way)?;
+        let scope = S::resolve(caller, values(&names), permission).await?;
+        purpose.admit_subject(scope.run(), self.allow_run_tokens)?;
         let head = self.head(request, purpose)?;
         let audited = actor.map(|actor| Box::new((actor, names, scope.subjects())));
         Ok((scope, Box::new(head), audited))
@@ -144,21 +144,21 @@ impl Rules {
 
     /// Runs the handler, and records the request if the operation is audited.
     async fn respond(&self, serve: &Serve, api: &ApiState, request: &mut Request) -> Result<Response> {
-        api.engine().refresh_stale_directory().await?;
+        api.engine().refresh_stale_authorizer().await?;
         let Call { audited, outline, reply } = serve(self, api, request).await?;
-        let respond = answer::respond(api, reply);
+        let respond = response::respond(api, reply);
         let Some((auditor, audited)) = self.auditor.as_ref().zip(audited) else { return respond.await };
         let (actor, names, subjects) = *audited;
         let event = auditor.event(actor, names, subjects, outline);
         Ok(auditor.record(api, event, Box::pin(async { respond.await.into_response() })).await)
     }
 
-    fn head(&self, request: &Request, purpose: Purpose) -> Result<Ask> {
+    fn head(&self, request: &Request, purpose: Purpose) -> Result<AuthorizedRequest> {
         let query = Query::of(request.uri(), self.parameters.clone());
         let include = query.include(self.includes, is_terraform(request.headers()))?;
-        let include = include.only(|name| purpose.includes(name, self.on_the_way));
+        let include = include.only(|name| purpose.includes(name, self.allow_run_tokens));
         let page = if self.paged { query.page()? } else { PageRequest::first(1) };
-        Ok(Ask { headers: request.headers().clone(), query, include, page, body: () })
+        Ok(AuthorizedRequest { headers: request.headers().clone(), query, include, page, body: () })
     }
 }
 
@@ -170,6 +170,6 @@ async fn names(request: &mut Request) -> Result<Vec<(String, String)>> {
     Ok(names)
 }
 
-fn values(names: &[(String, String)]) -> Names {
-    Names::new(names.iter().map(|(_, value)| value.clone()))
+fn values(names: &[(String, String)]) -> PathValues {
+    PathValues::new(names.iter().map(|(_, value)| value.clone()))
 }

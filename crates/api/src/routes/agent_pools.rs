@@ -1,7 +1,7 @@
 //! Agent pools, their tokens and their agents.
 
 use authz::Principal;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::id::AgentPoolId;
 use store::{AgentPool, Link, Object, ObjectFilter, Project};
@@ -12,9 +12,10 @@ use wire::{
 };
 
 use super::tokens;
-use crate::jsonapi::{Parameter, Result, cut};
+use crate::jsonapi::{Parameter, Result, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, OnAgentPool, OnOrganization, Operation, Page, delete, get, patch, post,
+    AuthorizedRequest, Created, NoContent, OnAgentPool, OnOrganization, Operation, Page, delete, get, patch,
+    post,
 };
 use crate::reader::Reader;
 
@@ -32,22 +33,22 @@ const FILTERS: [Parameter; 4] = [
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
-    const SEE: OrganizationRights = OrganizationRights::SEE;
-    const MANAGE: OrganizationRights = OrganizationRights::MANAGE_AGENT_POOLS;
+    const SEE: OrganizationPermissionSet = OrganizationPermissionSet::SEE;
+    const MANAGE: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_AGENT_POOLS;
     const ALL: &str = "/api/v2/organizations/{organization}/agent-pools";
     const ONE: &str = "/api/v2/agent-pools/{agent_pool}";
     const TOKENS: &str = "/api/v2/agent-pools/{agent_pool}/authentication-tokens";
     vec![
-        get(ALL, SEE).says("Lists the agent pools.").parameters(&FILTERS).to(list),
-        post(ALL, MANAGE).says("Creates an agent pool.").to(create),
-        get(ONE, SEE).says("Reads an agent pool.").to(read),
-        patch(ONE, MANAGE).says("Updates an agent pool.").to(change),
-        delete(ONE, MANAGE).says("Deletes an unused agent pool with its tokens.").refuses().to(remove),
+        get(ALL, SEE).summary("Lists the agent pools.").parameters(&FILTERS).to(list),
+        post(ALL, MANAGE).summary("Creates an agent pool.").to(create),
+        get(ONE, SEE).summary("Reads an agent pool.").to(read),
+        patch(ONE, MANAGE).summary("Updates an agent pool.").to(change),
+        delete(ONE, MANAGE).summary("Deletes an unused agent pool with its tokens.").refuses().to(remove),
         get("/api/v2/agent-pools/{agent_pool}/agents", SEE)
-            .says("Lists the agents of a pool.")
+            .summary("Lists the agents of a pool.")
             .to(list_agents),
-        get(TOKENS, MANAGE).says("Lists the tokens of an agent pool.").to(list_tokens),
-        post(TOKENS, MANAGE).says("Creates an agent token for a pool.").to(create_token),
+        get(TOKENS, MANAGE).summary("Lists the tokens of an agent pool.").to(list_tokens),
+        post(TOKENS, MANAGE).summary("Creates an agent token for a pool.").to(create_token),
     ]
 }
 
@@ -67,10 +68,10 @@ impl Reader {
             Relationship::many(ids.into_iter().map(Identifier::of::<WorkspaceAttributes>).collect())
         };
         let projects = linked(Link::AgentPoolProject).await?;
-        let tokens = self.api.engine().directory().tokens_of(Principal::AgentPool(pool.id));
+        let tokens = self.api.engine().authorizer().tokens_of(Principal::AgentPool(pool.id));
         let relationships = AgentPoolRelationships {
             organization: Relationship::one::<OrganizationAttributes>(
-                self.user.directory.organization_name(pool.organization),
+                self.user.authorizer.organization_name(pool.organization),
             ),
             workspaces: workspaces(
                 store.workspaces_of_pool(pool.id).await?.iter().map(ToString::to_string).collect(),
@@ -144,15 +145,15 @@ impl Reader {
     }
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<AgentPoolAttributes>> {
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<AgentPoolAttributes>> {
     let filter =
-        ObjectFilter { search: ask.query.get("q").map(str::to_owned), ..ObjectFilter::within(on.id) };
+        ObjectFilter { search: request.query.get("q").map(str::to_owned), ..ObjectFilter::within(on.id) };
     let mut pools: Vec<Object<AgentPool>> = on.reader.api.store().all_matching(&filter).await?;
-    if let Some(workspace) = ask.query.get(ALLOWED) {
+    if let Some(workspace) = request.query.get(ALLOWED) {
         let allowed = on.reader.pools_for(&on, workspace).await?;
         pools.retain(|pool| allowed.contains(&pool.id));
     }
-    if let Some(project) = ask.query.get(ALLOWED_PROJECT) {
+    if let Some(project) = request.query.get(ALLOWED_PROJECT) {
         let names = Some(vec![project.to_owned()]);
         let projects: Vec<Object<Project>> = on
             .reader
@@ -166,7 +167,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<AgentPoolAttributes>>
         }
         pools.retain(|pool| pool.data.organization_scoped || allowed.contains(&pool.id));
     }
-    let sort = ask.query.get(SORT).unwrap_or("name");
+    let sort = request.query.get(SORT).unwrap_or("name");
     if sort.ends_with("created-at") {
         pools.sort_by_key(|pool| pool.created_at);
     } else {
@@ -175,12 +176,12 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<AgentPoolAttributes>>
     if sort.starts_with('-') {
         pools.reverse();
     }
-    let cut = cut(ask.page, pools);
+    let cut = paginate(request.page, pools);
     let mut documents = Vec::with_capacity(cut.items.len());
     for pool in &cut.items {
         documents.push(on.reader.agent_pool(pool).await?);
     }
-    Ok(ask.paged(cut.total, documents))
+    Ok(request.paged(cut.total, documents))
 }
 
 /// Validates `settings` and applies them to a pool.
@@ -195,55 +196,58 @@ fn apply(settings: AgentPoolSettings, pool: &mut Object<AgentPool>) -> Result<()
 
 async fn create(
     on: OnOrganization,
-    ask: Ask<Body<AgentPoolSettings>>,
+    request: AuthorizedRequest<Body<AgentPoolSettings>>,
 ) -> Result<Created<One<AgentPoolAttributes>>> {
-    let (data, engine) = (ask.body.data, on.reader.api.engine());
+    let (data, engine) = (request.body.data, on.reader.api.engine());
     let mut new = Object::new(on.id, on.id, None, AgentPool { organization_scoped: true }, engine.now());
     apply(data.attributes, &mut new)?;
-    let made = on.reader.api.admin().keep(new).await?;
-    if let Err(refused) = on.reader.link_agent_pool(&made, &data.relationships).await {
+    let created = on.reader.api.admin().create_object(new).await?;
+    if let Err(refused) = on.reader.link_agent_pool(&created, &data.relationships).await {
         // Roll back the creation.
-        on.reader.api.admin().discard::<AgentPool>(made.id).await?;
+        on.reader.api.admin().delete_object::<AgentPool>(created.id).await?;
         return Err(refused);
     }
-    Ok(Created(on.reader.agent_pool(&made).await?.into()))
+    Ok(Created(on.reader.agent_pool(&created).await?.into()))
 }
 
-async fn read(on: OnAgentPool, _: Ask) -> Result<One<AgentPoolAttributes>> {
+async fn read(on: OnAgentPool, _: AuthorizedRequest) -> Result<One<AgentPoolAttributes>> {
     Ok(on.reader.agent_pool(&on.pool).await?.into())
 }
 
-async fn change(on: OnAgentPool, ask: Ask<Body<AgentPoolSettings>>) -> Result<One<AgentPoolAttributes>> {
-    let data = ask.body.data;
+async fn change(
+    on: OnAgentPool,
+    request: AuthorizedRequest<Body<AgentPoolSettings>>,
+) -> Result<One<AgentPoolAttributes>> {
+    let data = request.body.data;
     let mut wanted = on.pool.clone();
     apply(data.attributes, &mut wanted)?;
     let change = move |pool: &mut Object<AgentPool>| {
         (pool.name, pool.data) = (wanted.name, wanted.data);
         Ok(())
     };
-    let changed = on.reader.api.admin().alter(on.pool.id, change).await?;
+    let changed = on.reader.api.admin().update_object(on.pool.id, change).await?;
     on.reader.link_agent_pool(&changed, &data.relationships).await?;
     Ok(on.reader.agent_pool(&changed).await?.into())
 }
 
-async fn remove(on: OnAgentPool, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnAgentPool, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_agent_pool(&on.pool).await?;
     Ok(NoContent)
 }
 
-async fn list_agents(on: OnAgentPool, ask: Ask) -> Result<Page<AgentAttributes>> {
-    let cut = cut(ask.page, on.reader.agents_of(on.pool.id).await?);
-    Ok(ask.paged(cut.total, cut.items))
+async fn list_agents(on: OnAgentPool, request: AuthorizedRequest) -> Result<Page<AgentAttributes>> {
+    let cut = paginate(request.page, on.reader.agents_of(on.pool.id).await?);
+    Ok(request.paged(cut.total, cut.items))
 }
 
-async fn list_tokens(on: OnAgentPool, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, tokens::all(&on.reader, Principal::AgentPool(on.pool.id)));
-    Ok(ask.paged(cut.total, cut.items))
+async fn list_tokens(on: OnAgentPool, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
+    let cut = paginate(request.page, tokens::all(&on.reader, Principal::AgentPool(on.pool.id)));
+    Ok(request.paged(cut.total, cut.items))
 }
 
 async fn create_token(
     on: OnAgentPool,
-    ask: Ask<Option<Body<NewToken>>>,
+    request: AuthorizedRequest<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    tokens::make(&on.reader, Principal::AgentPool(on.pool.id), ask.body, false).await
+    tokens::issue(&on.reader, Principal::AgentPool(on.pool.id), request.body, false).await
 }

@@ -12,7 +12,7 @@ use crate::ApiState;
 use crate::document::configuration_version;
 use crate::jsonapi::{ApiError, Fault, Include, Result};
 use crate::operation::{
-    Accepted, Action, Archive, Ask, Created, Download, Nothing, OnConfigurationUpload,
+    Accepted, Action, Archive, AuthorizedRequest, Created, Download, EmptyOk, OnConfigurationUpload,
     OnConfigurationVersion, OnRun, OnWorkspace, Operation, Page, SecretInPath, Upload, get, post, put,
 };
 use crate::reader::Reader;
@@ -46,72 +46,75 @@ const BACKING: [(&str, BackingChange, &str); 4] = [
 
 pub(super) fn operations() -> Vec<Operation> {
     let backing = BACKING.map(|(path, change, summary)| {
-        post(path, Action::Manage).says(summary).conflicts().to(move |on, _: Ask| change_backing(on, change))
+        post(path, Action::Manage)
+            .summary(summary)
+            .conflicts()
+            .to(move |on, _: AuthorizedRequest| change_backing(on, change))
     });
     let others = vec![
         get("/api/v2/workspaces/{workspace}/configuration-versions", Action::Read)
-            .says("Lists the configuration versions of a workspace.")
+            .summary("Lists the configuration versions of a workspace.")
             .to(list),
         post("/api/v2/workspaces/{workspace}/configuration-versions", Action::QueueRun)
-            .says("Creates a configuration version. The response has the URL for uploading its content.")
-            .to(announce),
+            .summary("Creates a configuration version. The response has the URL for uploading its content.")
+            .to(create),
         put("/uploads/configuration-versions/{configuration_version}/content/{secret}", SecretInPath)
-            .says("Uploads the content of a configuration version, as a tar.gz.")
+            .summary("Uploads the content of a configuration version, as a tar.gz.")
             .conflicts()
             .to(receive),
         get("/api/v2/configuration-versions/{configuration_version}", Action::Read)
-            .says("Reads a configuration version.")
+            .summary("Reads a configuration version.")
             .includes(&INCLUDES)
             .to(read),
         get("/api/v2/configuration-versions/{configuration_version}/download", Action::Read)
-            .says("Downloads the content of a configuration version.")
+            .summary("Downloads the content of a configuration version.")
             .to(download),
         get("/api/v2/configuration-versions/{configuration_version}/ingress-attributes", Action::Read)
-            .says("Reads the commit of a configuration version.")
+            .summary("Reads the commit of a configuration version.")
             .to(ingress_attributes),
         get("/api/v2/runs/{run}/configuration-version", Action::Read)
-            .says("Reads the configuration version of a run.")
+            .summary("Reads the configuration version of a run.")
             .includes(&INCLUDES)
             .to(of_run),
         get("/api/v2/runs/{run}/configuration-version/download", Action::Read)
-            .says("Downloads the configuration of a run.")
+            .summary("Downloads the configuration of a run.")
             .to(download_of_run),
     ];
     others.into_iter().chain(backing).collect()
 }
 
-async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<ConfigurationVersionAttributes>> {
-    let found = on.reader.api.store().configuration_versions(on.workspace.id, ask.page).await?;
-    Ok(ask.paged(found.total, found.items.iter().map(configuration_version::resource).collect()))
+async fn list(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<ConfigurationVersionAttributes>> {
+    let found = on.reader.api.store().configuration_versions(on.workspace.id, request.page).await?;
+    Ok(request.paged(found.total, found.items.iter().map(configuration_version::resource).collect()))
 }
 
-async fn announce(
+async fn create(
     on: OnWorkspace,
-    ask: Ask<Body<NewConfigurationVersion>>,
+    request: AuthorizedRequest<Body<NewConfigurationVersion>>,
 ) -> Result<Created<One<ConfigurationVersionAttributes>>> {
-    let wanted = ask.body.data.attributes;
+    let wanted = request.body.data.attributes;
     let purpose = ConfigurationPurpose {
         speculative: wanted.speculative.unwrap_or(false),
         provisional: wanted.provisional.unwrap_or(false),
         auto_queue_runs: wanted.auto_queue_runs.unwrap_or(true),
     };
     let Reader { api, user } = &on.reader;
-    let source = source(&ask.headers);
+    let source = source(&request.headers);
     let version =
-        api.engine().announce_configuration(user.principal(), on.workspace.id, purpose, source).await?;
+        api.engine().begin_configuration_upload(user.principal(), on.workspace.id, purpose, source).await?;
     let address = api.configuration_upload_url(version.id);
-    Ok(Created(configuration_version::announced(&version, address).into()))
+    Ok(Created(configuration_version::with_upload_url(&version, address).into()))
 }
 
-async fn receive(on: OnConfigurationUpload, ask: Ask<Upload>) -> Result<Nothing> {
-    let received = take(&on, ask).await;
+async fn receive(on: OnConfigurationUpload, request: AuthorizedRequest<Upload>) -> Result<EmptyOk> {
+    let received = store_upload(&on, request).await;
     if is_terraform(&on.version.source)
         && let Some(why) = received.as_ref().err().and_then(ApiError::rejected_content)
     {
         if on.api.store().configuration_version(on.version.id).await?.status == ConfigurationStatus::Pending {
             on.api.engine().reject_configuration(&on.version, why.to_owned()).await?;
         }
-        return Ok(Nothing);
+        return Ok(EmptyOk);
     }
     received.map_err(ApiError::in_status_line)
 }
@@ -122,22 +125,25 @@ fn is_terraform(source: &str) -> bool {
     source.starts_with("terraform")
 }
 
-async fn take(on: &OnConfigurationUpload, ask: Ask<Upload>) -> Result<Nothing> {
+async fn store_upload(on: &OnConfigurationUpload, request: AuthorizedRequest<Upload>) -> Result<EmptyOk> {
     let engine = on.api.engine();
     // This is a retry of a completed upload, whose run may not have been queued yet.
     if on.version.digest().is_some() {
         engine.queue_run_of(&on.version).await?;
-        return Ok(Nothing);
+        return Ok(EmptyOk);
     }
-    let archive = spool::archive(engine, &ask.headers, ask.body.0).await?;
+    let archive = spool::archive(engine, &request.headers, request.body.0).await?;
     engine.finish_configuration(&on.version, archive).await?;
-    Ok(Nothing)
+    Ok(EmptyOk)
 }
 
-async fn read(on: OnConfigurationVersion, ask: Ask) -> Result<One<ConfigurationVersionAttributes>> {
-    let mut document = document(&on.version, &ask.include);
+async fn read(
+    on: OnConfigurationVersion,
+    request: AuthorizedRequest,
+) -> Result<One<ConfigurationVersionAttributes>> {
+    let mut document = document(&on.version, &request.include);
     let is_rejected = matches!(on.version.status, ConfigurationStatus::Errored { .. });
-    if is_rejected && is_terraform(&on.version.source) && is_terraform(source(&ask.headers)) {
+    if is_rejected && is_terraform(&on.version.source) && is_terraform(source(&request.headers)) {
         document.data.attributes.status = "uploaded".into();
     }
     Ok(document)
@@ -151,14 +157,18 @@ fn document(version: &ConfigurationVersion, include: &Include) -> One<Configurat
     One::from(configuration_version::resource(version)).including(included)
 }
 
-async fn download(on: OnConfigurationVersion, ask: Ask) -> Result<Download<Archive>> {
-    content(&on.reader.api, &ask, &on.version).await
+async fn download(on: OnConfigurationVersion, request: AuthorizedRequest) -> Result<Download<Archive>> {
+    content(&on.reader.api, &request, &on.version).await
 }
 
 /// Streams the configuration archive.
-async fn content(api: &ApiState, ask: &Ask, version: &ConfigurationVersion) -> Result<Download<Archive>> {
+async fn content(
+    api: &ApiState,
+    request: &AuthorizedRequest,
+    version: &ConfigurationVersion,
+) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
-    Download::blob(api, &ask.headers, version.digest().ok_or_else(missing)?).await
+    Download::blob(api, &request.headers, version.digest().ok_or_else(missing)?).await
 }
 
 async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Result<Accepted> {
@@ -167,29 +177,32 @@ async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Re
     Ok(Accepted)
 }
 
-async fn ingress_attributes(on: OnConfigurationVersion, _: Ask) -> Result<One<IngressAttributesAttributes>> {
+async fn ingress_attributes(
+    on: OnConfigurationVersion,
+    _: AuthorizedRequest,
+) -> Result<One<IngressAttributesAttributes>> {
     let missing = || ApiError::not_found(format_args!("ingress attributes of {}", on.version.id.described()));
     configuration_version::ingress_attributes(&on.version).map(One::from).ok_or_else(missing)
 }
 
 /// Loads the run's configuration version. Returns 404 until the configuration has been fetched.
-async fn taken(on: &OnRun) -> Result<ConfigurationVersion> {
+async fn run_configuration(on: &OnRun) -> Result<ConfigurationVersion> {
     let missing = || ApiError::not_found(format_args!("a configuration version of {}", on.run.id));
     let id = on.run.configuration_version.ok_or_else(missing)?;
     on.reader.configuration_version(id, Action::Read).await
 }
 
-async fn of_run(on: OnRun, ask: Ask) -> Result<One<ConfigurationVersionAttributes>> {
-    Ok(document(&taken(&on).await?, &ask.include))
+async fn of_run(on: OnRun, request: AuthorizedRequest) -> Result<One<ConfigurationVersionAttributes>> {
+    Ok(document(&run_configuration(&on).await?, &request.include))
 }
 
-async fn download_of_run(on: OnRun, ask: Ask) -> Result<Download<Archive>> {
-    content(&on.reader.api, &ask, &taken(&on).await?).await
+async fn download_of_run(on: OnRun, request: AuthorizedRequest) -> Result<Download<Archive>> {
+    content(&on.reader.api, &request, &run_configuration(&on).await?).await
 }
 
 /// Loads the configuration version for a new run. One from another workspace is reported as missing, to avoid revealing
 /// its existence.
-pub(super) async fn named(
+pub(super) async fn load_for_run(
     api: &ApiState,
     id: ConfigurationVersionId,
     workspace: WorkspaceId,

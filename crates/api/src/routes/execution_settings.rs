@@ -3,7 +3,7 @@
 use store::ExecutionMode;
 use wire::{Patch, WorkspaceSettings};
 
-use super::organizations::{execution_mode, refused};
+use super::organizations::{execution_mode, invalid_attribute};
 use crate::jsonapi::Result;
 
 const POOL: &str = "agent-pool-id";
@@ -15,7 +15,7 @@ pub(super) fn changed(
 ) -> Result<Option<ExecutionMode>> {
     let named = match &body.agent_pool_id {
         Patch::Set(id) if !id.is_empty() => {
-            Some(id.parse().map_err(|_| refused(POOL, "this is not the ID of an agent pool"))?)
+            Some(id.parse().map_err(|_| invalid_attribute(POOL, "this is not the ID of an agent pool"))?)
         }
         _ => None,
     };
@@ -36,7 +36,7 @@ pub(super) fn changed(
             let pool = named.or(current_pool.filter(|_| body.agent_pool_id.is_kept()));
             let place = if body.execution_mode.is_kept() { POOL } else { "execution-mode" };
             let missing = || {
-                refused(
+                invalid_attribute(
                     place,
                     "the execution mode agent needs a pool; set `agent-pool-id`, or choose another mode",
                 )
@@ -46,7 +46,7 @@ pub(super) fn changed(
     };
     match named {
         Some(_) if !inherits => {
-            Err(refused(POOL, "a pool needs the execution mode agent; set `execution-mode`"))
+            Err(invalid_attribute(POOL, "a pool needs the execution mode agent; set `execution-mode`"))
         }
         _ => Ok(without_agents),
     }

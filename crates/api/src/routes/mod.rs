@@ -84,6 +84,6 @@ pub(crate) fn operations() -> Vec<Operation> {
         ("Module registry", modules::operations()),
         ("Logs", logs::operations()),
     ];
-    let of_group = |(group, all): (_, Vec<Operation>)| all.into_iter().map(move |one| one.of_group(group));
+    let of_group = |(group, all): (_, Vec<Operation>)| all.into_iter().map(move |one| one.with_group(group));
     groups.into_iter().flat_map(of_group).collect()
 }

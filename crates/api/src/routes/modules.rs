@@ -8,30 +8,33 @@ use wire::AvailableVersions;
 
 use crate::jsonapi::{ApiError, Result, Subject};
 use crate::operation::{
-    Archive, Ask, Download, ModuleLocation, OnModule, OnModuleArchive, OnModuleVersion, Operation, Plain,
-    SecretInPath, Visible, get,
+    Archive, AuthorizedRequest, Download, ModuleLocation, OnModule, OnModuleArchive, OnModuleVersion,
+    Operation, Plain, SecretInPath, Visible, get,
 };
 
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/registry/v1/modules/{organization}/{module}/{provider}/versions", Visible)
-            .says("Lists the versions of a module.")
-            .on_the_way()
+            .summary("Lists the versions of a module.")
+            .allow_run_tokens()
             .conflicts()
             .to(versions),
         get("/api/registry/v1/modules/{organization}/{module}/{provider}/{version}/download", Visible)
-            .says("Returns the signed URL of a version's archive in the X-Terraform-Get header.")
-            .on_the_way()
+            .summary("Returns the signed URL of a version's archive in the X-Terraform-Get header.")
+            .allow_run_tokens()
             .conflicts()
             .to(download),
         get("/api/registry/v1/archives/{module_version}/{secret}/module.tar.gz", SecretInPath)
-            .says("Downloads the archive of a module version.")
+            .summary("Downloads the archive of a module version.")
             .to(archive),
     ]
 }
 
 /// Includes pending and refused versions, so that a constraint never silently selects an older one.
-async fn versions(OnModule { module, .. }: OnModule, _: Ask) -> Result<Plain<AvailableVersions>> {
+async fn versions(
+    OnModule { module, .. }: OnModule,
+    _: AuthorizedRequest,
+) -> Result<Plain<AvailableVersions>> {
     module.refresh().await;
     let (error, releases) = (module.error(), module.releases().await?);
     if let Some(error) = error.filter(|_| releases.is_empty()) {
@@ -41,13 +44,13 @@ async fn versions(OnModule { module, .. }: OnModule, _: Ask) -> Result<Plain<Ava
 }
 
 /// The URL is relative, so it works under whichever address and path prefix the client used.
-async fn download(on: OnModuleVersion, _: Ask) -> Result<ModuleLocation> {
+async fn download(on: OnModuleVersion, _: AuthorizedRequest) -> Result<ModuleLocation> {
     let id =
         on.module.version(&on.version).await.map_err(|refusal| ApiError::from(refusal).in_status_line())?;
-    let secret = on.api.address_key().secret(Subject::ModuleArchive(id), Timestamp::now());
+    let secret = on.api.signing_key().sign(Subject::ModuleArchive(id), Timestamp::now());
     Ok(ModuleLocation(format!("../../../../../archives/{id}/{secret}/module.tar.gz")))
 }
 
-async fn archive(on: OnModuleArchive, ask: Ask) -> Result<Download<Archive>> {
-    Download::blob(&on.api, &ask.headers, on.archive).await
+async fn archive(on: OnModuleArchive, request: AuthorizedRequest) -> Result<Download<Archive>> {
+    Download::blob(&on.api, &request.headers, on.archive).await
 }

@@ -1,7 +1,7 @@
 //! Notification configurations for workspaces and projects.
 
-use admin::{NotificationChange, ShownNotification};
-use lifecycle::access::{Action, ProjectRights};
+use admin::{NotificationChange, NotificationView};
+use lifecycle::access::{Action, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
 use store::{Delivery, Notification, Object, ObjectFilter};
 use wire::{
@@ -9,11 +9,11 @@ use wire::{
     NotificationSettings, One, Patch, ProjectAttributes, Relationship, WorkspaceAttributes,
 };
 
-use super::organizations::refused;
+use super::organizations::invalid_attribute;
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::{
-    Ask, Created, NoContent, OnNotification, OnProject, OnWorkspace, Operation, Page, delete, get, patch,
-    post,
+    AuthorizedRequest, Created, NoContent, OnNotification, OnProject, OnWorkspace, Operation, Page, delete,
+    get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -24,26 +24,28 @@ pub(super) fn operations() -> Vec<Operation> {
     const ENABLE: &str = "/api/v2/notification-configurations/{notification_configuration}/actions/enable";
     const VERIFY: &str = "/api/v2/notification-configurations/{notification_configuration}/actions/verify";
     vec![
-        get(OF_WORKSPACE, Action::Manage).says("Lists the notifications of a workspace.").to(of_workspace),
-        post(OF_WORKSPACE, Action::Manage).says("Creates a notification for a workspace.").to(create),
-        get(OF_PROJECT, ProjectRights::UPDATE).says("Lists the notifications of a project.").to(of_project),
-        post(OF_PROJECT, ProjectRights::UPDATE)
-            .says("Creates a notification for all workspaces of a project.")
+        get(OF_WORKSPACE, Action::Manage).summary("Lists the notifications of a workspace.").to(of_workspace),
+        post(OF_WORKSPACE, Action::Manage).summary("Creates a notification for a workspace.").to(create),
+        get(OF_PROJECT, ProjectPermissionSet::UPDATE)
+            .summary("Lists the notifications of a project.")
+            .to(of_project),
+        post(OF_PROJECT, ProjectPermissionSet::UPDATE)
+            .summary("Creates a notification for all workspaces of a project.")
             .to(create_for_project),
-        get(ONE, Action::Manage).says("Reads a notification, without its token.").to(read),
-        patch(ONE, Action::Manage).says("Updates a notification.").to(change),
-        delete(ONE, Action::Manage).says("Deletes a notification.").refuses().to(remove),
+        get(ONE, Action::Manage).summary("Reads a notification, without its token.").to(read),
+        patch(ONE, Action::Manage).summary("Updates a notification.").to(change),
+        delete(ONE, Action::Manage).summary("Deletes a notification.").refuses().to(remove),
         post(ENABLE, Action::Manage)
-            .says("Enables a notification, if its URL accepts a test message.")
-            .asks_others()
+            .summary("Enables a notification, if its URL accepts a test message.")
+            .calls_external_service()
             .refuses()
             .to(enable),
-        post(VERIFY, Action::Manage).says("Sends a test message.").asks_others().to(verify),
+        post(VERIFY, Action::Manage).summary("Sends a test message.").calls_external_service().to(verify),
     ]
 }
 
 fn response(url: &str, delivery: &Delivery) -> Option<DeliveryResponse> {
-    let answer: webhooks::Answer = serde_json::from_value(delivery.answer.clone()?).ok()?;
+    let answer: webhooks::DeliveryResult = serde_json::from_value(delivery.response.clone()?).ok()?;
     Some(DeliveryResponse {
         url: url.to_owned(),
         body: answer.body,
@@ -55,11 +57,11 @@ fn response(url: &str, delivery: &Delivery) -> Option<DeliveryResponse> {
 }
 
 fn document(
-    shown: &ShownNotification,
+    shown: &NotificationView,
     deliveries: &[Delivery],
     definition: Option<FileDefinition>,
 ) -> wire::Notification {
-    let ShownNotification { notification, url } = shown;
+    let NotificationView { notification, url } = shown;
     let data = &notification.data;
     let attributes = NotificationAttributes {
         name: notification.name().to_owned(),
@@ -90,31 +92,33 @@ fn document(
 impl Reader {
     async fn notification(&self, one: Object<Notification>) -> Result<wire::Notification> {
         let deliveries = self.api.store().deliveries_of(one.id).await?;
-        let shown = self.api.admin().shown_notification(one).await?;
+        let shown = self.api.admin().notification_view(one).await?;
         Ok(document(&shown, &deliveries, self.definition(shown.notification.id)))
     }
 
     async fn notifications_in(
         &self,
         parent: impl ToString,
-        ask: &Ask,
+        request: &AuthorizedRequest,
     ) -> Result<Page<NotificationAttributes>> {
-        let found = self.api.store().objects::<Notification>(&ObjectFilter::within(parent), ask.page).await?;
+        let found =
+            self.api.store().objects::<Notification>(&ObjectFilter::within(parent), request.page).await?;
         let mut documents = Vec::with_capacity(found.items.len());
         for one in found.items {
             documents.push(self.notification(one).await?);
         }
-        Ok(ask.paged(found.total, documents))
+        Ok(request.paged(found.total, documents))
     }
 
-    async fn make_notification(
+    async fn create_notification(
         &self,
         organization: OrganizationId,
         parent: impl ToString + Send,
         settings: NotificationSettings,
     ) -> Result<Created<One<NotificationAttributes>>> {
-        let made = self.api.admin().create_notification(organization, parent, change_of(settings)?).await?;
-        Ok(Created(self.notification(made).await?.into()))
+        let created =
+            self.api.admin().create_notification(organization, parent, change_of(settings)?).await?;
+        Ok(Created(self.notification(created).await?.into()))
     }
 }
 
@@ -128,9 +132,11 @@ fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
                 let why = format!(
                     "the destination {word} is not supported; use generic for a JSON webhook, or slack"
                 );
-                return Err(refused("destination-type", &why));
+                return Err(invalid_attribute("destination-type", &why));
             }
-            _ => word.parse().map_err(|why| refused("destination-type", &format!("{word:.40?} {why}")))?,
+            _ => word
+                .parse()
+                .map_err(|why| invalid_attribute("destination-type", &format!("{word:.40?} {why}")))?,
         }),
     };
     Ok(NotificationChange {
@@ -144,57 +150,57 @@ fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
     })
 }
 
-async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<NotificationAttributes>> {
+async fn of_workspace(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<NotificationAttributes>> {
     let id: WorkspaceId = on.workspace.id;
-    on.reader.notifications_in(id, &ask).await
+    on.reader.notifications_in(id, &request).await
 }
 
 async fn create(
     on: OnWorkspace,
-    ask: Ask<Body<NotificationSettings>>,
+    request: AuthorizedRequest<Body<NotificationSettings>>,
 ) -> Result<Created<One<NotificationAttributes>>> {
     let workspace = &on.workspace;
-    on.reader.make_notification(workspace.organization, workspace.id, ask.body.data.attributes).await
+    on.reader.create_notification(workspace.organization, workspace.id, request.body.data.attributes).await
 }
 
-async fn of_project(on: OnProject, ask: Ask) -> Result<Page<NotificationAttributes>> {
-    on.reader.notifications_in(on.project.id, &ask).await
+async fn of_project(on: OnProject, request: AuthorizedRequest) -> Result<Page<NotificationAttributes>> {
+    on.reader.notifications_in(on.project.id, &request).await
 }
 
 async fn create_for_project(
     on: OnProject,
-    ask: Ask<Body<NotificationSettings>>,
+    request: AuthorizedRequest<Body<NotificationSettings>>,
 ) -> Result<Created<One<NotificationAttributes>>> {
     let project = &on.project;
-    on.reader.make_notification(project.organization, project.id, ask.body.data.attributes).await
+    on.reader.create_notification(project.organization, project.id, request.body.data.attributes).await
 }
 
-async fn read(on: OnNotification, _: Ask) -> Result<One<NotificationAttributes>> {
+async fn read(on: OnNotification, _: AuthorizedRequest) -> Result<One<NotificationAttributes>> {
     Ok(on.reader.notification(on.notification).await?.into())
 }
 
 async fn change(
     on: OnNotification,
-    ask: Ask<Body<NotificationSettings>>,
+    request: AuthorizedRequest<Body<NotificationSettings>>,
 ) -> Result<One<NotificationAttributes>> {
-    let change = change_of(ask.body.data.attributes)?;
+    let change = change_of(request.body.data.attributes)?;
     let changed = on.reader.api.admin().change_notification(&on.notification, change).await?;
     Ok(on.reader.notification(changed).await?.into())
 }
 
-async fn enable(on: OnNotification, _: Ask) -> Result<One<NotificationAttributes>> {
+async fn enable(on: OnNotification, _: AuthorizedRequest) -> Result<One<NotificationAttributes>> {
     let change = NotificationChange { enabled: Some(true), ..NotificationChange::default() };
     let changed = on.reader.api.admin().change_notification(&on.notification, change).await?;
     Ok(on.reader.notification(changed).await?.into())
 }
 
-async fn remove(on: OnNotification, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<Notification>(on.notification.id).await?;
+async fn remove(on: OnNotification, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<Notification>(on.notification.id).await?;
     Ok(NoContent)
 }
 
-async fn verify(on: OnNotification, _: Ask) -> Result<One<NotificationAttributes>> {
+async fn verify(on: OnNotification, _: AuthorizedRequest) -> Result<One<NotificationAttributes>> {
     let admin = on.reader.api.admin();
-    admin.try_address(on.notification.id, &on.notification.data).await.map_err(ApiError::from)?;
+    admin.verify_notification(on.notification.id, &on.notification.data).await.map_err(ApiError::from)?;
     Ok(on.reader.notification(on.notification).await?.into())
 }

@@ -1,6 +1,6 @@
 //! Organizations, both from the config file and API-managed.
 
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::OrganizationId;
 use serde_json::Value;
 use store::ExecutionMode;
@@ -9,14 +9,14 @@ use wire::{
     OrganizationSettings, Patch, RunAttributes,
 };
 
-use super::patches::note;
+use super::patches::store_verbatim;
 use super::run_list;
 use crate::compound::RUN_INCLUDES;
 use crate::document::organization;
-use crate::jsonapi::{ApiError, Fault, Parameter, Result, cut};
+use crate::jsonapi::{ApiError, Fault, Parameter, Result, paginate};
 use crate::operation::{
-    Ask, Created, InOrganization, NoContent, OnAccount, OnDaemon, OnOrganization, Operation, Page, Token,
-    Visible, delete, get, patch, post,
+    AuthorizedRequest, Created, InOrganization, NoContent, OnAccount, OnDaemon, OnOrganization, Operation,
+    Page, Token, Visible, delete, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -29,41 +29,41 @@ const SEARCH: [Parameter; 3] = [
 pub(super) fn operations() -> Vec<Operation> {
     const ALL: &str = "/api/v2/organizations";
     const ONE: &str = "/api/v2/organizations/{organization}";
-    const SEE: OrganizationRights = OrganizationRights::SEE;
+    const SEE: OrganizationPermissionSet = OrganizationPermissionSet::SEE;
     vec![
         get(ALL, Token)
-            .says("Lists the organizations that the user belongs to.")
+            .summary("Lists the organizations that the user belongs to.")
             .parameters(&SEARCH)
             .to(list),
-        post(ALL, OrganizationRights::OWN)
-            .says("Creates an organization. Only for the owners in the config file.")
+        post(ALL, OrganizationPermissionSet::OWN)
+            .summary("Creates an organization. Only for the owners in the config file.")
             .to(create),
         get(ONE, SEE)
-            .says("Reads an organization.")
-            .on_the_way()
+            .summary("Reads an organization.")
+            .allow_run_tokens()
             .includes(&["entitlement_set", "default_project"])
             .to(read),
-        patch(ONE, OrganizationRights::OWN).says("Updates an organization.").refuses().to(change),
-        delete(ONE, OrganizationRights::OWN)
-            .says("Deletes an organization with its workspaces.")
+        patch(ONE, OrganizationPermissionSet::OWN).summary("Updates an organization.").refuses().to(change),
+        delete(ONE, OrganizationPermissionSet::OWN)
+            .summary("Deletes an organization with its workspaces.")
             .conflicts()
             .refuses()
             .to(remove),
         get("/api/v2/organizations/{organization}/entitlement-set", SEE)
-            .says("Reads the features that the daemon supports.")
-            .on_the_way()
+            .summary("Reads the features that the daemon supports.")
+            .allow_run_tokens()
             .to(entitlement_set),
         get("/api/v2/organizations/{organization}/capacity", SEE)
-            .says("Reads the numbers of pending and running runs.")
+            .summary("Reads the numbers of pending and running runs.")
             .to(capacity),
         get("/api/v2/organizations/{organization}/runs/queue", Visible)
-            .says("Lists the pending and running runs.")
+            .summary("Lists the pending and running runs.")
             .to(queue),
         get("/api/v2/organizations/{organization}/runs", Visible)
-            .says("Lists the runs of all workspaces.")
+            .summary("Lists the runs of all workspaces.")
             .includes(&RUN_INCLUDES)
             .parameters(&run_list::PARAMETERS)
-            .parameters(&run_list::OF_ORGANIZATION)
+            .parameters(&run_list::ORGANIZATION_FILTERS)
             .to(run_list::of_organization),
     ]
 }
@@ -72,26 +72,27 @@ impl Reader {
     /// An organization, as the user sees it.
     pub(crate) fn organization_resource(&self, id: OrganizationId) -> wire::Organization {
         // Use a fresh snapshot, because this request may have changed the organization.
-        organization::resource(&self.api.engine().directory(), self.user.principal(), id)
+        organization::resource(&self.api.engine().authorizer(), self.user.principal(), id)
     }
 }
 
-async fn list(on: OnAccount, ask: Ask) -> Result<Page<OrganizationAttributes>> {
-    let directory = &on.reader.user.directory;
-    let (anywhere, by_name) = (ask.query.get("q"), ask.query.get("q[name]"));
-    let email = ask.query.get("q[email]");
+async fn list(on: OnAccount, request: AuthorizedRequest) -> Result<Page<OrganizationAttributes>> {
+    let authorizer = &on.reader.user.authorizer;
+    let (anywhere, by_name) = (request.query.get("q"), request.query.get("q[name]"));
+    let email = request.query.get("q[email]");
     let is_found = |id: &OrganizationId| {
-        let name = directory.organization_name(*id).to_lowercase();
+        let name = authorizer.organization_name(*id).to_lowercase();
         let address =
-            directory.organization(*id).map(|one| one.data.email.to_lowercase()).unwrap_or_default();
+            authorizer.organization(*id).map(|one| one.data.email.to_lowercase()).unwrap_or_default();
         let is_in = |place: &str, text: &str| place.contains(&text.to_lowercase());
         by_name.is_none_or(|text| is_in(&name, text))
             && anywhere.is_none_or(|text| is_in(&name, text) || is_in(&address, text))
             && email.is_none_or(|text| address.contains(&text.to_lowercase()))
     };
-    let found = directory.organizations(on.reader.user.principal()).into_iter().filter(is_found).collect();
-    let cut = cut(ask.page, found);
-    Ok(ask.paged(cut.total, cut.items.into_iter().map(|id| on.reader.organization_resource(id)).collect()))
+    let found = authorizer.organizations(on.reader.user.principal()).into_iter().filter(is_found).collect();
+    let cut = paginate(request.page, found);
+    Ok(request
+        .paged(cut.total, cut.items.into_iter().map(|id| on.reader.organization_resource(id)).collect()))
 }
 
 /// Parses a non-agent execution mode.
@@ -99,17 +100,18 @@ pub(super) fn execution_mode(pointer: &str, mode: &str) -> Result<ExecutionMode>
     match mode {
         "remote" => Ok(ExecutionMode::Remote),
         "local" => Ok(ExecutionMode::Local),
-        "agent" => Err(refused(
+        "agent" => Err(invalid_attribute(
             pointer,
             "agent cannot be a default; set `execution-mode` and `agent-pool-id` on each workspace",
         )),
-        other => {
-            Err(refused(pointer, &format!("{other:?} is not an execution mode; use remote, local or agent")))
-        }
+        other => Err(invalid_attribute(
+            pointer,
+            &format!("{other:?} is not an execution mode; use remote, local or agent"),
+        )),
     }
 }
 
-pub(super) fn refused(pointer: &str, why: &str) -> ApiError {
+pub(super) fn invalid_attribute(pointer: &str, why: &str) -> ApiError {
     ApiError::invalid(vec![Fault::at(format!("/data/attributes/{pointer}"), why)])
 }
 
@@ -153,10 +155,10 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         ),
     ] {
         if patch == Patch::Set(true) {
-            return Err(refused(name, why));
+            return Err(invalid_attribute(name, why));
         }
     }
-    note(
+    store_verbatim(
         &mut organization.notes,
         [
             ("cost-estimation-enabled", cost_estimation_enabled.map(Value::from)),
@@ -173,7 +175,7 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
     if let Patch::Set(policy) = collaborator_auth_policy
         && policy != "password"
     {
-        return Err(refused(
+        return Err(invalid_attribute(
             "collaborator-auth-policy",
             "two-factor authentication is not supported; the only policy is password",
         ));
@@ -193,14 +195,14 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
     }
     for (name, minutes) in [("session-timeout", session_timeout), ("session-remember", session_remember)] {
         if matches!(minutes, Patch::Set(1..)) {
-            return Err(refused(
+            return Err(invalid_attribute(
                 name,
                 "a session covers all organizations; to shorten it, set an expiry on its token",
             ));
         }
     }
     if user_tokens_enabled == Patch::Set(false) {
-        return Err(refused(
+        return Err(invalid_attribute(
             "user-tokens-enabled",
             "users sign in with tokens; remove permissions from their teams instead",
         ));
@@ -210,9 +212,9 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
 
 async fn create(
     on: OnDaemon,
-    ask: Ask<Body<OrganizationSettings>>,
+    request: AuthorizedRequest<Body<OrganizationSettings>>,
 ) -> Result<Created<One<OrganizationAttributes>>> {
-    let settings = ask.body.data.attributes;
+    let settings = request.body.data.attributes;
     let name = settings.name.clone().apply(None).unwrap_or_default();
     let mut data = store::Organization::default();
     apply(settings, &mut data)?;
@@ -220,13 +222,13 @@ async fn create(
     Ok(Created(on.reader.organization_resource(id).into()))
 }
 
-async fn read(on: OnOrganization, ask: Ask) -> Result<One<OrganizationAttributes>> {
+async fn read(on: OnOrganization, request: AuthorizedRequest) -> Result<One<OrganizationAttributes>> {
     let mut included = Included::default();
-    if ask.include.has("entitlement_set") {
+    if request.include.has("entitlement_set") {
         included.add(&organization::entitlement_set(on.id, &on.name));
     }
     let document = on.reader.organization_resource(on.id);
-    if ask.include.has("default_project") {
+    if request.include.has("default_project") {
         let id = document.relationships.default_project.to_one().and_then(|project| project.id.parse().ok());
         on.reader.project_resources(id).await?.values().for_each(|project| included.add(project));
     }
@@ -235,11 +237,11 @@ async fn read(on: OnOrganization, ask: Ask) -> Result<One<OrganizationAttributes
 
 async fn change(
     on: OnOrganization,
-    ask: Ask<Body<OrganizationSettings>>,
+    request: AuthorizedRequest<Body<OrganizationSettings>>,
 ) -> Result<One<OrganizationAttributes>> {
-    let settings = ask.body.data.attributes;
+    let settings = request.body.data.attributes;
     let engine = on.reader.api.engine();
-    let kept = engine.directory().organization(on.id).map(|kept| kept.data.clone()).unwrap_or_default();
+    let kept = engine.authorizer().organization(on.id).map(|kept| kept.data.clone()).unwrap_or_default();
     let name = settings.name.clone();
     let mut data = kept;
     apply(settings, &mut data)?;
@@ -252,26 +254,29 @@ async fn change(
     Ok(on.reader.organization_resource(on.id).into())
 }
 
-async fn remove(on: OnOrganization, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnOrganization, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_organization(on.reader.user.principal(), on.id).await?;
     Ok(NoContent)
 }
 
-async fn entitlement_set(on: OnOrganization, _: Ask) -> Result<One<EntitlementSetAttributes>> {
+async fn entitlement_set(on: OnOrganization, _: AuthorizedRequest) -> Result<One<EntitlementSetAttributes>> {
     Ok(organization::entitlement_set(on.id, &on.name).into())
 }
 
-async fn capacity(on: OnOrganization, _: Ask) -> Result<One<CapacityAttributes>> {
+async fn capacity(on: OnOrganization, _: AuthorizedRequest) -> Result<One<CapacityAttributes>> {
     let queue = on.reader.queue().await?;
     Ok(organization::capacity(&on.name, queue.waiting(), queue.working()).into())
 }
 
-async fn queue(InOrganization { reader, id, .. }: InOrganization, ask: Ask) -> Result<Page<RunAttributes>> {
+async fn queue(
+    InOrganization { reader, id, .. }: InOrganization,
+    ask: AuthorizedRequest,
+) -> Result<Page<RunAttributes>> {
     let queue = reader.queue().await?;
     let mut workspaces = reader.visible_of(queue.workspaces()).await?;
     workspaces.retain(|_, workspace| workspace.organization == id);
     let visible = queue.order().iter().filter(|(_, workspace)| workspaces.contains_key(workspace));
-    let cut = cut(ask.page, visible.map(|(run, _)| *run).collect());
+    let cut = paginate(ask.page, visible.map(|(run, _)| *run).collect());
     let mut runs = reader.api.store().runs_with(&cut.items).await?;
     let runs: Vec<_> = cut.items.iter().filter_map(|id| runs.remove(id)).collect();
     let (resources, _) = reader.run_documents(&runs, &workspaces, &ask.include).await?;

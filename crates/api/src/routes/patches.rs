@@ -7,7 +7,10 @@ use store::ExecutionMode;
 use wire::Patch;
 
 /// Stores attributes exactly as the client wrote them.
-pub(super) fn note<const N: usize>(notes: &mut BTreeMap<String, Value>, patches: [(&str, Patch<Value>); N]) {
+pub(super) fn store_verbatim<const N: usize>(
+    notes: &mut BTreeMap<String, Value>,
+    patches: [(&str, Patch<Value>); N],
+) {
     for (name, patch) in patches {
         if let Some(value) = patch.apply(notes.remove(name)) {
             notes.insert(name.to_owned(), value);

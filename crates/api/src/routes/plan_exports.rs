@@ -16,27 +16,27 @@ use wire::{
 use super::plan_json;
 use crate::jsonapi::{ApiError, Fault, Result, identity};
 use crate::operation::{
-    Action, Archive, Ask, Created, NO_STATE_VALUES, NoContent, OnNamedWorkspace, OnRun, Operation, Raw,
-    delete, get, post,
+    Action, Archive, AuthorizedRequest, Created, NO_STATE_VALUES, NoContent, OnNamedWorkspace, OnRun,
+    Operation, Raw, delete, get, post,
 };
 
 /// The maximum size of an exportable plan. Generating mocks takes about twelve times as much memory.
-const LARGEST: u64 = 4 << 20;
+const MAX_PLAN_BYTES: u64 = 4 << 20;
 
 pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/plan-exports/{plan_export}";
     vec![
         post("/api/v2/plan-exports", Action::ReadPlanJson)
-            .says("Exports a plan as Sentinel mocks.")
+            .summary("Exports a plan as Sentinel mocks.")
             .conflicts()
             .to(create),
-        get(ONE, Action::ReadPlanJson).says("Reads a plan export.").unaudited(NO_STATE_VALUES).to(read),
+        get(ONE, Action::ReadPlanJson).summary("Reads a plan export.").unaudited(NO_STATE_VALUES).to(read),
         get("/api/v2/plan-exports/{plan_export}/download", Action::ReadPlanJson)
-            .says("Downloads a plan export, as a tar.gz with sensitive values masked.")
+            .summary("Downloads a plan export, as a tar.gz with sensitive values masked.")
             .refuses()
             .to(download),
         delete(ONE, Action::ReadPlanJson)
-            .says("Does nothing, because exports are generated when they are downloaded.")
+            .summary("Does nothing, because exports are generated when they are downloaded.")
             .to(remove),
     ]
 }
@@ -59,9 +59,9 @@ fn document(run: &Run) -> PlanExport {
 
 async fn create(
     on: OnNamedWorkspace,
-    ask: Ask<Body<NewPlanExport>>,
+    request: AuthorizedRequest<Body<NewPlanExport>>,
 ) -> Result<Created<One<wire::PlanExportAttributes>>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     let invalid = |place: &str, why: String| Err(ApiError::invalid(vec![Fault::at(place, why)]));
     let data_type = &data.attributes.data_type;
     if data_type != SENTINEL_MOCKS {
@@ -72,25 +72,25 @@ async fn create(
         return invalid("/data/relationships/plan", "is required: the plan to export".to_owned());
     };
     let run = on.run(identity::<PlanId>(plan)?).await?;
-    if plan_json::shown(&run)?.is_none() {
+    if plan_json::masked_digest(&run)?.is_none() {
         return Err(ApiError::conflict("the plan has not finished"));
     }
     Ok(Created(document(&run).into()))
 }
 
-async fn read(on: OnRun<id::PlanExport>, _: Ask) -> Result<One<PlanExportAttributes>> {
+async fn read(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<One<PlanExportAttributes>> {
     Ok(document(&on.run).into())
 }
 
-async fn remove(_: OnRun<id::PlanExport>, _: Ask) -> Result<NoContent> {
+async fn remove(_: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<NoContent> {
     Ok(NoContent)
 }
 
-async fn download(on: OnRun<id::PlanExport>, _: Ask) -> Result<Option<Raw<Archive>>> {
-    let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
+async fn download(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<Option<Raw<Archive>>> {
+    let Some(digest) = plan_json::masked_digest(&on.run)? else { return Ok(None) };
     let api = &on.reader.api;
     let plan = api.store().blobs().open_verified(digest).await?;
-    if plan.len() > LARGEST {
+    if plan.len() > MAX_PLAN_BYTES {
         return Err(ApiError::not_supported(format!(
             "the plan is too large to export here; run `signalbox sentinel mocks {}` on your machine",
             on.run.id
@@ -98,7 +98,7 @@ async fn download(on: OnRun<id::PlanExport>, _: Ask) -> Result<Option<Raw<Archiv
     }
     let _share = api.budget().take(12 * plan.len()).await?;
     let run = api.engine().run_document(&on.run, &on.workspace).await?;
-    let made = tokio::task::spawn_blocking(move || {
+    let created = tokio::task::spawn_blocking(move || {
         let mut json = Vec::new();
         io::Read::read_to_end(&mut plan.reader(), &mut json)?;
         let files = policy::sentinel_mocks(&json, run.to_string().as_bytes()).map_err(io::Error::other)?;
@@ -108,7 +108,7 @@ async fn download(on: OnRun<id::PlanExport>, _: Ask) -> Result<Option<Raw<Archiv
         tracing::error!(%error, run = %on.run.id, "cannot generate mocks from a plan");
         ApiError::internal()
     };
-    let archive = made.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;
+    let archive = created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;
     Ok(Some(Raw::with(Content::from(archive), [])))
 }
 

@@ -9,7 +9,7 @@ use store::{Blob, Blobs, Digest, Run};
 use crate::jsonapi::{ApiError, Result};
 
 /// Returns the digest of the unmasked plan JSON, or `None` if the plan has not finished.
-pub(crate) fn whole(run: &Run) -> Result<Option<Digest>> {
+pub(crate) fn unmasked_digest(run: &Run) -> Result<Option<Digest>> {
     match run.plan.as_ref().and_then(|plan| plan.plan_json) {
         Some(digest) => Ok(Some(digest)),
         None if matches!(status::plan_status(run.state), "pending" | "queued" | "running") => Ok(None),
@@ -18,8 +18,8 @@ pub(crate) fn whole(run: &Run) -> Result<Option<Digest>> {
 }
 
 /// Returns the digest of the plan JSON with workspace secrets masked, from which readers' views are built.
-pub(crate) fn shown(run: &Run) -> Result<Option<Digest>> {
-    let whole = whole(run)?;
+pub(crate) fn masked_digest(run: &Run) -> Result<Option<Digest>> {
+    let whole = unmasked_digest(run)?;
     Ok(run.plan.as_ref().and_then(|plan| plan.masked_plan_json).or(whole))
 }
 
@@ -44,7 +44,7 @@ impl Reviewed {
             })
         };
         let shown = open(digest).await?;
-        let original = match whole(run)?.filter(|whole| *whole != digest) {
+        let original = match unmasked_digest(run)?.filter(|whole| *whole != digest) {
             Some(whole) => Some(open(whole).await?),
             None => None,
         };

@@ -10,8 +10,8 @@ use store::{Run, Workspace};
 use wire::{Comment, Included, One, PolicyCheck, PolicyCheckAttributes, Relationship};
 
 use crate::document::{policy_check, stage};
-use crate::jsonapi::{ApiError, Include, Result, cut};
-use crate::operation::{Action, Ask, OnRun, Operation, Page, PlainText, Raw, get, post};
+use crate::jsonapi::{ApiError, Include, Result, paginate};
+use crate::operation::{Action, AuthorizedRequest, OnRun, Operation, Page, PlainText, Raw, get, post};
 use crate::reader::Reader;
 use crate::{ApiState, log};
 
@@ -20,18 +20,18 @@ const INCLUDES: [&str; 2] = ["run", "run.workspace"];
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/v2/runs/{run}/policy-checks", Action::Read)
-            .says("Lists the policy checks of a run, at most one.")
+            .summary("Lists the policy checks of a run, at most one.")
             .includes(&INCLUDES)
             .to(of_run),
         get("/api/v2/policy-checks/{policy_check}", Action::Read)
-            .says("Reads a policy check.")
+            .summary("Reads a policy check.")
             .includes(&INCLUDES)
             .to(read),
         get("/api/v2/policy-checks/{policy_check}/output", Action::Read)
-            .says("Reads the log of a policy check.")
+            .summary("Reads the log of a policy check.")
             .to(output),
         post("/api/v2/policy-checks/{policy_check}/actions/override", Action::OverridePolicies)
-            .says("Overrides the failed soft-mandatory policies.")
+            .summary("Overrides the failed soft-mandatory policies.")
             .conflicts()
             .to(override_),
     ]
@@ -75,7 +75,7 @@ pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
     let parse = move || serde_json::from_reader(BufReader::with_capacity(64 * 1024, blob.reader()));
     match tokio::task::spawn_blocking(parse).await.map_err(io::Error::other)? {
         Ok(report) => {
-            share.keep(size);
+            share.hold(size);
             Ok(Some(report))
         }
         Err(error) => unreadable(&error),
@@ -86,19 +86,19 @@ async fn found(on: &OnPolicyCheck, run: &Run) -> Result<PolicyCheck> {
     of(on, run).await?.ok_or_else(|| ApiError::not_found(run.id.policy_check().described()))
 }
 
-async fn read(on: OnPolicyCheck, ask: Ask) -> Result<One<PolicyCheckAttributes>> {
+async fn read(on: OnPolicyCheck, request: AuthorizedRequest) -> Result<One<PolicyCheckAttributes>> {
     let check = found(&on, &on.run).await?;
-    let included = included(&on.reader, &on.run, &on.workspace, &ask.include).await?;
+    let included = included(&on.reader, &on.run, &on.workspace, &request.include).await?;
     Ok(One::from(check).including(included))
 }
 
-async fn of_run(on: OnRun, ask: Ask) -> Result<Page<PolicyCheckAttributes>> {
-    let cut = cut(ask.page, of(&on, &on.run).await?.into_iter().collect());
+async fn of_run(on: OnRun, request: AuthorizedRequest) -> Result<Page<PolicyCheckAttributes>> {
+    let cut = paginate(request.page, of(&on, &on.run).await?.into_iter().collect());
     let included = match cut.items.is_empty() {
         true => Included::default(),
-        false => included(&on.reader, &on.run, &on.workspace, &ask.include).await?,
+        false => included(&on.reader, &on.run, &on.workspace, &request.include).await?,
     };
-    Ok(ask.paged(cut.total, cut.items).including(included))
+    Ok(request.paged(cut.total, cut.items).including(included))
 }
 
 async fn included(reader: &Reader, run: &Run, workspace: &Workspace, include: &Include) -> Result<Included> {
@@ -123,17 +123,20 @@ async fn included(reader: &Reader, run: &Run, workspace: &Workspace, include: &I
 }
 
 /// Returns the check's log so far, without STX and ETX markers.
-async fn output(on: OnPolicyCheck, _: Ask) -> Result<Raw<PlainText>> {
+async fn output(on: OnPolicyCheck, _: AuthorizedRequest) -> Result<Raw<PlainText>> {
     found(&on, &on.run).await?;
     let file = on.reader.api.engine().open_log(&on.run, Stage::PolicyCheck).await?;
-    let over = stage::is_over(&on.run, Stage::PolicyCheck, true);
+    let over = stage::is_stage_finished(&on.run, Stage::PolicyCheck, true);
     let length = file.as_ref().map_or(Ok(0), |log| log.len(over))?;
     Ok(Raw::with(log::body(file, log::Part::raw(length)).await?, []))
 }
 
-async fn override_(on: OnPolicyCheck, ask: Ask<Comment>) -> Result<One<PolicyCheckAttributes>> {
+async fn override_(
+    on: OnPolicyCheck,
+    request: AuthorizedRequest<Comment>,
+) -> Result<One<PolicyCheckAttributes>> {
     found(&on, &on.run).await?;
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
-    let run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment).await?;
+    let run = engine.act(user, on.run.id, RunAction::OverridePolicies, request.body.comment).await?;
     Ok(found(&on, &run).await?.into())
 }

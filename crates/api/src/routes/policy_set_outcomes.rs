@@ -9,8 +9,8 @@ use wire::{EvaluatedPolicy, One, PolicyEvaluation, PolicySetOutcomeAttributes};
 
 use super::policy_checks::report;
 use crate::document::policy_evaluation::{evaluation, evaluation_id, kind_of, outcome};
-use crate::jsonapi::{ApiError, Parameter, Result, cut};
-use crate::operation::{Action, Ask, OnRun, OnRunPart, Operation, Page, get};
+use crate::jsonapi::{ApiError, Parameter, Result, paginate};
+use crate::operation::{Action, AuthorizedRequest, OnRun, OnRunPart, Operation, Page, get};
 use crate::reader::Reader;
 
 const FILTERS: [Parameter; 2] = [
@@ -24,11 +24,11 @@ const FILTERS: [Parameter; 2] = [
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/v2/policy-evaluations/{policy_evaluation}/policy-set-outcomes", Action::Read)
-            .says("Lists the outcome of each policy set of an evaluation.")
+            .summary("Lists the outcome of each policy set of an evaluation.")
             .parameters(&FILTERS)
             .to(list),
         get("/api/v2/policy-set-outcomes/{policy_set_outcome}", Action::Read)
-            .says("Reads the outcome of a policy set.")
+            .summary("Reads the outcome of a policy set.")
             .to(read),
     ]
 }
@@ -50,13 +50,11 @@ impl Reader {
     async fn kinds(&self, reported: &[SetReport], workspace: &Workspace) -> Result<Vec<PolicyKind>> {
         let mut kinds: Vec<_> = reported.iter().map(|set| kind_of(set.engine)).collect();
         if kinds.is_empty() {
-            let directory = &self.user.directory;
-            kinds.extend(
-                directory
-                    .policy_sets_of(workspace)
-                    .filter_map(|set| Some(kind_of(policy::engine_in(set.directory()?, &set.policies_path)))),
-            );
-            for set in directory.policy_sets_of_api(workspace) {
+            let authorizer = &self.user.authorizer;
+            kinds.extend(authorizer.policy_sets_of(workspace).filter_map(|set| {
+                Some(kind_of(policy::detect_engine(set.directory()?, &set.policies_path)))
+            }));
+            for set in authorizer.policy_sets_of_api(workspace) {
                 kinds.push(self.api.store().object::<PolicySet>(set).await?.data.kind);
             }
         }
@@ -78,7 +76,7 @@ impl Reader {
     }
 }
 
-fn fits(policy: &EvaluatedPolicy, filter: &BTreeMap<&str, &str>) -> bool {
+fn matches_filter(policy: &EvaluatedPolicy, filter: &BTreeMap<&str, &str>) -> bool {
     filter.iter().all(|(part, wanted)| match *part {
         "status" => policy.status == *wanted,
         // The spelling differs between go-tfe and the HCP Terraform docs.
@@ -87,7 +85,10 @@ fn fits(policy: &EvaluatedPolicy, filter: &BTreeMap<&str, &str>) -> bool {
     })
 }
 
-async fn list(on: OnRunPart<id::PolicyEvaluation>, ask: Ask) -> Result<Page<PolicySetOutcomeAttributes>> {
+async fn list(
+    on: OnRunPart<id::PolicyEvaluation>,
+    request: AuthorizedRequest,
+) -> Result<Page<PolicySetOutcomeAttributes>> {
     let OnRun { reader, run, workspace, .. } = &on.of;
     let reported = reader.reported(run).await?;
     let kind =
@@ -95,20 +96,23 @@ async fn list(on: OnRunPart<id::PolicyEvaluation>, ask: Ask) -> Result<Page<Poli
     let kind = kind.ok_or_else(|| on.not_found())?;
     let sets = reported.iter().enumerate().filter(|(_, set)| kind_of(set.engine) == kind);
     let mut outcomes: Vec<_> = sets.map(|(place, set)| outcome(run, place, set)).collect();
-    let filters: Vec<_> = ask.query.numbered("filter").collect();
+    let filters: Vec<_> = request.query.numbered("filter").collect();
     if !filters.is_empty() {
         outcomes.retain_mut(|set| {
             let PolicySetOutcomeAttributes { outcomes, error, .. } = &mut set.attributes;
-            outcomes.retain(|policy| filters.iter().any(|filter| fits(policy, filter)));
+            outcomes.retain(|policy| filters.iter().any(|filter| matches_filter(policy, filter)));
             // A set that failed to load is never filtered out.
             !outcomes.is_empty() || error.is_some()
         });
     }
-    let cut = cut(ask.page, outcomes);
-    Ok(ask.paged(cut.total, cut.items))
+    let cut = paginate(request.page, outcomes);
+    Ok(request.paged(cut.total, cut.items))
 }
 
-async fn read(on: OnRunPart<id::PolicySetOutcome>, _: Ask) -> Result<One<PolicySetOutcomeAttributes>> {
+async fn read(
+    on: OnRunPart<id::PolicySetOutcome>,
+    _: AuthorizedRequest,
+) -> Result<One<PolicySetOutcomeAttributes>> {
     let reported = on.of.reader.reported(&on.of.run).await?;
     let mut outcomes = reported.iter().enumerate().map(|(place, set)| outcome(&on.of.run, place, set));
     Ok(outcomes.find(|one| one.id == on.id).ok_or_else(|| on.not_found())?.into())

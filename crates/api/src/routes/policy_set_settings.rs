@@ -3,8 +3,8 @@
 use store::{PolicyKind, PolicySet};
 use wire::{Patch, PolicySetSettings};
 
-use super::organizations::refused;
-use super::patches::{note, spelling};
+use super::organizations::invalid_attribute;
+use super::patches::{spelling, store_verbatim};
 use super::policies::{checked_name, kind};
 use crate::jsonapi::Result;
 
@@ -32,20 +32,23 @@ pub(super) fn apply(
     if matches!(&vcs_repo, wire::Patch::Set(repo) if repo.as_object().is_none_or(|fields| !fields.is_empty()))
     {
         let why = "only a policy_set of the config file can come from git; upload versions instead";
-        return Err(refused("vcs-repo", why));
+        return Err(invalid_attribute("vcs-repo", why));
     }
     data.kind = kind(word, (!is_new).then_some(data.kind))?;
     if data.kind == PolicyKind::Opa {
         data.forbids_override = overridable.apply((!is_new).then_some(!data.forbids_override)) != Some(true);
     } else if overridable == Patch::Set(false) {
-        return Err(refused("overridable", "make its policies hard-mandatory, which cannot be overridden"));
+        return Err(invalid_attribute(
+            "overridable",
+            "make its policies hard-mandatory, which cannot be overridden",
+        ));
     }
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     let path = policies_path.clone().apply(Some(std::mem::take(&mut data.policies_path))).unwrap_or_default();
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
     if parts.contains(&"..") {
-        return Err(refused("policies-path", "this directory is not within the policy set"));
+        return Err(invalid_attribute("policies-path", "this directory is not within the policy set"));
     }
     data.policies_path = parts.join("/");
     let notes = [
@@ -54,6 +57,6 @@ pub(super) fn apply(
         ("policy-tool-version", policy_tool_version.map(Into::into)),
         ("policy-update-patterns", policy_update_patterns.map(Into::into)),
     ];
-    note(&mut data.notes, notes);
+    store_verbatim(&mut data.notes, notes);
     Ok(())
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use admin::ShownVariable;
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use admin::VariableView;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{Id, Kind, OrganizationId};
 use store::{Link, Object, ObjectFilter, PolicySet, PolicySetVersion, Relink, Variable};
 use wire::{
@@ -15,10 +15,11 @@ use wire::{
 use super::policy_set_settings::apply;
 use super::variables::change_of;
 use crate::document::{policy, variable};
-use crate::jsonapi::{ApiError, Include, Parameter, Result, cut};
+use crate::jsonapi::{ApiError, Include, Parameter, Result, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, Nothing, OnOrganization, OnParameter, OnPolicySet, OnPolicySetUpload,
-    OnPolicySetVersion, Operation, Page, SecretInPath, Upload, delete, get, patch, post, put,
+    AuthorizedRequest, Created, EmptyOk, NoContent, OnOrganization, OnParameter, OnPolicySet,
+    OnPolicySetUpload, OnPolicySetVersion, Operation, Page, SecretInPath, Upload, delete, get, patch, post,
+    put,
 };
 use crate::reader::Reader;
 use crate::spool;
@@ -39,8 +40,8 @@ const INCLUDES: [&str; 7] = [
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
-    const SEE: OrganizationRights = OrganizationRights::SEE;
-    const MANAGE: OrganizationRights = OrganizationRights::MANAGE_POLICIES;
+    const SEE: OrganizationPermissionSet = OrganizationPermissionSet::SEE;
+    const MANAGE: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_POLICIES;
     const ALL: &str = "/api/v2/organizations/{organization}/policy-sets";
     const ONE: &str = "/api/v2/policy-sets/{policy_set}";
     const PARAMETERS: &str = "/api/v2/policy-sets/{policy_set}/parameters";
@@ -51,40 +52,44 @@ pub(super) fn operations() -> Vec<Operation> {
     const NO_WORKSPACES: &str = "/api/v2/policy-sets/{policy_set}/relationships/workspace-exclusions";
     const NO_PROJECTS: &str = "/api/v2/policy-sets/{policy_set}/relationships/project-exclusions";
     vec![
-        get(ALL, SEE).says("Lists the policy sets.").includes(&INCLUDES).parameters(&FILTERS).to(list),
-        post(ALL, MANAGE).says("Creates a policy set.").to(create),
-        get(ONE, SEE).says("Reads a policy set.").includes(&INCLUDES).to(read),
-        patch(ONE, MANAGE).says("Updates a policy set.").to(change),
-        delete(ONE, MANAGE).says("Deletes a policy set.").to(remove),
-        post(POLICIES, MANAGE).says("Adds policies to a set.").to(add_policies),
-        delete(POLICIES, MANAGE).says("Removes policies from a set.").to(remove_policies),
-        post(WORKSPACES, MANAGE).says("Applies a policy set to workspaces.").to(apply_to),
-        delete(WORKSPACES, MANAGE).says("Detaches a policy set from workspaces.").to(take_from),
-        post(PROJECTS, MANAGE).says("Applies a policy set to projects.").to(apply_to),
-        delete(PROJECTS, MANAGE).says("Detaches a policy set from projects.").to(take_from),
-        post(NO_WORKSPACES, MANAGE).says("Excludes workspaces from a policy set.").to(leave_out),
-        delete(NO_WORKSPACES, MANAGE).says("Removes workspace exclusions from a policy set.").to(take_in),
-        post(NO_PROJECTS, MANAGE).says("Excludes projects from a policy set.").to(leave_out),
-        delete(NO_PROJECTS, MANAGE).says("Removes project exclusions from a policy set.").to(take_in),
-        get(PARAMETERS, SEE).says("Lists the parameters of a policy set.").to(list_parameters),
-        post(PARAMETERS, MANAGE).says("Creates a parameter of a policy set.").to(create_parameter),
-        get(PARAMETER, SEE).says("Reads a parameter of a policy set.").to(read_parameter),
+        get(ALL, SEE).summary("Lists the policy sets.").includes(&INCLUDES).parameters(&FILTERS).to(list),
+        post(ALL, MANAGE).summary("Creates a policy set.").to(create),
+        get(ONE, SEE).summary("Reads a policy set.").includes(&INCLUDES).to(read),
+        patch(ONE, MANAGE).summary("Updates a policy set.").to(change),
+        delete(ONE, MANAGE).summary("Deletes a policy set.").to(remove),
+        post(POLICIES, MANAGE).summary("Adds policies to a set.").to(add_policies),
+        delete(POLICIES, MANAGE).summary("Removes policies from a set.").to(remove_policies),
+        post(WORKSPACES, MANAGE).summary("Applies a policy set to workspaces.").to(attach),
+        delete(WORKSPACES, MANAGE).summary("Detaches a policy set from workspaces.").to(detach),
+        post(PROJECTS, MANAGE).summary("Applies a policy set to projects.").to(attach),
+        delete(PROJECTS, MANAGE).summary("Detaches a policy set from projects.").to(detach),
+        post(NO_WORKSPACES, MANAGE).summary("Excludes workspaces from a policy set.").to(add_exclusions),
+        delete(NO_WORKSPACES, MANAGE)
+            .summary("Removes workspace exclusions from a policy set.")
+            .to(remove_exclusions),
+        post(NO_PROJECTS, MANAGE).summary("Excludes projects from a policy set.").to(add_exclusions),
+        delete(NO_PROJECTS, MANAGE)
+            .summary("Removes project exclusions from a policy set.")
+            .to(remove_exclusions),
+        get(PARAMETERS, SEE).summary("Lists the parameters of a policy set.").to(list_parameters),
+        post(PARAMETERS, MANAGE).summary("Creates a parameter of a policy set.").to(create_parameter),
+        get(PARAMETER, SEE).summary("Reads a parameter of a policy set.").to(read_parameter),
         patch(PARAMETER, MANAGE)
-            .says("Updates a parameter of a policy set.")
+            .summary("Updates a parameter of a policy set.")
             .conflicts()
             .to(change_parameter),
-        delete(PARAMETER, MANAGE).says("Deletes a parameter of a policy set.").to(remove_parameter),
+        delete(PARAMETER, MANAGE).summary("Deletes a parameter of a policy set.").to(remove_parameter),
         get("/api/v2/policy-sets/{policy_set}/versions", SEE)
-            .says("Lists the versions of a policy set.")
+            .summary("Lists the versions of a policy set.")
             .to(versions),
         post("/api/v2/policy-sets/{policy_set}/versions", MANAGE)
-            .says("Creates a version of a policy set. The response has the URL for uploading its content.")
-            .to(announce),
+            .summary("Creates a version of a policy set. The response has the URL for uploading its content.")
+            .to(create_version),
         get("/api/v2/policy-set-versions/{policy_set_version}", SEE)
-            .says("Reads a version of a policy set.")
+            .summary("Reads a version of a policy set.")
             .to(read_version),
         put("/uploads/policy-set-versions/{policy_set_version}/content/{secret}", SecretInPath)
-            .says("Uploads the content of a policy set version, as a tar.gz.")
+            .summary("Uploads the content of a policy set version, as a tar.gz.")
             .to(receive),
     ]
 }
@@ -101,13 +106,13 @@ impl Reader {
             newest_version: versions.last().map(|version| version.id),
             policies: of(Link::Policy).await?,
             applies_to: of(Link::PolicySet).await?,
-            leaves_out: of(Link::PolicySetExclusion).await?,
+            exclusions: of(Link::PolicySetExclusion).await?,
         };
-        Ok(policy::set(one, self.user.directory.organization_name(one.organization), &linked))
+        Ok(policy::set(one, self.user.authorizer.organization_name(one.organization), &linked))
     }
 
     /// Loads the requested related resources that the user may read.
-    async fn along_policy_sets(
+    async fn included_for_policy_sets(
         &self,
         organization: OrganizationId,
         sets: &[wire::PolicySet],
@@ -142,9 +147,9 @@ impl Reader {
         let mut projects = of_kind(&ids);
         projects.retain(|id| {
             self.user
-                .directory
-                .project_rights(self.user.principal(), organization, *id)
-                .contains(ProjectRights::READ)
+                .authorizer
+                .project_permissions(self.user.principal(), organization, *id)
+                .contains(ProjectPermissionSet::READ)
         });
         self.project_resources(projects).await?.values().for_each(|project| included.add(project));
         let workspaces = Vec::from_iter(self.visible_of(of_kind(&ids)).await?.into_values());
@@ -184,70 +189,76 @@ fn of_kind<K: Kind>(ids: &BTreeSet<&str>) -> Vec<Id<K>> {
     ids.iter().filter_map(|id| id.parse().ok()).collect()
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<PolicySetAttributes>> {
-    let search = ask.query.get("search[name]").map(str::to_owned);
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<PolicySetAttributes>> {
+    let search = request.query.get("search[name]").map(str::to_owned);
     let filter = ObjectFilter { search, ..ObjectFilter::within(on.id) };
-    let wanted = ask.query.get("filter[kind]").map(str::to_owned);
+    let wanted = request.query.get("filter[kind]").map(str::to_owned);
     let mut all: Vec<Object<PolicySet>> = on.reader.api.store().all_matching(&filter).await?;
     all.retain(|one| wanted.as_ref().is_none_or(|kind| one.data.kind.as_str() == kind));
-    let cut = cut(ask.page, all);
+    let cut = paginate(request.page, all);
     let mut documents = Vec::with_capacity(cut.items.len());
     for one in &cut.items {
         documents.push(on.reader.policy_set(one).await?);
     }
-    let included = on.reader.along_policy_sets(on.id, &documents, &ask.include).await?;
-    Ok(ask.paged(cut.total, documents).including(included))
+    let included = on.reader.included_for_policy_sets(on.id, &documents, &request.include).await?;
+    Ok(request.paged(cut.total, documents).including(included))
 }
 
 async fn create(
     on: OnOrganization,
-    ask: Ask<Body<PolicySetSettings>>,
+    request: AuthorizedRequest<Body<PolicySetSettings>>,
 ) -> Result<Created<One<PolicySetAttributes>>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     let (mut name, mut set) = (None, PolicySet::default());
     apply(data.attributes, true, &mut name, &mut set)?;
     let engine = on.reader.api.engine();
-    let made = on.reader.api.admin().keep(Object::new(on.id, on.id, name, set, engine.now())).await?;
-    if let Err(refused) = on.reader.relate_policy_set(&made, &data.relationships).await {
+    let created =
+        on.reader.api.admin().create_object(Object::new(on.id, on.id, name, set, engine.now())).await?;
+    if let Err(refused) = on.reader.relate_policy_set(&created, &data.relationships).await {
         // Roll back the creation.
-        on.reader.api.admin().discard::<PolicySet>(made.id).await?;
+        on.reader.api.admin().delete_object::<PolicySet>(created.id).await?;
         return Err(refused);
     }
-    Ok(Created(on.reader.policy_set(&made).await?.into()))
+    Ok(Created(on.reader.policy_set(&created).await?.into()))
 }
 
-async fn read(on: OnPolicySet, ask: Ask) -> Result<One<PolicySetAttributes>> {
+async fn read(on: OnPolicySet, request: AuthorizedRequest) -> Result<One<PolicySetAttributes>> {
     let set = on.reader.policy_set(&on.set).await?;
-    let included =
-        on.reader.along_policy_sets(on.set.organization, std::slice::from_ref(&set), &ask.include).await?;
+    let included = on
+        .reader
+        .included_for_policy_sets(on.set.organization, std::slice::from_ref(&set), &request.include)
+        .await?;
     Ok(One::from(set).including(included))
 }
 
-async fn change(on: OnPolicySet, ask: Ask<Body<PolicySetSettings>>) -> Result<One<PolicySetAttributes>> {
-    let data = ask.body.data;
+async fn change(
+    on: OnPolicySet,
+    request: AuthorizedRequest<Body<PolicySetSettings>>,
+) -> Result<One<PolicySetAttributes>> {
+    let data = request.body.data;
     let (mut name, mut set) = (on.set.name.clone(), on.set.data.clone());
     apply(data.attributes, false, &mut name, &mut set)?;
     let change = move |object: &mut Object<PolicySet>| {
         (object.name, object.data) = (name, PolicySet { version: object.data.version, ..set });
         Ok(())
     };
-    let changed = on.reader.api.admin().alter(on.set.id, change).await?;
+    let changed = on.reader.api.admin().update_object(on.set.id, change).await?;
     on.reader.relate_policy_set(&changed, &data.relationships).await?;
     Ok(on.reader.policy_set(&changed).await?.into())
 }
 
-async fn remove(on: OnPolicySet, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<PolicySet>(on.set.id).await?;
+async fn remove(on: OnPolicySet, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<PolicySet>(on.set.id).await?;
     Ok(NoContent)
 }
 
-async fn add_policies(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().link_policies(&on.set, ask.body.ids(), Relink::Add).await?;
+async fn add_policies(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    on.reader.api.admin().link_policies(&on.set, request.body.ids(), Relink::Add).await?;
     Ok(NoContent)
 }
 
-async fn remove_policies(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().link_policies(&on.set, ask.body.ids(), Relink::Remove).await?;
+async fn remove_policies(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    on.reader.api.admin().link_policies(&on.set, request.body.ids(), Relink::Remove).await?;
     Ok(NoContent)
 }
 
@@ -256,27 +267,28 @@ async fn relink(on: &OnPolicySet, link: Link, to: &RelatedTo, how: Relink) -> Re
     Ok(NoContent)
 }
 
-async fn apply_to(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, Link::PolicySet, &ask.body, Relink::Add).await
+async fn attach(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, Link::PolicySet, &request.body, Relink::Add).await
 }
 
-async fn take_from(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, Link::PolicySet, &ask.body, Relink::Remove).await
+async fn detach(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, Link::PolicySet, &request.body, Relink::Remove).await
 }
 
-async fn leave_out(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, Link::PolicySetExclusion, &ask.body, Relink::Add).await
+async fn add_exclusions(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, Link::PolicySetExclusion, &request.body, Relink::Add).await
 }
 
-async fn take_in(on: OnPolicySet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, Link::PolicySetExclusion, &ask.body, Relink::Remove).await
+async fn remove_exclusions(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, Link::PolicySetExclusion, &request.body, Relink::Remove).await
 }
 
-async fn list_parameters(on: OnPolicySet, ask: Ask) -> Result<Page<VariableAttributes>> {
-    let found = on.reader.api.store().objects::<Variable>(&ObjectFilter::within(on.set.id), ask.page).await?;
+async fn list_parameters(on: OnPolicySet, request: AuthorizedRequest) -> Result<Page<VariableAttributes>> {
+    let found =
+        on.reader.api.store().objects::<Variable>(&ObjectFilter::within(on.set.id), request.page).await?;
     let documents =
-        found.items.iter().map(|one| variable::of_policy_set(on.set.id, &ShownVariable::from(one)));
-    Ok(ask.paged(found.total, documents.collect()))
+        found.items.iter().map(|one| variable::of_policy_set(on.set.id, &VariableView::from(one)));
+    Ok(request.paged(found.total, documents.collect()))
 }
 
 /// Converts parameter attributes, ignoring the `policy-set` category that clients send.
@@ -289,70 +301,77 @@ fn parameter_of(mut settings: VariableSettings) -> Result<admin::VariableChange>
 
 async fn create_parameter(
     on: OnPolicySet,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
-    let change = parameter_of(ask.body.data.attributes)?;
-    let made = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
-    Ok(Created(variable::of_policy_set(on.set.id, &ShownVariable::from(&made)).into()))
+    let change = parameter_of(request.body.data.attributes)?;
+    let created = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
+    Ok(Created(variable::of_policy_set(on.set.id, &VariableView::from(&created)).into()))
 }
 
-async fn read_parameter(on: OnParameter, _: Ask) -> Result<One<VariableAttributes>> {
-    Ok(variable::of_policy_set(on.set.id, &ShownVariable::from(&on.parameter)).into())
+async fn read_parameter(on: OnParameter, _: AuthorizedRequest) -> Result<One<VariableAttributes>> {
+    Ok(variable::of_policy_set(on.set.id, &VariableView::from(&on.parameter)).into())
 }
 
 async fn change_parameter(
     on: OnParameter,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
-    let change = parameter_of(ask.body.data.attributes)?;
+    let change = parameter_of(request.body.data.attributes)?;
     let changed = on.reader.api.admin().change_variable(&on.parameter, change).await?;
-    Ok(variable::of_policy_set(on.set.id, &ShownVariable::from(&changed)).into())
+    Ok(variable::of_policy_set(on.set.id, &VariableView::from(&changed)).into())
 }
 
-async fn remove_parameter(on: OnParameter, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<Variable>(on.parameter.id).await?;
+async fn remove_parameter(on: OnParameter, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<Variable>(on.parameter.id).await?;
     Ok(NoContent)
 }
 
-async fn versions(on: OnPolicySet, ask: Ask) -> Result<Page<PolicySetVersionAttributes>> {
+async fn versions(on: OnPolicySet, request: AuthorizedRequest) -> Result<Page<PolicySetVersionAttributes>> {
     let filter = ObjectFilter::within(on.set.id);
     let mut all: Vec<Object<PolicySetVersion>> = on.reader.api.store().all_matching(&filter).await?;
     all.reverse();
-    let cut = cut(ask.page, all);
-    Ok(ask.paged(cut.total, cut.items.iter().map(policy::version).collect()))
+    let cut = paginate(request.page, all);
+    Ok(request.paged(cut.total, cut.items.iter().map(policy::version).collect()))
 }
 
-async fn announce(on: OnPolicySet, _: Ask) -> Result<Created<One<PolicySetVersionAttributes>>> {
+async fn create_version(
+    on: OnPolicySet,
+    _: AuthorizedRequest,
+) -> Result<Created<One<PolicySetVersionAttributes>>> {
     let engine = on.reader.api.engine();
     let version = PolicySetVersion { content: None, announced_by: on.reader.user.name.clone() };
     let new = Object::new(on.set.organization, on.set.id, None, version, engine.now());
-    let made = on.reader.api.admin().keep(new).await?;
-    let address = on.reader.api.policy_set_upload_url(made.id);
-    Ok(Created(policy::version(&made).link("upload", address).into()))
+    let created = on.reader.api.admin().create_object(new).await?;
+    let address = on.reader.api.policy_set_upload_url(created.id);
+    Ok(Created(policy::version(&created).link("upload", address).into()))
 }
 
-async fn read_version(on: OnPolicySetVersion, _: Ask) -> Result<One<PolicySetVersionAttributes>> {
+async fn read_version(
+    on: OnPolicySetVersion,
+    _: AuthorizedRequest,
+) -> Result<One<PolicySetVersionAttributes>> {
     let document = policy::version(&on.version);
     // The upload URL alone allows replacing the policies, so only policy managers get it.
     let Reader { api, user } = &on.reader;
-    let rights = user.directory.organization_rights(user.principal(), on.version.organization);
-    let is_open = on.version.data.content.is_none() && rights.contains(OrganizationRights::MANAGE_POLICIES);
+    let permissions = user.authorizer.organization_permissions(user.principal(), on.version.organization);
+    let is_open =
+        on.version.data.content.is_none() && permissions.contains(OrganizationPermissionSet::MANAGE_POLICIES);
     let address = api.policy_set_upload_url(on.version.id);
     Ok(if is_open { document.link("upload", address) } else { document }.into())
 }
 
-async fn receive(on: OnPolicySetUpload, ask: Ask<Upload>) -> Result<Nothing> {
-    let received = take(&on, ask).await;
+async fn receive(on: OnPolicySetUpload, request: AuthorizedRequest<Upload>) -> Result<EmptyOk> {
+    let received = store_upload(&on, request).await;
     received.map_err(ApiError::in_status_line)
 }
 
-async fn take(on: &OnPolicySetUpload, ask: Ask<Upload>) -> Result<Nothing> {
+async fn store_upload(on: &OnPolicySetUpload, request: AuthorizedRequest<Upload>) -> Result<EmptyOk> {
     let engine = on.api.engine();
     // This is a retry of a completed upload.
     if on.version.data.content.is_some() {
-        return Ok(Nothing);
+        return Ok(EmptyOk);
     }
-    let archive = spool::archive(engine, &ask.headers, ask.body.0).await?;
+    let archive = spool::archive(engine, &request.headers, request.body.0).await?;
     on.api.admin().finish_policy_set_version(&on.version, archive).await?;
-    Ok(Nothing)
+    Ok(EmptyOk)
 }

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::ProjectId;
 use lifecycle::names::check_project_name;
 use store::{
@@ -15,14 +15,15 @@ use wire::{
     ProjectSettings, RelatedTo, Relationship, TagBindingAttributes,
 };
 
-use super::organizations::{execution_mode, refused};
+use super::organizations::{execution_mode, invalid_attribute};
 use super::patches::overwrite;
 use super::tags::{bindings, bindings_of};
 use crate::document::project;
 use crate::effective_tags::effective;
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{
-    Ask, Created, NoContent, OnOrganization, OnProject, Operation, Page, delete, get, patch, post,
+    AuthorizedRequest, Created, NoContent, OnOrganization, OnProject, Operation, Page, delete, get, patch,
+    post,
 };
 use crate::reader::Reader;
 
@@ -39,25 +40,31 @@ pub(super) fn operations() -> Vec<Operation> {
     const RELATED: &str = "/api/v2/projects/{project}/relationships/tag-bindings";
     let (list_them, add_them) = ("Lists the tag bindings of a project.", "Adds tag bindings to a project.");
     vec![
-        get(ALL, OrganizationRights::SEE).says("Lists the projects.").parameters(&FILTERS).to(list),
-        post(ALL, OrganizationRights::MANAGE_PROJECTS).says("Creates a project.").to(create),
-        get(ONE, ProjectRights::READ).says("Reads a project.").includes(&["effective_tag_bindings"]).to(read),
-        patch(ONE, ProjectRights::UPDATE).says("Updates a project.").to(change),
-        delete(ONE, ProjectRights::DELETE).says("Deletes a project without workspaces.").refuses().to(remove),
-        post("/api/v2/projects/{project}/relationships/workspaces", ProjectRights::CREATE_WORKSPACES)
-            .says("Moves workspaces into a project.")
-            .to(take_workspaces),
-        get("/api/v2/projects/{project}/effective-tag-bindings", ProjectRights::READ)
-            .says("Lists the tags of a project, which its workspaces inherit.")
+        get(ALL, OrganizationPermissionSet::SEE).summary("Lists the projects.").parameters(&FILTERS).to(list),
+        post(ALL, OrganizationPermissionSet::MANAGE_PROJECTS).summary("Creates a project.").to(create),
+        get(ONE, ProjectPermissionSet::READ)
+            .summary("Reads a project.")
+            .includes(&["effective_tag_bindings"])
+            .to(read),
+        patch(ONE, ProjectPermissionSet::UPDATE).summary("Updates a project.").to(change),
+        delete(ONE, ProjectPermissionSet::DELETE)
+            .summary("Deletes a project without workspaces.")
+            .refuses()
+            .to(remove),
+        post("/api/v2/projects/{project}/relationships/workspaces", ProjectPermissionSet::CREATE_WORKSPACES)
+            .summary("Moves workspaces into a project.")
+            .to(move_workspaces),
+        get("/api/v2/projects/{project}/effective-tag-bindings", ProjectPermissionSet::READ)
+            .summary("Lists the tags of a project, which its workspaces inherit.")
             .to(effective_tags),
-        get(BINDINGS, ProjectRights::READ).says(list_them).to(list_tags),
-        patch(BINDINGS, ProjectRights::UPDATE).says(add_them).to(add_tags),
-        post(BINDINGS, ProjectRights::UPDATE).says(add_them).to(add_tags),
-        get(RELATED, ProjectRights::READ).says(list_them).to(list_tags),
-        patch(RELATED, ProjectRights::UPDATE)
-            .says("Replaces the tag bindings of a project.")
+        get(BINDINGS, ProjectPermissionSet::READ).summary(list_them).to(list_tags),
+        patch(BINDINGS, ProjectPermissionSet::UPDATE).summary(add_them).to(add_tags),
+        post(BINDINGS, ProjectPermissionSet::UPDATE).summary(add_them).to(add_tags),
+        get(RELATED, ProjectPermissionSet::READ).summary(list_them).to(list_tags),
+        patch(RELATED, ProjectPermissionSet::UPDATE)
+            .summary("Replaces the tag bindings of a project.")
             .to(replace_tags),
-        post(RELATED, ProjectRights::UPDATE).says(add_them).to(add_tags),
+        post(RELATED, ProjectPermissionSet::UPDATE).summary(add_them).to(add_tags),
     ]
 }
 
@@ -65,7 +72,7 @@ impl Reader {
     /// The documents of projects.
     pub(crate) async fn project_documents(&self, projects: &[Object<Project>]) -> Result<Vec<wire::Project>> {
         let store = self.api.store();
-        let directory = self.api.engine().directory();
+        let authorizer = self.api.engine().authorizer();
         let mut documents = Vec::with_capacity(projects.len());
         for one in projects {
             let of_project = WorkspaceFilter { projects: Some(vec![one.id]), ..WorkspaceFilter::default() };
@@ -74,9 +81,9 @@ impl Reader {
                 store.list_workspaces(&of_project, WorkspaceOrder::Name, false, first).await?.total;
             let teams = store.objects::<TeamProjectAccess>(&ObjectFilter::within(one.id), first).await?.total;
             let view = project::View {
-                organization: directory.organization_name(one.organization),
-                rights: directory.project_rights(self.user.principal(), one.organization, one.id),
-                default_mode: directory.organization_execution_mode(one.organization),
+                organization: authorizer.organization_name(one.organization),
+                rights: authorizer.project_permissions(self.user.principal(), one.organization, one.id),
+                default_mode: authorizer.organization_execution_mode(one.organization),
                 workspaces,
                 teams,
                 definition: self.definition(one.id),
@@ -108,15 +115,15 @@ impl Reader {
     }
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<ProjectAttributes>> {
-    let names = ask.query.list("filter[names]");
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<ProjectAttributes>> {
+    let names = request.query.list("filter[names]");
     let filter = ObjectFilter {
         names: names.map(|names| names.into_iter().map(str::to_owned).collect()),
-        search: ask.query.get("q").map(str::to_owned),
+        search: request.query.get("q").map(str::to_owned),
         ..ObjectFilter::within(on.id)
     };
-    let found = on.reader.api.store().objects::<Project>(&filter, ask.page).await?;
-    Ok(ask.paged(found.total, on.reader.project_documents(&found.items).await?))
+    let found = on.reader.api.store().objects::<Project>(&filter, request.page).await?;
+    Ok(request.paged(found.total, on.reader.project_documents(&found.items).await?))
 }
 
 /// Validates `settings` and applies them to a project.
@@ -135,13 +142,14 @@ fn apply(
         auto_destroy_activity_duration,
     } = settings;
     if matches!(default_agent_pool_id, Patch::Set(pool) if !pool.is_empty()) {
-        return Err(refused("default-agent-pool-id", "a project cannot have a default agent pool"));
+        return Err(invalid_attribute("default-agent-pool-id", "a project cannot have a default agent pool"));
     }
     if matches!(auto_destroy_activity_duration, Patch::Set(_)) {
-        return Err(refused("auto-destroy-activity-duration", "auto-destroy is not supported"));
+        return Err(invalid_attribute("auto-destroy-activity-duration", "auto-destroy is not supported"));
     }
     *name = new_name.apply(name.take());
-    check_project_name(name.as_deref().unwrap_or_default()).map_err(|rule| refused("name", rule))?;
+    check_project_name(name.as_deref().unwrap_or_default())
+        .map_err(|rule| invalid_attribute("name", rule))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.default_execution_mode = match default_execution_mode {
         Patch::Keep => data.default_execution_mode,
@@ -155,24 +163,25 @@ fn apply(
 
 async fn create(
     on: OnOrganization,
-    ask: Ask<Body<ProjectSettings>>,
+    request: AuthorizedRequest<Body<ProjectSettings>>,
 ) -> Result<Created<One<ProjectAttributes>>> {
     let (mut name, mut data) = (None, Project::default());
-    let tags = ask.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
-    let inherited = on.reader.user.directory.organization_execution_mode(on.id);
-    apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
+    let tags = request.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
+    let inherited = on.reader.user.authorizer.organization_execution_mode(on.id);
+    apply(request.body.data.attributes, inherited, &mut name, &mut data)?;
     let engine = on.reader.api.engine();
-    let project = on.reader.api.admin().keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
+    let project =
+        on.reader.api.admin().create_object(Object::new(on.id, on.id, name, data, engine.now())).await?;
     if let Some(tags) = tags {
         on.reader.api.admin().change_tags(project.id, tags, Relink::Replace).await?;
     }
     Ok(Created(on.reader.project_document(&project).await?))
 }
 
-async fn read(on: OnProject, ask: Ask) -> Result<One<ProjectAttributes>> {
+async fn read(on: OnProject, request: AuthorizedRequest) -> Result<One<ProjectAttributes>> {
     let mut document = on.reader.project_document(&on.project).await?;
     let mut included = Included::default();
-    if ask.include.has("effective_tag_bindings") {
+    if request.include.has("effective_tag_bindings") {
         let tags = effective(&on.reader, on.project.organization, &[on.project.id.to_string()]).await?;
         let named = tags.iter().map(|tag| Identifier::of::<EffectiveTagBindingAttributes>(&tag.id));
         document.data.relationships.effective_tag_bindings = Relationship::many(named.collect());
@@ -181,48 +190,57 @@ async fn read(on: OnProject, ask: Ask) -> Result<One<ProjectAttributes>> {
     Ok(document.including(included))
 }
 
-async fn change(on: OnProject, ask: Ask<Body<ProjectSettings>>) -> Result<One<ProjectAttributes>> {
+async fn change(
+    on: OnProject,
+    request: AuthorizedRequest<Body<ProjectSettings>>,
+) -> Result<One<ProjectAttributes>> {
     let (mut name, mut data) = (on.project.name.clone(), on.project.data.clone());
-    let tags = ask.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
-    let inherited = on.reader.user.directory.organization_execution_mode(on.project.organization);
-    apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
+    let tags = request.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
+    let inherited = on.reader.user.authorizer.organization_execution_mode(on.project.organization);
+    apply(request.body.data.attributes, inherited, &mut name, &mut data)?;
     let admin = on.reader.api.admin();
     let change = move |project: &mut Object<Project>| {
         (project.name, project.data) = (name, data);
         Ok(())
     };
-    let changed = admin.alter(on.project.id, change).await?;
+    let changed = admin.update_object(on.project.id, change).await?;
     if let Some(tags) = tags {
         admin.change_tags(on.project.id, tags, Relink::Replace).await?;
     }
     on.reader.project_document(&changed).await
 }
 
-async fn remove(on: OnProject, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnProject, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_project(on.reader.user.principal(), on.project.id).await?;
     Ok(NoContent)
 }
 
-async fn take_workspaces(on: OnProject, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    let ids = ask.body.ids().iter().map(|id| crate::jsonapi::identity(id)).collect::<Result<Vec<_>>>()?;
+async fn move_workspaces(on: OnProject, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    let ids = request.body.ids().iter().map(|id| crate::jsonapi::identity(id)).collect::<Result<Vec<_>>>()?;
     on.reader.api.admin().move_workspaces(on.reader.user.principal(), ids, on.project.id).await?;
     Ok(NoContent)
 }
 
-async fn list_tags(on: OnProject, _: Ask) -> Result<Many<TagBindingAttributes>> {
+async fn list_tags(on: OnProject, _: AuthorizedRequest) -> Result<Many<TagBindingAttributes>> {
     bindings_of(&on.reader, on.project.id).await
 }
 
-async fn add_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.admin().change_tags(on.project.id, bindings(&ask.body)?, Relink::Add).await?;
+async fn add_tags(
+    on: OnProject,
+    request: AuthorizedRequest<RelatedTo>,
+) -> Result<Many<TagBindingAttributes>> {
+    on.reader.api.admin().change_tags(on.project.id, bindings(&request.body)?, Relink::Add).await?;
     bindings_of(&on.reader, on.project.id).await
 }
 
-async fn replace_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.admin().change_tags(on.project.id, bindings(&ask.body)?, Relink::Replace).await?;
+async fn replace_tags(
+    on: OnProject,
+    request: AuthorizedRequest<RelatedTo>,
+) -> Result<Many<TagBindingAttributes>> {
+    on.reader.api.admin().change_tags(on.project.id, bindings(&request.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.project.id).await
 }
 
-async fn effective_tags(on: OnProject, _: Ask) -> Result<Many<EffectiveTagBindingAttributes>> {
+async fn effective_tags(on: OnProject, _: AuthorizedRequest) -> Result<Many<EffectiveTagBindingAttributes>> {
     Ok(effective(&on.reader, on.project.organization, &[on.project.id.to_string()]).await?.into())
 }

@@ -15,7 +15,7 @@ use crate::jsonapi::{ApiError, Fault, Result, identity};
 
 /// A validated request whose configuration version has not been loaded yet.
 #[derive(Debug)]
-pub(super) struct Wanted {
+pub(super) struct ValidatedRun {
     pub(super) workspace: WorkspaceId,
     pub(super) configuration_version: Option<ConfigurationVersionId>,
     run: NewRun,
@@ -31,7 +31,7 @@ const REMOTE_BACKEND: &str = "terraform";
 ///
 /// # Errors
 /// 422 listing every invalid field, or 404 for a malformed workspace ID.
-pub(super) fn wanted(body: CreateRun) -> Result<Wanted> {
+pub(super) fn validate_run(body: CreateRun) -> Result<ValidatedRun> {
     let Some(data) = body.data else {
         return Err(ApiError::invalid(vec![Fault::at("/data", "the data of the run is missing")]));
     };
@@ -46,7 +46,7 @@ pub(super) fn wanted(body: CreateRun) -> Result<Wanted> {
         None
     });
     match workspace {
-        Some(id) if faults.is_empty() => Ok(Wanted {
+        Some(id) if faults.is_empty() => Ok(ValidatedRun {
             workspace: identity(id)?,
             configuration_version: version,
             run: data.attributes,
@@ -79,7 +79,7 @@ fn unsupported(run: &NewRun) -> Vec<Fault> {
     asked.map(|(_, name, why)| Fault::at(format!("/data/attributes/{name}"), why)).collect()
 }
 
-impl Wanted {
+impl ValidatedRun {
     /// Derives the change ID. It includes the user's name, so that users cannot add runs to each other's changes.
     pub(super) fn change(&self, user: &str) -> Option<ChangeId> {
         self.extras.change_key.as_ref().map(|key| store::change_id(&["command", user, key]))
@@ -200,7 +200,7 @@ mod tests {
     }
 
     fn refused(attributes: Value) -> Vec<String> {
-        match wanted(body(attributes)) {
+        match validate_run(body(attributes)) {
             Ok(_) => vec![],
             Err(error) => {
                 assert_eq!(error.status(), 422);
@@ -239,12 +239,12 @@ mod tests {
             "variables": [{ "key": "region", "value": "\"x\"" }], "save-plan": true, "allow-config-generation": true,
             "terraform-version": "1.12.2",
         });
-        let request = wanted(body(attributes)).unwrap().request(None, "tfe-api").unwrap();
+        let request = validate_run(body(attributes)).unwrap().request(None, "tfe-api").unwrap();
         assert_eq!((request.options.message.as_str(), request.source.as_str()), ("why", "tfe-api"));
         assert!(request.destroy && request.plan_only && request.allow_empty_apply && request.save_plan);
         assert!(request.options.generate_configuration);
         assert_eq!(request.terraform_version, Some("1.12.2".parse().unwrap()));
-        let bad = wanted(body(json!({ "terraform-version": "new" })))
+        let bad = validate_run(body(json!({ "terraform-version": "new" })))
             .unwrap()
             .request(None, "tfe-api")
             .unwrap_err();
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn missing_attributes_use_defaults() {
-        let request = wanted(body(Value::Null)).unwrap().request(None, "terraform+cloud").unwrap();
+        let request = validate_run(body(Value::Null)).unwrap().request(None, "terraform+cloud").unwrap();
         assert_eq!(request.options.message, "Queued manually using Terraform");
         assert_eq!(request.options.plan, PlanOptions::default());
         assert!(!request.plan_only && !request.destroy && request.auto_apply.is_none());
@@ -276,7 +276,8 @@ mod tests {
             ("signalbox-cli", "Queued manually via the CLI"),
             ("tfe-api", "Queued manually via the API"),
         ] {
-            let request = wanted(body(json!({ "message": " " }))).unwrap().request(None, source).unwrap();
+            let request =
+                validate_run(body(json!({ "message": " " }))).unwrap().request(None, source).unwrap();
             assert_eq!(request.options.message, message);
         }
     }
@@ -292,7 +293,7 @@ mod tests {
             created_at: fixture::at(0),
             created_by: None,
             finished_at: None,
-            backing: Backing::Kept,
+            backing: Backing::Available,
         }
     }
 
@@ -300,7 +301,7 @@ mod tests {
     fn speculative_configuration_forces_plan_only() {
         let uploaded = || ConfigurationStatus::Uploaded { digest: Digest::of(b""), size: 0 };
         let request = |attributes, version: &ConfigurationVersion| {
-            wanted(body(attributes)).unwrap().request(Some(version), "tfe-api")
+            validate_run(body(attributes)).unwrap().request(Some(version), "tfe-api")
         };
         assert!(request(json!({}), &version(true, uploaded())).unwrap().plan_only);
         assert!(!request(json!({}), &version(false, uploaded())).unwrap().plan_only);
@@ -312,7 +313,7 @@ mod tests {
     #[test]
     fn requires_uploaded_configuration() {
         let request = |version: &ConfigurationVersion| {
-            wanted(body(json!({}))).unwrap().request(Some(version), "tfe-api").map(|_| ())
+            validate_run(body(json!({}))).unwrap().request(Some(version), "tfe-api").map(|_| ())
         };
         let pending = version(false, ConfigurationStatus::Pending);
         let missing = request(&pending).unwrap_err();
@@ -327,10 +328,10 @@ mod tests {
         for document in
             [json!({ "data": {} }), json!({ "data": { "relationships": { "workspace": { "data": null } } } })]
         {
-            let error = wanted(CreateRun::read(&document).unwrap()).unwrap_err();
+            let error = validate_run(CreateRun::read(&document).unwrap()).unwrap_err();
             assert_eq!(error.pointers(), ["/data/relationships/workspace/data"]);
         }
-        let error = wanted(CreateRun::read(&json!({ "data": null })).unwrap()).unwrap_err();
+        let error = validate_run(CreateRun::read(&json!({ "data": null })).unwrap()).unwrap_err();
         assert_eq!(error.pointers(), ["/data"]);
     }
 

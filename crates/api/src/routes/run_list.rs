@@ -11,7 +11,7 @@ use wire::RunAttributes;
 
 use crate::document::source;
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
-use crate::operation::{Ask, InOrganization, OnWorkspace, Page};
+use crate::operation::{AuthorizedRequest, InOrganization, OnWorkspace, Page};
 
 /// The statuses of `filter[status_group]=discardable`.
 const DISCARDABLE: [&str; 3] = ["planned", "policy_checked", "policy_override"];
@@ -36,13 +36,13 @@ pub(super) const PARAMETERS: [Parameter; 9] = [
 ];
 
 /// Additional filters for the organization-wide list.
-pub(super) const OF_ORGANIZATION: [Parameter; 1] =
+pub(super) const ORGANIZATION_FILTERS: [Parameter; 1] =
     [Parameter::new("filter[workspace_names]", "Workspace names, separated by commas.")];
 
 /// The runs of one workspace.
 pub(super) async fn of_workspace(
     OnWorkspace { reader, workspace, .. }: OnWorkspace,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Page<RunAttributes>> {
     let filter = filter(&ask.query, Timestamp::now(), None)?;
     let filter = RunFilter { workspace: Some(workspace.id), ..filter };
@@ -55,7 +55,7 @@ pub(super) async fn of_workspace(
 /// The runs of all workspaces that the user may see; by default those of the last year.
 pub(super) async fn of_organization(
     InOrganization { reader, id, .. }: InOrganization,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Page<RunAttributes>> {
     let filter = filter(&ask.query, Timestamp::now(), Some("year"))?;
     let names = ask.query.list("filter[workspace_names]");
@@ -79,7 +79,7 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
         operations: Some(operations(query)),
         sources: query
             .list("filter[source]")
-            .map(|sources| sources.into_iter().flat_map(source::meant_by).map(owned).collect()),
+            .map(|sources| sources.into_iter().flat_map(source::matching_filter).map(owned).collect()),
         created_by: query.get("search[user]").map(owned),
         commit: query.get("search[commit]").map(owned),
         search: query.get("search[basic]").map(owned),

@@ -8,13 +8,13 @@ use wire::{
 };
 
 use crate::document::user::entropy;
-use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, cut, identity};
+use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, identity, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, OnRunTrigger, OnWorkspace, Operation, Page, delete, get, post,
+    AuthorizedRequest, Created, NoContent, OnRunTrigger, OnWorkspace, Operation, Page, delete, get, post,
 };
 use crate::reader::Reader;
 
-const DIRECTION: [Parameter; 1] = [Parameter::needed(
+const DIRECTION: [Parameter; 1] = [Parameter::required(
     "filter[run-trigger][type]",
     "inbound for triggers that queue runs in this workspace, outbound for those that it fires.",
 )];
@@ -25,28 +25,28 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/run-triggers/{run_trigger}";
     vec![
         get(ALL, Action::Read)
-            .says("Lists the run triggers of a workspace.")
+            .summary("Lists the run triggers of a workspace.")
             .includes(&INCLUDES)
             .parameters(&DIRECTION)
             .to(list),
         post(ALL, Action::Manage)
-            .says("Creates a run trigger: applies of another workspace queue runs in this one.")
+            .summary("Creates a run trigger: applies of another workspace queue runs in this one.")
             .refuses()
             .to(create),
-        get(ONE, Action::Read).says("Reads a run trigger.").includes(&INCLUDES).to(read),
-        delete(ONE, Action::Manage).says("Deletes a run trigger.").to(remove),
+        get(ONE, Action::Read).summary("Reads a run trigger.").includes(&INCLUDES).to(read),
+        delete(ONE, Action::Manage).summary("Deletes a run trigger.").to(remove),
     ]
 }
 
 /// A trigger from the config file or the API, with both workspaces loaded.
-struct Known {
+struct ResolvedTrigger {
     id: RunTriggerId,
     source: Workspace,
     target: Workspace,
     created_at: Option<jiff::Timestamp>,
 }
 
-impl Known {
+impl ResolvedTrigger {
     fn document(&self) -> wire::RunTrigger {
         let attributes = RunTriggerAttributes {
             workspace_name: self.target.name.clone(),
@@ -64,7 +64,7 @@ impl Known {
 }
 
 impl Reader {
-    async fn trigger(&self, trigger: &Object<RunTrigger>) -> Result<Option<Known>> {
+    async fn trigger(&self, trigger: &Object<RunTrigger>) -> Result<Option<ResolvedTrigger>> {
         let store = self.api.store();
         let Ok(target) = trigger.parent.parse::<WorkspaceId>() else { return Ok(None) };
         // Skip triggers whose workspaces were deleted.
@@ -76,16 +76,16 @@ impl Reader {
             return Ok(None);
         };
         let is_there = source.removed_at.is_none() && target.removed_at.is_none();
-        let known = Known { id: trigger.id, source, target, created_at: Some(trigger.created_at) };
+        let known = ResolvedTrigger { id: trigger.id, source, target, created_at: Some(trigger.created_at) };
         Ok(is_there.then_some(known))
     }
 
     /// Returns the workspace's inbound or outbound triggers from the config file.
-    async fn triggers_of_file(&self, workspace: &Workspace, inbound: bool) -> Result<Vec<Known>> {
+    async fn triggers_of_file(&self, workspace: &Workspace, inbound: bool) -> Result<Vec<ResolvedTrigger>> {
         if workspace.origin != Origin::ConfigFile {
             return Ok(Vec::new());
         }
-        let config = self.user.directory.config.clone();
+        let config = self.user.authorizer.config.clone();
         let mut found = Vec::new();
         for target in config.workspaces.values() {
             for source in &target.run_triggers {
@@ -102,13 +102,13 @@ impl Reader {
                     if inbound { (other, workspace.clone()) } else { (workspace.clone(), other) };
                 let name = format!("{}/{}", source.id, target.id);
                 let id = RunTriggerId::from_entropy(entropy("run trigger", &name));
-                found.push(Known { id, source, target, created_at: None });
+                found.push(ResolvedTrigger { id, source, target, created_at: None });
             }
         }
         Ok(found)
     }
 
-    async fn include_workspaces_of(&self, all: &[Known], include: &Include) -> Result<Included> {
+    async fn include_workspaces_of(&self, all: &[ResolvedTrigger], include: &Include) -> Result<Included> {
         let mut included = Included::default();
         for known in all {
             for (name, workspace) in [("workspace", &known.target), ("sourceable", &known.source)] {
@@ -121,8 +121,8 @@ impl Reader {
     }
 }
 
-async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<RunTriggerAttributes>> {
-    let inbound = match ask.query.get(DIRECTION[0].name) {
+async fn list(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<RunTriggerAttributes>> {
+    let inbound = match request.query.get(DIRECTION[0].name) {
         Some("inbound") => true,
         Some("outbound") => false,
         _ => return Err(ApiError::bad_parameter(DIRECTION[0].name, "must be inbound or outbound")),
@@ -131,42 +131,45 @@ async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<RunTriggerAttributes>> {
         true => ObjectFilter::within(on.workspace.id),
         false => ObjectFilter { names: Some(vec![on.workspace.id.to_string()]), ..ObjectFilter::default() },
     };
-    let made: Vec<Object<RunTrigger>> = on.reader.api.store().all_matching(&filter).await?;
+    let created: Vec<Object<RunTrigger>> = on.reader.api.store().all_matching(&filter).await?;
     let mut known = on.reader.triggers_of_file(&on.workspace, inbound).await?;
-    for trigger in &made {
+    for trigger in &created {
         known.extend(on.reader.trigger(trigger).await?);
     }
-    let cut = cut(ask.page, known);
-    let included = on.reader.include_workspaces_of(&cut.items, &ask.include).await?;
-    Ok(ask.paged(cut.total, cut.items.iter().map(Known::document).collect()).including(included))
+    let cut = paginate(request.page, known);
+    let included = on.reader.include_workspaces_of(&cut.items, &request.include).await?;
+    Ok(request
+        .paged(cut.total, cut.items.iter().map(ResolvedTrigger::document).collect())
+        .including(included))
 }
 
 async fn create(
     on: OnWorkspace,
-    ask: Ask<Body<std::collections::BTreeMap<String, serde_json::Value>>>,
+    request: AuthorizedRequest<Body<std::collections::BTreeMap<String, serde_json::Value>>>,
 ) -> Result<Created<One<RunTriggerAttributes>>> {
     let admin = on.reader.api.admin();
-    admin.not_in_file(&on.workspace)?;
+    admin.check_api_managed(&on.workspace)?;
     let missing = || {
         let why = "the source workspace is required";
         ApiError::invalid(vec![Fault::at("/data/relationships/sourceable", why)])
     };
-    let source = identity(ask.body.data.relationships.id("sourceable").ok_or_else(missing)?)?;
-    let made = admin.create_run_trigger(on.reader.user.principal(), &on.workspace, source).await?;
-    let known = on.reader.trigger(&made).await?.ok_or_else(|| ApiError::not_found(made.id.described()))?;
+    let source = identity(request.body.data.relationships.id("sourceable").ok_or_else(missing)?)?;
+    let created = admin.create_run_trigger(on.reader.user.principal(), &on.workspace, source).await?;
+    let known =
+        on.reader.trigger(&created).await?.ok_or_else(|| ApiError::not_found(created.id.described()))?;
     Ok(Created(known.document().into()))
 }
 
-async fn read(on: OnRunTrigger, ask: Ask) -> Result<One<RunTriggerAttributes>> {
+async fn read(on: OnRunTrigger, request: AuthorizedRequest) -> Result<One<RunTriggerAttributes>> {
     let known = on.reader.trigger(&on.trigger).await?;
     let known = known.ok_or_else(|| ApiError::not_found(on.trigger.id.described()))?;
-    let included = on.reader.include_workspaces_of(std::slice::from_ref(&known), &ask.include).await?;
+    let included = on.reader.include_workspaces_of(std::slice::from_ref(&known), &request.include).await?;
     Ok(One::from(known.document()).including(included))
 }
 
-async fn remove(on: OnRunTrigger, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnRunTrigger, _: AuthorizedRequest) -> Result<NoContent> {
     let admin = on.reader.api.admin();
-    admin.discard::<RunTrigger>(on.trigger.id).await?;
+    admin.delete_object::<RunTrigger>(on.trigger.id).await?;
     tracing::info!(workspace = %on.workspace.name, by = %on.reader.user.name, "a run trigger was removed");
     Ok(NoContent)
 }

@@ -1,6 +1,6 @@
 //! SSH keys that runs use to fetch code.
 
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::id::SshKeyId;
 use store::{Object, ObjectFilter, Settings, SshKey, Workspace};
@@ -8,24 +8,25 @@ use wire::{Body, One, SshKeyAttributes, SshKeyChoice, SshKeySettings, WorkspaceA
 
 use crate::jsonapi::{ApiError, Result, identity};
 use crate::operation::{
-    Ask, Created, NoContent, OnOrganization, OnSshKey, OnWorkspace, Operation, Page, delete, get, patch, post,
+    AuthorizedRequest, Created, NoContent, OnOrganization, OnSshKey, OnWorkspace, Operation, Page, delete,
+    get, patch, post,
 };
 
 pub(super) fn operations() -> Vec<Operation> {
-    const SEE: OrganizationRights = OrganizationRights::SEE;
-    const MANAGE: OrganizationRights = OrganizationRights::MANAGE_VCS_SETTINGS;
+    const SEE: OrganizationPermissionSet = OrganizationPermissionSet::SEE;
+    const MANAGE: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_VCS_SETTINGS;
     const ALL: &str = "/api/v2/organizations/{organization}/ssh-keys";
     const ONE: &str = "/api/v2/ssh-keys/{ssh_key}";
     vec![
-        get(ALL, SEE).says("Lists the names of the SSH keys.").to(list),
-        post(ALL, MANAGE).says("Creates an SSH key.").to(create),
-        get(ONE, SEE).says("Reads the name of an SSH key.").to(read),
-        patch(ONE, MANAGE).says("Renames an SSH key.").to(change),
-        delete(ONE, MANAGE).says("Deletes an SSH key that no workspace uses.").conflicts().to(remove),
+        get(ALL, SEE).summary("Lists the names of the SSH keys.").to(list),
+        post(ALL, MANAGE).summary("Creates an SSH key.").to(create),
+        get(ONE, SEE).summary("Reads the name of an SSH key.").to(read),
+        patch(ONE, MANAGE).summary("Renames an SSH key.").to(change),
+        delete(ONE, MANAGE).summary("Deletes an SSH key that no workspace uses.").conflicts().to(remove),
         patch("/api/v2/workspaces/{workspace}/relationships/ssh-key", Action::Manage)
-            .says("Assigns an SSH key to a workspace, or unassigns it.")
+            .summary("Assigns an SSH key to a workspace, or unassigns it.")
             .refuses()
-            .to(choose),
+            .to(assign),
     ]
 }
 
@@ -34,29 +35,32 @@ fn document(key: &Object<SshKey>) -> wire::SshKey {
         .link("self", format!("/api/v2/ssh-keys/{}", key.id))
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<SshKeyAttributes>> {
-    let found = on.reader.api.store().objects::<SshKey>(&ObjectFilter::within(on.id), ask.page).await?;
-    Ok(ask.paged(found.total, found.items.iter().map(document).collect()))
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<SshKeyAttributes>> {
+    let found = on.reader.api.store().objects::<SshKey>(&ObjectFilter::within(on.id), request.page).await?;
+    Ok(request.paged(found.total, found.items.iter().map(document).collect()))
 }
 
 async fn create(
     on: OnOrganization,
-    ask: Ask<Body<SshKeySettings>>,
+    request: AuthorizedRequest<Body<SshKeySettings>>,
 ) -> Result<Created<One<SshKeyAttributes>>> {
-    let SshKeySettings { name, value } = ask.body.data.attributes;
+    let SshKeySettings { name, value } = request.body.data.attributes;
     let (name, value) = (name.apply(None).unwrap_or_default(), value.apply(None).unwrap_or_default());
-    let made = on.reader.api.admin().create_ssh_key(on.id, &name, &value).await?;
-    Ok(Created(document(&made).into()))
+    let created = on.reader.api.admin().create_ssh_key(on.id, &name, &value).await?;
+    Ok(Created(document(&created).into()))
 }
 
-async fn read(on: OnSshKey, _: Ask) -> Result<One<SshKeyAttributes>> {
+async fn read(on: OnSshKey, _: AuthorizedRequest) -> Result<One<SshKeyAttributes>> {
     Ok(document(&on.key).into())
 }
 
-async fn change(on: OnSshKey, ask: Ask<Body<SshKeySettings>>) -> Result<One<SshKeyAttributes>> {
-    let SshKeySettings { name, value } = ask.body.data.attributes;
+async fn change(
+    on: OnSshKey,
+    request: AuthorizedRequest<Body<SshKeySettings>>,
+) -> Result<One<SshKeyAttributes>> {
+    let SshKeySettings { name, value } = request.body.data.attributes;
     if !value.is_kept() {
-        return Err(super::organizations::refused(
+        return Err(super::organizations::invalid_attribute(
             "value",
             "a key's value cannot be changed; create another key, and delete this one",
         ));
@@ -66,17 +70,21 @@ async fn change(on: OnSshKey, ask: Ask<Body<SshKeySettings>>) -> Result<One<SshK
     Ok(document(&changed).into())
 }
 
-async fn remove(on: OnSshKey, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnSshKey, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_ssh_key(&on.key).await?;
     Ok(NoContent)
 }
 
-async fn choose(on: OnWorkspace, ask: Ask<Body<SshKeyChoice>>) -> Result<One<WorkspaceAttributes>> {
+async fn assign(
+    on: OnWorkspace,
+    request: AuthorizedRequest<Body<SshKeyChoice>>,
+) -> Result<One<WorkspaceAttributes>> {
     let engine = on.reader.api.engine();
-    let chosen: Option<SshKeyId> = ask.body.data.attributes.id.as_deref().map(identity).transpose()?;
+    let chosen: Option<SshKeyId> = request.body.data.attributes.id.as_deref().map(identity).transpose()?;
     if let Some(id) = chosen {
-        let key: Object<SshKey> =
-            crate::reader::present(engine.store().object(id).await, || ApiError::not_found(id.described()))?;
+        let key: Object<SshKey> = crate::reader::or_not_found(engine.store().object(id).await, || {
+            ApiError::not_found(id.described())
+        })?;
         if key.organization != on.workspace.organization {
             return Err(ApiError::not_found(id.described()));
         }
@@ -91,5 +99,5 @@ async fn choose(on: OnWorkspace, ask: Ask<Body<SshKeyChoice>>) -> Result<One<Wor
         .admin()
         .change_workspace(on.reader.user.principal(), on.workspace.id, None, None, change)
         .await?;
-    on.reader.workspace_document(&changed, &ask.include).await
+    on.reader.workspace_document(&changed, &request.include).await
 }

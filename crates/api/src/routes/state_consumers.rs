@@ -5,40 +5,42 @@ use lifecycle::id::WorkspaceId;
 use store::{Link, Relink, Workspace};
 use wire::{RelatedTo, WorkspaceAttributes};
 
-use crate::jsonapi::{ApiError, Result, cut, identity};
-use crate::operation::{Ask, NoContent, OnWorkspace, Operation, Page, delete, get, patch, post};
+use crate::jsonapi::{ApiError, Result, identity, paginate};
+use crate::operation::{
+    AuthorizedRequest, NoContent, OnWorkspace, Operation, Page, delete, get, patch, post,
+};
 
 pub(super) fn operations() -> Vec<Operation> {
     const ALL: &str = "/api/v2/workspaces/{workspace}/relationships/remote-state-consumers";
     vec![
-        get(ALL, Action::Read).says("Lists the workspaces whose runs may read the state.").to(list),
-        post(ALL, Action::Manage).says("Adds workspaces whose runs may read the state.").refuses().to(add),
+        get(ALL, Action::Read).summary("Lists the workspaces whose runs may read the state.").to(list),
+        post(ALL, Action::Manage).summary("Adds workspaces whose runs may read the state.").refuses().to(add),
         patch(ALL, Action::Manage)
-            .says("Replaces the workspaces whose runs may read the state.")
+            .summary("Replaces the workspaces whose runs may read the state.")
             .refuses()
             .to(replace),
         delete(ALL, Action::Manage)
-            .says("Removes workspaces whose runs may read the state.")
+            .summary("Removes workspaces whose runs may read the state.")
             .refuses()
             .to(remove),
     ]
 }
 
-async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<WorkspaceAttributes>> {
-    let consumers = on.reader.user.directory.state_consumers(on.workspace.id);
+async fn list(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<WorkspaceAttributes>> {
+    let consumers = on.reader.user.authorizer.state_consumers(on.workspace.id);
     let mut seen: Vec<Workspace> = on.reader.visible_of(consumers).await?.into_values().collect();
     seen.sort_by(|one, other| one.name.cmp(&other.name));
-    let cut = cut(ask.page, seen);
+    let cut = paginate(request.page, seen);
     let mut documents = Vec::with_capacity(cut.items.len());
     for workspace in &cut.items {
         documents.push(on.reader.workspace_resource(workspace).await?);
     }
-    Ok(ask.paged(cut.total, documents))
+    Ok(request.paged(cut.total, documents))
 }
 
 async fn relink(on: &OnWorkspace, named: &RelatedTo, how: Relink) -> Result<NoContent> {
     let admin = on.reader.api.admin();
-    admin.not_in_file(&on.workspace)?;
+    admin.check_api_managed(&on.workspace)?;
     let mut ids = Vec::new();
     for id in named.ids() {
         let consumer: WorkspaceId = identity(&id)?;
@@ -52,14 +54,14 @@ async fn relink(on: &OnWorkspace, named: &RelatedTo, how: Relink) -> Result<NoCo
     Ok(NoContent)
 }
 
-async fn add(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, &ask.body, Relink::Add).await
+async fn add(on: OnWorkspace, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, &request.body, Relink::Add).await
 }
 
-async fn replace(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, &ask.body, Relink::Replace).await
+async fn replace(on: OnWorkspace, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, &request.body, Relink::Replace).await
 }
 
-async fn remove(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    relink(&on, &ask.body, Relink::Remove).await
+async fn remove(on: OnWorkspace, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    relink(&on, &request.body, Relink::Remove).await
 }

@@ -2,17 +2,18 @@
 
 use lifecycle::id::StateVersionId;
 use lifecycle::{Backing, BackingChange};
-use store::{StateKeeper, StateOutput, StateVersion, Workspace};
+use store::{StateOutput, StateStorage, StateVersion, Workspace};
 use wire::{
     Body, Document, Included, Many, One, StateContents, StateOutputAttributes, StateResourceAttributes,
     StateVersionAttributes,
 };
 
 use crate::document::{state_version, user};
-use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, cut, identity};
+use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, identity, paginate};
 use crate::operation::{
-    Accepted, Action, AnyStateVersion, Ask, Download, NO_STATE_VALUES, OnAnyStateVersion, OnNamedWorkspace,
-    OnOutput, OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch, post,
+    Accepted, Action, AnyStateVersion, AuthorizedRequest, Download, NO_STATE_VALUES, OnAnyStateVersion,
+    OnNamedWorkspace, OnOutput, OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch,
+    post,
 };
 use crate::reader::Reader;
 use crate::resource_counts::if_valid;
@@ -22,8 +23,8 @@ const INCLUDES: [&str; 5] = ["outputs", "run", "created_by", "run.created_by", "
 const STATUS: [Parameter; 1] = [Parameter::new("filter[status]", "Only finalized versions are listed.")];
 
 const WORKSPACE: [Parameter; 2] = [
-    Parameter::needed("filter[organization][name]", "The name of the organization."),
-    Parameter::needed("filter[workspace][name]", "The name of the workspace."),
+    Parameter::required("filter[organization][name]", "The name of the organization."),
+    Parameter::required("filter[workspace][name]", "The name of the workspace."),
 ];
 
 /// The backing data actions: path, change and summary.
@@ -47,59 +48,62 @@ const BACKING: [(&str, BackingChange, &str); 3] = [
 
 pub(super) fn operations() -> Vec<Operation> {
     let backing = BACKING.map(|(path, change, summary)| {
-        post(path, Action::Manage).says(summary).conflicts().to(move |on, _: Ask| change_backing(on, change))
+        post(path, Action::Manage)
+            .summary(summary)
+            .conflicts()
+            .to(move |on, _: AuthorizedRequest| change_backing(on, change))
     });
     let others = vec![
         get("/api/v2/state-versions", Action::ReadState)
-            .says("Lists state versions by organization and workspace name.")
+            .summary("Lists state versions by organization and workspace name.")
             .includes(&INCLUDES)
             .parameters(&WORKSPACE)
             .parameters(&STATUS)
             .unaudited(NO_STATE_VALUES)
             .to(search),
         get("/api/v2/workspaces/{workspace}/state-versions", Action::ReadState)
-            .says("Lists the state versions of a workspace.")
+            .summary("Lists the state versions of a workspace.")
             .includes(&INCLUDES)
             .parameters(&STATUS)
             .unaudited(NO_STATE_VALUES)
             .to(list),
         patch("/api/v2/workspaces/{workspace}/state-versions", Action::WriteState)
-            .says("Rolls back to an earlier state version, by copying it.")
+            .summary("Rolls back to an earlier state version, by copying it.")
             .conflicts()
             .to(roll_back),
         get("/api/v2/workspaces/{workspace}/resources", Action::ReadState)
-            .says("Lists the resources in the current state.")
+            .summary("Lists the resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(resources),
         get("/api/v2/workspaces/{workspace}/current-state-version", Action::ReadState)
-            .says("Reads the current state version.")
+            .summary("Reads the current state version.")
             .includes(&INCLUDES)
             .unaudited(NO_STATE_VALUES)
             .to(current),
         get("/api/v2/workspaces/{workspace}/current-state-version-outputs", Action::ReadOutputs)
-            .says("Lists the outputs of the current state version.")
+            .summary("Lists the outputs of the current state version.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(current_outputs),
         get("/api/v2/state-versions/{state_version}", Action::ReadState)
-            .says("Reads a state version.")
+            .summary("Reads a state version.")
             .includes(&INCLUDES)
             .unaudited(NO_STATE_VALUES)
             .to(read),
         get("/api/v2/state-versions/{state_version}/download", Action::ReadState)
-            .says("Downloads the raw state file.")
+            .summary("Downloads the raw state file.")
             .to(download),
         get("/api/v2/state-versions/{state_version}/json-download", Action::ReadState)
-            .says("Downloads a state in `terraform show -json` format, if available.")
+            .summary("Downloads a state in `terraform show -json` format, if available.")
             .to(download_json),
         get("/api/v2/state-versions/{state_version}/outputs", Action::ReadOutputs)
-            .says("Lists the outputs of a state version.")
+            .summary("Lists the outputs of a state version.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(outputs),
         get("/api/v2/state-version-outputs/{state_version_output}", Action::ReadOutputs)
-            .says("Reads an output, with its value even if it is sensitive.")
+            .summary("Reads an output, with its value even if it is sensitive.")
             .conflicts()
             .to(output),
     ];
@@ -125,7 +129,7 @@ async fn include(
         && let Some(run) = version.run
     {
         let run = reader.api.store().run(run).await?;
-        reader.run_along(&run, workspace, include, "run.", included).await?;
+        reader.add_included_run(&run, workspace, include, "run.", included).await?;
     }
     Ok(())
 }
@@ -151,8 +155,9 @@ async fn document(
 
 /// Summarizes a state's resources, unless it is too large, encrypted or deleted.
 async fn contents(reader: &Reader, version: &StateVersion) -> Result<StateContents> {
-    const LARGEST: u64 = 8 << 20;
-    if version.size > LARGEST || version.meta.is_encrypted() || version.backing != Backing::Kept {
+    const MAX_STATE_BYTES: u64 = 8 << 20;
+    if version.size > MAX_STATE_BYTES || version.meta.is_encrypted() || version.backing != Backing::Available
+    {
         return Ok(StateContents::default());
     }
     let resources = if_valid(reader.api.store().blobs().state_resources(version.digest).await)?;
@@ -167,24 +172,29 @@ async fn commit(reader: &Reader, version: &StateVersion) -> Result<Option<store:
     Ok(store.configuration_version(configuration).await?.commit)
 }
 
-async fn page(reader: &Reader, workspace: &Workspace, ask: &Ask) -> Result<Page<StateVersionAttributes>> {
+async fn page(
+    reader: &Reader,
+    workspace: &Workspace,
+    request: &AuthorizedRequest,
+) -> Result<Page<StateVersionAttributes>> {
     // Only finalized versions are listed.
-    if ask.query.list("filter[status]").is_some_and(|statuses| !statuses.contains(&"finalized")) {
-        return Ok(ask.paged(0, vec![]));
+    if request.query.list("filter[status]").is_some_and(|statuses| !statuses.contains(&"finalized")) {
+        return Ok(request.paged(0, vec![]));
     }
-    let found = reader.api.store().state_versions(workspace.id, ask.page).await?;
+    let found = reader.api.store().state_versions(workspace.id, request.page).await?;
     let mut included = Included::default();
     let mut resources = Vec::with_capacity(found.items.len());
     for version in &found.items {
         // Listing outputs reads each state file, so do it only on request.
-        let names = if ask.include.has("outputs") { Some(reader.output_names(version).await?) } else { None };
-        include(reader, version, workspace, &ask.include, &mut included).await?;
+        let names =
+            if request.include.has("outputs") { Some(reader.output_names(version).await?) } else { None };
+        include(reader, version, workspace, &request.include, &mut included).await?;
         resources.push(reader.state_version_resource(version, names.as_deref()));
     }
-    Ok(ask.paged(found.total, resources).including(included))
+    Ok(request.paged(found.total, resources).including(included))
 }
 
-async fn search(on: OnNamedWorkspace, ask: Ask) -> Result<Page<StateVersionAttributes>> {
+async fn search(on: OnNamedWorkspace, request: AuthorizedRequest) -> Result<Page<StateVersionAttributes>> {
     let required = |name: &str| {
         let missing = || {
             ApiError::bad_parameter(
@@ -192,24 +202,27 @@ async fn search(on: OnNamedWorkspace, ask: Ask) -> Result<Page<StateVersionAttri
                 "this parameter is required: state versions are listed by workspace",
             )
         };
-        ask.query.get(name).ok_or_else(missing)
+        request.query.get(name).ok_or_else(missing)
     };
     let organization = required("filter[organization][name]")?;
     let name = required("filter[workspace][name]")?;
     let workspace = on.workspace_by_name(organization, name).await?;
-    page(&on.reader, &workspace, &ask).await
+    page(&on.reader, &workspace, &request).await
 }
 
-async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<StateVersionAttributes>> {
-    page(&on.reader, &on.workspace, &ask).await
+async fn list(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<StateVersionAttributes>> {
+    page(&on.reader, &on.workspace, &request).await
 }
 
 /// A rollback request, of which only the relationships are used.
 type RollBack = Body<serde_json::Map<String, serde_json::Value>>;
 
-async fn roll_back(on: OnWorkspace, ask: Ask<RollBack>) -> Result<One<StateVersionAttributes>> {
+async fn roll_back(
+    on: OnWorkspace,
+    request: AuthorizedRequest<RollBack>,
+) -> Result<One<StateVersionAttributes>> {
     const TO: &str = "rollback-state-version";
-    let to = ask.body.data.relationships.id(TO);
+    let to = request.body.data.relationships.id(TO);
     let missing = || {
         ApiError::invalid(vec![Fault::at(
             format!("/data/relationships/{TO}"),
@@ -219,26 +232,26 @@ async fn roll_back(on: OnWorkspace, ask: Ask<RollBack>) -> Result<One<StateVersi
     let to = identity(to.ok_or_else(missing)?)?;
     let Reader { api, user } = &on.reader;
     let version = api.engine().roll_back_state(user.principal(), on.workspace.id, to).await?;
-    document(&on.reader, &version, &on.workspace, &ask.include).await
+    document(&on.reader, &version, &on.workspace, &request.include).await
 }
 
-async fn resources(on: OnWorkspace, ask: Ask) -> Result<Page<StateResourceAttributes>> {
+async fn resources(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<StateResourceAttributes>> {
     let version = current_state(&on).await?;
-    let cut = cut(ask.page, on.reader.api.store().blobs().state_resources(version.digest).await?);
+    let cut = paginate(request.page, on.reader.api.store().blobs().state_resources(version.digest).await?);
     let documents = cut.items.into_iter().map(|resource| state_version::resource_in(&version, resource));
-    Ok(ask.paged(cut.total, documents.collect()))
+    Ok(request.paged(cut.total, documents.collect()))
 }
 
-async fn read(on: OnAnyStateVersion, ask: Ask) -> Result<One<StateVersionAttributes>> {
+async fn read(on: OnAnyStateVersion, request: AuthorizedRequest) -> Result<One<StateVersionAttributes>> {
     match &on.version {
-        AnyStateVersion::Kept(kept) => document(&on.reader, &kept.0, &kept.1, &ask.include).await,
-        AnyStateVersion::Announced(upload) => Ok(on.reader.state_upload_resource(upload).into()),
+        AnyStateVersion::Stored(kept) => document(&on.reader, &kept.0, &kept.1, &request.include).await,
+        AnyStateVersion::Pending(upload) => Ok(on.reader.state_upload_resource(upload).into()),
     }
 }
 
 /// Returns the current state version, or 404 if there is none or an external backend stores it.
 pub(crate) async fn current_state(on: &OnWorkspace) -> Result<StateVersion> {
-    if let Some(StateKeeper::Backend(kind)) = &on.workspace.state_keeper {
+    if let Some(StateStorage::Backend(kind)) = &on.workspace.state_storage {
         return Err(ApiError::not_found(format_args!(
             "a state of workspace {} here, because its backend {kind:?} stores it",
             on.workspace.name
@@ -249,16 +262,16 @@ pub(crate) async fn current_state(on: &OnWorkspace) -> Result<StateVersion> {
     state.ok_or_else(missing)
 }
 
-async fn current(on: OnWorkspace, ask: Ask) -> Result<One<StateVersionAttributes>> {
-    document(&on.reader, &current_state(&on).await?, &on.workspace, &ask.include).await
+async fn current(on: OnWorkspace, request: AuthorizedRequest) -> Result<One<StateVersionAttributes>> {
+    document(&on.reader, &current_state(&on).await?, &on.workspace, &request.include).await
 }
 
 fn listed(version: StateVersionId, outputs: Vec<StateOutput>) -> Vec<wire::StateOutput> {
     outputs.into_iter().map(|output| state_version::listed_output(version, output)).collect()
 }
 
-async fn current_outputs(on: OnWorkspace, _: Ask) -> Result<Many<StateOutputAttributes>> {
-    if let Some(StateKeeper::Backend(_)) = on.workspace.state_keeper
+async fn current_outputs(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<StateOutputAttributes>> {
+    if let Some(StateStorage::Backend(_)) = on.workspace.state_storage
         && let Some(outputs) = on.reader.recorded_outputs(&on.workspace, None).await?
     {
         return Ok(listed(on.workspace.id.sibling(), outputs).into());
@@ -267,18 +280,18 @@ async fn current_outputs(on: OnWorkspace, _: Ask) -> Result<Many<StateOutputAttr
     Ok(listed(version.id, on.reader.outputs(&version).await?).into())
 }
 
-async fn outputs(on: OnStateVersion, ask: Ask) -> Result<Page<StateOutputAttributes>> {
-    let cut = cut(ask.page, on.reader.outputs(&on.version).await?);
-    Ok(ask.paged(cut.total, listed(on.version.id, cut.items)))
+async fn outputs(on: OnStateVersion, request: AuthorizedRequest) -> Result<Page<StateOutputAttributes>> {
+    let cut = paginate(request.page, on.reader.outputs(&on.version).await?);
+    Ok(request.paged(cut.total, listed(on.version.id, cut.items)))
 }
 
-async fn output(on: OnOutput, _: Ask) -> Result<One<StateOutputAttributes>> {
+async fn output(on: OnOutput, _: AuthorizedRequest) -> Result<One<StateOutputAttributes>> {
     let outputs = match &on.version {
         Some(version) => on.reader.outputs(version).await?,
         None => on.reader.recorded_outputs(&on.workspace, None).await?.unwrap_or_default(),
     };
     let not_found = || ApiError::not_found(on.id.described());
-    let output = outputs.into_iter().find(|output| on.id.names(output)).ok_or_else(not_found)?;
+    let output = outputs.into_iter().find(|output| on.id.matches(output)).ok_or_else(not_found)?;
     Ok(state_version::single_output(on.id.state_version, output).into())
 }
 
@@ -288,12 +301,12 @@ async fn change_backing(on: OnStateVersion, change: BackingChange) -> Result<Acc
     Ok(Accepted)
 }
 
-async fn download_json(on: OnStateVersion, ask: Ask) -> Result<Download<TerraformJson>> {
+async fn download_json(on: OnStateVersion, request: AuthorizedRequest) -> Result<Download<TerraformJson>> {
     let missing = || ApiError::not_found(format_args!("JSON of {}", on.version.id.described()));
     on.reader.content(&on.version)?;
-    Download::blob(&on.reader.api, &ask.headers, on.version.json.ok_or_else(missing)?).await
+    Download::blob(&on.reader.api, &request.headers, on.version.json.ok_or_else(missing)?).await
 }
 
-async fn download(on: OnStateVersion, ask: Ask) -> Result<Download<TerraformJson>> {
-    Download::blob(&on.reader.api, &ask.headers, on.reader.content(&on.version)?).await
+async fn download(on: OnStateVersion, request: AuthorizedRequest) -> Result<Download<TerraformJson>> {
+    Download::blob(&on.reader.api, &request.headers, on.reader.content(&on.version)?).await
 }

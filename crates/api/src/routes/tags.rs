@@ -2,17 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{OrganizationId, TagId};
-use lifecycle::names::{LONGEST_TAG, is_tag_key, is_tag_value};
+use lifecycle::names::{MAX_TAG_BYTES, is_tag_key, is_tag_value};
 use store::{Relink, TagKind};
 use wire::{EffectiveTagBindingAttributes, Many, RelatedTo, TagAttributes, TagBindingAttributes};
 
 use crate::document::project;
 use crate::effective_tags::effective;
-use crate::jsonapi::{ApiError, Fault, Parameter, Result, cut, identity};
+use crate::jsonapi::{ApiError, Fault, Parameter, Result, identity, paginate};
 use crate::operation::{
-    Action, Ask, NoContent, OnOrganization, OnTag, OnWorkspace, Operation, Page, delete, get, patch, post,
+    Action, AuthorizedRequest, NoContent, OnOrganization, OnTag, OnWorkspace, Operation, Page, delete, get,
+    patch, post,
 };
 use crate::reader::Reader;
 
@@ -29,28 +30,30 @@ pub(super) fn operations() -> Vec<Operation> {
     let (list_them, add_them) =
         ("Lists the tag bindings of a workspace.", "Adds tag bindings to a workspace.");
     vec![
-        get(OF_ORGANIZATION, OrganizationRights::SEE)
-            .says("Lists the workspace tags in an organization.")
+        get(OF_ORGANIZATION, OrganizationPermissionSet::SEE)
+            .summary("Lists the workspace tags in an organization.")
             .parameters(&SEARCH)
             .to(list),
-        delete(OF_ORGANIZATION, OrganizationRights::MANAGE_WORKSPACES)
-            .says("Deletes tags from every workspace of the organization.")
+        delete(OF_ORGANIZATION, OrganizationPermissionSet::MANAGE_WORKSPACES)
+            .summary("Deletes tags from every workspace of the organization.")
             .to(remove_everywhere),
         post("/api/v2/tags/{tag}/relationships/workspaces", Action::Manage)
-            .says("Adds an existing tag to workspaces.")
-            .to(spread),
-        get(OF_WORKSPACE, Action::Read).says("Lists the tags of a workspace.").to(of_workspace),
-        post(OF_WORKSPACE, Action::Manage).says("Adds tags to a workspace.").to(add),
-        delete(OF_WORKSPACE, Action::Manage).says("Removes tags from a workspace.").to(remove),
+            .summary("Adds an existing tag to workspaces.")
+            .to(add_to_workspaces),
+        get(OF_WORKSPACE, Action::Read).summary("Lists the tags of a workspace.").to(of_workspace),
+        post(OF_WORKSPACE, Action::Manage).summary("Adds tags to a workspace.").to(add),
+        delete(OF_WORKSPACE, Action::Manage).summary("Removes tags from a workspace.").to(remove),
         get("/api/v2/workspaces/{workspace}/effective-tag-bindings", Action::Read)
-            .says("Lists the tags of a workspace and those of its project.")
+            .summary("Lists the tags of a workspace and those of its project.")
             .to(effective_of_workspace),
-        get(BINDINGS, Action::Read).says(list_them).to(list_bindings),
-        patch(BINDINGS, Action::Manage).says(add_them).to(add_bindings),
-        post(BINDINGS, Action::Manage).says(add_them).to(add_bindings),
-        get(RELATED, Action::Read).says(list_them).to(list_bindings),
-        patch(RELATED, Action::Manage).says("Replaces the tag bindings of a workspace.").to(replace_bindings),
-        post(RELATED, Action::Manage).says(add_them).to(add_bindings),
+        get(BINDINGS, Action::Read).summary(list_them).to(list_bindings),
+        patch(BINDINGS, Action::Manage).summary(add_them).to(add_bindings),
+        post(BINDINGS, Action::Manage).summary(add_them).to(add_bindings),
+        get(RELATED, Action::Read).summary(list_them).to(list_bindings),
+        patch(RELATED, Action::Manage)
+            .summary("Replaces the tag bindings of a workspace.")
+            .to(replace_bindings),
+        post(RELATED, Action::Manage).summary(add_them).to(add_bindings),
     ]
 }
 
@@ -67,7 +70,7 @@ pub(super) fn bindings(related: &RelatedTo) -> Result<BTreeMap<String, String>> 
         }
         if !is_tag_key(key) || !is_tag_value(value) {
             return Err(at(format!(
-                "{key:.40?} is not a tag: it has at most {LONGEST_TAG} characters and no comma"
+                "{key:.40?} is not a tag: it has at most {MAX_TAG_BYTES} characters and no comma"
             )));
         }
         tags.insert(key.to_owned(), value.to_owned());
@@ -99,19 +102,19 @@ pub(super) async fn bindings_of(reader: &Reader, owner: impl ToString) -> Result
     Ok(documents.into())
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TagAttributes>> {
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<TagAttributes>> {
     let tags = on.reader.api.store().tags_of_organization(on.id).await?;
-    let left_out = match ask.query.get("filter[exclude][taggable][id]") {
+    let left_out = match request.query.get("filter[exclude][taggable][id]") {
         Some(owner) => own(&on.reader, TagKind::Name, owner).await?,
         None => BTreeMap::new(),
     };
-    let text = ask.query.get("q").map(str::to_lowercase);
+    let text = request.query.get("q").map(str::to_lowercase);
     let is_found = |key: &str| {
         text.as_ref().is_none_or(|text| key.to_lowercase().contains(text)) && !left_out.contains_key(key)
     };
-    let cut = cut(ask.page, tags.into_iter().filter(|(key, _)| is_found(key)).collect());
+    let cut = paginate(request.page, tags.into_iter().filter(|(key, _)| is_found(key)).collect());
     let documents = cut.items.iter().map(|(key, count)| project::tag(on.id, &on.name, key, *count)).collect();
-    Ok(ask.paged(cut.total, documents))
+    Ok(request.paged(cut.total, documents))
 }
 
 /// Looks up a tag's key by ID.
@@ -120,8 +123,8 @@ fn key_of(tags: &[(String, i64)], organization: OrganizationId, id: TagId) -> Re
     found.map(|(key, _)| key.clone()).ok_or_else(|| ApiError::not_found(id.described()))
 }
 
-async fn remove_everywhere(on: OnOrganization, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    let ids = ask.body.ids();
+async fn remove_everywhere(on: OnOrganization, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    let ids = request.body.ids();
     let tags = on.reader.api.store().tags_of_organization(on.id).await?;
     let keys = tags.into_iter().map(|(key, _)| key);
     let keys = keys.filter(|key| ids.contains(&project::tag_id(on.id, key).to_string())).collect();
@@ -129,10 +132,10 @@ async fn remove_everywhere(on: OnOrganization, ask: Ask<RelatedTo>) -> Result<No
     Ok(NoContent)
 }
 
-async fn spread(on: OnTag, ask: Ask<RelatedTo>) -> Result<NoContent> {
+async fn add_to_workspaces(on: OnTag, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
     let admin = on.reader.api.admin();
     let mut workspaces = Vec::new();
-    for id in ask.body.ids() {
+    for id in request.body.ids() {
         let workspace = on.workspace(identity(&id)?).await?;
         workspaces.push(workspace);
     }
@@ -144,24 +147,24 @@ async fn spread(on: OnTag, ask: Ask<RelatedTo>) -> Result<NoContent> {
     Ok(NoContent)
 }
 
-async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<TagAttributes>> {
+async fn of_workspace(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<TagAttributes>> {
     let own = own(&on.reader, TagKind::Name, &on.workspace.id.to_string()).await?;
     let all = on.reader.api.store().tags_of_organization(on.workspace.organization).await?;
-    let cut = cut(ask.page, all.into_iter().filter(|(key, _)| own.contains_key(key)).collect());
-    let organization = on.reader.user.directory.organization_name(on.workspace.organization);
+    let cut = paginate(request.page, all.into_iter().filter(|(key, _)| own.contains_key(key)).collect());
+    let organization = on.reader.user.authorizer.organization_name(on.workspace.organization);
     let document =
         |(key, count): &(String, i64)| project::tag(on.workspace.organization, organization, key, *count);
-    Ok(ask.paged(cut.total, cut.items.iter().map(document).collect()))
+    Ok(request.paged(cut.total, cut.items.iter().map(document).collect()))
 }
 
-async fn add(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    let named = named(&on, &ask.body).await?;
+async fn add(on: OnWorkspace, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    let named = named(&on, &request.body).await?;
     on.reader.api.admin().change_tag_names(&on.workspace, &named, Relink::Add).await?;
     Ok(NoContent)
 }
 
-async fn remove(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    let named = named(&on, &ask.body).await?;
+async fn remove(on: OnWorkspace, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    let named = named(&on, &request.body).await?;
     on.reader.api.admin().change_tag_names(&on.workspace, &named, Relink::Remove).await?;
     Ok(NoContent)
 }
@@ -184,7 +187,8 @@ async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeSet<String>
     for linked in by_name {
         let name = linked.text("name").or_else(|| linked.text("key")).unwrap_or_default().trim().to_owned();
         if !is_tag_key(&name) {
-            let why = format!("{name:.40?} is not a tag: it has 1 to {LONGEST_TAG} characters and no comma");
+            let why =
+                format!("{name:.40?} is not a tag: it has 1 to {MAX_TAG_BYTES} characters and no comma");
             return Err(ApiError::invalid(vec![Fault::at("/data", why)]));
         }
         tags.insert(name);
@@ -192,12 +196,15 @@ async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeSet<String>
     Ok(tags)
 }
 
-async fn list_bindings(on: OnWorkspace, _: Ask) -> Result<Many<TagBindingAttributes>> {
+async fn list_bindings(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<TagBindingAttributes>> {
     bindings_of(&on.reader, on.workspace.id).await
 }
 
-async fn add_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    let (admin, mut tags) = (on.reader.api.admin(), bindings(&ask.body)?);
+async fn add_bindings(
+    on: OnWorkspace,
+    request: AuthorizedRequest<RelatedTo>,
+) -> Result<Many<TagBindingAttributes>> {
+    let (admin, mut tags) = (on.reader.api.admin(), bindings(&request.body)?);
     if on.reader.user.is_terraform {
         admin.change_tag_names(&on.workspace, &take_names(&mut tags), Relink::Add).await?;
     }
@@ -205,12 +212,18 @@ async fn add_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBi
     bindings_of(&on.reader, on.workspace.id).await
 }
 
-async fn replace_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.admin().change_tags(on.workspace.id, bindings(&ask.body)?, Relink::Replace).await?;
+async fn replace_bindings(
+    on: OnWorkspace,
+    request: AuthorizedRequest<RelatedTo>,
+) -> Result<Many<TagBindingAttributes>> {
+    on.reader.api.admin().change_tags(on.workspace.id, bindings(&request.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.workspace.id).await
 }
 
-async fn effective_of_workspace(on: OnWorkspace, _: Ask) -> Result<Many<EffectiveTagBindingAttributes>> {
+async fn effective_of_workspace(
+    on: OnWorkspace,
+    _: AuthorizedRequest,
+) -> Result<Many<EffectiveTagBindingAttributes>> {
     let owners = [on.workspace.project.to_string(), on.workspace.id.to_string()];
     Ok(effective(&on.reader, on.workspace.organization, &owners).await?.into())
 }

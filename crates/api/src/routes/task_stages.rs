@@ -2,23 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use admin::TaskAnswer;
+use admin::RunTaskCallback;
 use engine::RunAction;
 use lifecycle::access::Action;
 use lifecycle::id::{self, TaskStageId};
 use lifecycle::{State, TaskStage};
-use store::{AskedStage, Object, ObjectFilter, Run, TaskResult, TaskStatus, Workspace};
+use store::{Object, ObjectFilter, Run, TaskResult, TaskStageRecord, TaskStatus, Workspace};
 use wire::{
     Body, Comment, Included, One, PolicyEvaluationAttributes, TaskCallback, TaskResultAttributes,
     TaskStageAttributes,
 };
 
-use super::organizations::refused;
+use super::organizations::invalid_attribute;
 use crate::document::policy_check;
-use crate::document::run_task::{self, Asking};
-use crate::jsonapi::{ApiError, Include, Result, cut};
+use crate::document::run_task::{self, TaskStageView};
+use crate::jsonapi::{ApiError, Include, Result, paginate};
 use crate::operation::{
-    Ask, Asked, OnOwnAnswer, OnRun, OnRunPart, OnTaskResult, OnTaskStage, Operation, Page, get, patch, post,
+    AuthorizedRequest, OnRun, OnRunPart, OnTaskCallback, OnTaskResult, OnTaskStage, Operation, Page,
+    RunTaskToken, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -27,30 +28,30 @@ const INCLUDES: [&str; 4] = ["run", "run.workspace", "task_results", "policy_eva
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/v2/runs/{run}/task-stages", Action::Read)
-            .says("Lists the task stages of a run.")
+            .summary("Lists the task stages of a run.")
             .includes(&INCLUDES)
             .to(list),
         get("/api/v2/task-stages/{task_stage}", Action::Read)
-            .says("Reads a task stage.")
+            .summary("Reads a task stage.")
             .includes(&INCLUDES)
             .to(read::<()>),
         post("/api/v2/task-stages/{task_stage}/actions/override", Action::OverridePolicies)
-            .says("Overrides the failed policies of a stage.")
+            .summary("Overrides the failed policies of a stage.")
             .conflicts()
             .to(override_),
         get("/api/v2/task-stages/{task_stage}/policy-evaluations", Action::Read)
-            .says("Lists the policy evaluations of a stage, one for each engine.")
+            .summary("Lists the policy evaluations of a stage, one for each engine.")
             .to(evaluations),
         get("/api/v2/policy-evaluations/{policy_evaluation}", Action::Read)
-            .says("Reads a policy evaluation.")
+            .summary("Reads a policy evaluation.")
             .to(read_evaluation),
         get("/api/v2/task-results/{task_result}", Action::Read)
-            .says("Reads the result of a run task.")
+            .summary("Reads the result of a run task.")
             .to(read_result),
-        patch("/api/v2/task-results/{task_result}/callback", Asked)
-            .says("Receives the result of a run task from its service.")
+        patch("/api/v2/task-results/{task_result}/callback", RunTaskToken)
+            .summary("Receives the result of a run task from its service.")
             .conflicts()
-            .to(answer),
+            .to(callback),
     ]
 }
 
@@ -75,7 +76,7 @@ impl Reader {
 
     /// Returns the stages that have run tasks.
     async fn recorded_stages(&self, run: &Run) -> Result<BTreeMap<TaskStage, TaskStageId>> {
-        let stages: Vec<Object<AskedStage>> =
+        let stages: Vec<Object<TaskStageRecord>> =
             self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
         Ok(stages.iter().map(|one| (one.data.stage, one.id)).collect())
     }
@@ -86,29 +87,29 @@ impl Reader {
         run: &Run,
         workspace: &Workspace,
         include: &Include,
-    ) -> Result<Vec<Asking>> {
+    ) -> Result<Vec<TaskStageView>> {
         let (ids, policies) = self.task_stage_ids(run, workspace, include).await?;
         let mut stages = Vec::new();
         for stage in ids {
-            stages.push(self.asking(run, workspace, stage, policies).await?);
+            stages.push(self.task_stage_view(run, workspace, stage, policies).await?);
         }
         Ok(stages)
     }
 
-    async fn asking(
+    async fn task_stage_view(
         &self,
         run: &Run,
         workspace: &Workspace,
         (stage, id): (TaskStage, TaskStageId),
         policies: bool,
-    ) -> Result<Asking> {
+    ) -> Result<TaskStageView> {
         let mut results: Vec<Object<TaskResult>> =
             self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
         results.retain(|result| result.data.stage == stage);
         let has_policies = policies && stage == TaskStage::PostPlan;
         let evaluations =
             if has_policies { self.policy_evaluations(run, workspace, id).await? } else { Vec::new() };
-        Ok(Asking { id, stage, results, has_policies, evaluations })
+        Ok(TaskStageView { id, stage, results, has_policies, evaluations })
     }
 
     async fn task_result(&self, run: &Run, result: &Object<TaskResult>) -> Result<wire::TaskResult> {
@@ -118,11 +119,11 @@ impl Reader {
         Ok(run_task::result(run, stage, result, url))
     }
 
-    async fn along_with_stages(
+    async fn included_for_stages(
         &self,
         run: &Run,
         workspace: &Workspace,
-        stages: &[Asking],
+        stages: &[TaskStageView],
         include: &Include,
     ) -> Result<Included> {
         let mut included = Included::default();
@@ -137,72 +138,84 @@ impl Reader {
             }
         }
         if include.reaches("run") {
-            self.run_along(run, workspace, include, "run.", &mut included).await?;
+            self.add_included_run(run, workspace, include, "run.", &mut included).await?;
         }
         Ok(included)
     }
 }
 
-async fn list(on: OnRun, ask: Ask) -> Result<Page<TaskStageAttributes>> {
+async fn list(on: OnRun, request: AuthorizedRequest) -> Result<Page<TaskStageAttributes>> {
     let OnRun { reader, run, workspace, .. } = &on;
-    let cut = cut(ask.page, reader.task_stages(run, workspace, &ask.include).await?);
-    let included = reader.along_with_stages(run, workspace, &cut.items, &ask.include).await?;
+    let cut = paginate(request.page, reader.task_stages(run, workspace, &request.include).await?);
+    let included = reader.included_for_stages(run, workspace, &cut.items, &request.include).await?;
     let documents = cut.items.iter().map(|stage| run_task::stage(run, stage, reader.user.access(workspace)));
-    Ok(ask.paged(cut.total, documents.collect()).including(included))
+    Ok(request.paged(cut.total, documents.collect()).including(included))
 }
 
-async fn found(on: &OnTaskStage, include: &Include) -> Result<Asking> {
+async fn found(on: &OnTaskStage, include: &Include) -> Result<TaskStageView> {
     let (ids, policies) = on.reader.task_stage_ids(&on.run, &on.workspace, include).await?;
     let stage = ids
         .into_iter()
         .find(|(_, id)| *id == on.stage)
         .ok_or_else(|| ApiError::not_found(on.stage.described()))?;
-    on.reader.asking(&on.run, &on.workspace, stage, policies).await
+    on.reader.task_stage_view(&on.run, &on.workspace, stage, policies).await
 }
 
-async fn read<B: Sync>(on: OnTaskStage, ask: Ask<B>) -> Result<One<TaskStageAttributes>> {
-    let stage = found(&on, &ask.include).await?;
+async fn read<B: Sync>(on: OnTaskStage, request: AuthorizedRequest<B>) -> Result<One<TaskStageAttributes>> {
+    let stage = found(&on, &request.include).await?;
     let document = run_task::stage(&on.run, &stage, on.reader.user.access(&on.workspace));
-    let included = on.reader.along_with_stages(&on.run, &on.workspace, &[stage], &ask.include).await?;
+    let included = on.reader.included_for_stages(&on.run, &on.workspace, &[stage], &request.include).await?;
     Ok(One::from(document).including(included))
 }
 
-async fn override_(mut on: OnTaskStage, mut ask: Ask<Comment>) -> Result<One<TaskStageAttributes>> {
-    let (stages, _) = on.reader.task_stage_ids(&on.run, &on.workspace, &ask.include).await?;
+async fn override_(
+    mut on: OnTaskStage,
+    mut request: AuthorizedRequest<Comment>,
+) -> Result<One<TaskStageAttributes>> {
+    let (stages, _) = on.reader.task_stage_ids(&on.run, &on.workspace, &request.include).await?;
     if stages.get(&TaskStage::PostPlan) != Some(&on.stage) {
-        found(&on, &ask.include).await?;
+        found(&on, &request.include).await?;
         return Err(ApiError::conflict("this stage has no policies, and run tasks cannot be overridden"));
     }
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
-    on.run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment.take()).await?;
-    read(on, ask).await
+    on.run = engine.act(user, on.run.id, RunAction::OverridePolicies, request.body.comment.take()).await?;
+    read(on, request).await
 }
 
-async fn evaluations(on: OnTaskStage, ask: Ask) -> Result<Page<PolicyEvaluationAttributes>> {
-    let cut = cut(ask.page, found(&on, &ask.include).await?.evaluations);
-    Ok(ask.paged(cut.total, cut.items))
+async fn evaluations(
+    on: OnTaskStage,
+    request: AuthorizedRequest,
+) -> Result<Page<PolicyEvaluationAttributes>> {
+    let cut = paginate(request.page, found(&on, &request.include).await?.evaluations);
+    Ok(request.paged(cut.total, cut.items))
 }
 
 async fn read_evaluation(
     on: OnRunPart<id::PolicyEvaluation>,
-    ask: Ask,
+    request: AuthorizedRequest,
 ) -> Result<One<PolicyEvaluationAttributes>> {
-    let stages = on.of.reader.task_stages(&on.of.run, &on.of.workspace, &ask.include).await?;
+    let stages = on.of.reader.task_stages(&on.of.run, &on.of.workspace, &request.include).await?;
     let found = stages.into_iter().flat_map(|stage| stage.evaluations).find(|one| one.id == on.id);
     Ok(found.ok_or_else(|| on.not_found())?.into())
 }
 
-async fn read_result(on: OnTaskResult, _: Ask) -> Result<One<TaskResultAttributes>> {
+async fn read_result(on: OnTaskResult, _: AuthorizedRequest) -> Result<One<TaskResultAttributes>> {
     Ok(on.reader.task_result(&on.run, &on.result).await?.into())
 }
 
-async fn answer(on: OnOwnAnswer, ask: Ask<Body<TaskCallback>>) -> Result<One<TaskResultAttributes>> {
-    let TaskCallback { status, message, url } = ask.body.data.attributes;
+async fn callback(
+    on: OnTaskCallback,
+    request: AuthorizedRequest<Body<TaskCallback>>,
+) -> Result<One<TaskResultAttributes>> {
+    let TaskCallback { status, message, url } = request.body.data.attributes;
     let known = [TaskStatus::Running, TaskStatus::Passed, TaskStatus::Failed];
     let Some(status) = known.into_iter().find(|known| known.as_str() == status) else {
-        return Err(refused("status", &format!("{status:.40?} is not one of running, passed, failed")));
+        return Err(invalid_attribute(
+            "status",
+            &format!("{status:.40?} is not one of running, passed, failed"),
+        ));
     };
-    let answer = TaskAnswer { status, message, details: url };
-    let result = on.reader.api.admin().answer_task(&on.result, answer).await?;
+    let answer = RunTaskCallback { status, message, details: url };
+    let result = on.reader.api.admin().record_task_callback(&on.result, answer).await?;
     Ok(on.reader.task_result(&on.run, &result).await?.into())
 }

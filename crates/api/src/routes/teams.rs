@@ -1,7 +1,7 @@
 //! Teams, team members and organization memberships.
 
 use admin::membership_id;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{OrganizationId, TeamId, UserId};
 use store::{Object, Relink, Team};
 use wire::{
@@ -9,31 +9,31 @@ use wire::{
     UserAttributes,
 };
 
-use super::organizations::refused;
+use super::organizations::invalid_attribute;
 use crate::document::{team, user};
-use crate::jsonapi::{ApiError, Include, Parameter, Result, cut, identity};
+use crate::jsonapi::{ApiError, Include, Parameter, Result, identity, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, OnAccount, OnMembership, OnOrganization, OnTeam, OnUser, Operation, Page, Token,
-    delete, get, patch, post,
+    AuthorizedRequest, Created, NoContent, OnAccount, OnMembership, OnOrganization, OnTeam, OnUser,
+    Operation, Page, Token, delete, get, patch, post,
 };
 use crate::reader::Reader;
 
-const OF_TEAMS: [Parameter; 2] = [
+const TEAM_FILTERS: [Parameter; 2] = [
     Parameter::new("q", "Filters by name substring."),
     Parameter::new("filter[names]", "Names, separated by commas."),
 ];
-const OF_MEMBERS: [Parameter; 3] = [
+const MEMBER_FILTERS: [Parameter; 3] = [
     Parameter::new("q", "Filters by name or email address substring."),
     Parameter::new("filter[status]", "The membership status: active or invited."),
     Parameter::new("filter[email]", "Email addresses, separated by commas."),
 ];
-const OF_TEAM: [&str; 2] = ["users", "organization_memberships"];
-const OF_MEMBER: [&str; 2] = ["user", "teams"];
+const TEAM_INCLUDES: [&str; 2] = ["users", "organization_memberships"];
+const MEMBER_INCLUDES: [&str; 2] = ["user", "teams"];
 
 pub(super) fn operations() -> Vec<Operation> {
-    const SEE: OrganizationRights = OrganizationRights::SEE;
-    const TEAMS: OrganizationRights = OrganizationRights::MANAGE_TEAMS;
-    const PEOPLE: OrganizationRights = OrganizationRights::MANAGE_MEMBERSHIP;
+    const SEE: OrganizationPermissionSet = OrganizationPermissionSet::SEE;
+    const TEAMS: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_TEAMS;
+    const PEOPLE: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_MEMBERSHIP;
     const ALL: &str = "/api/v2/organizations/{organization}/teams";
     const ONE: &str = "/api/v2/teams/{team}";
     const USERS: &str = "/api/v2/teams/{team}/relationships/users";
@@ -42,53 +42,60 @@ pub(super) fn operations() -> Vec<Operation> {
     const MEMBERSHIP: &str = "/api/v2/organization-memberships/{organization_membership}";
     vec![
         get(ALL, SEE)
-            .says("Lists the teams visible to the caller.")
-            .includes(&OF_TEAM)
-            .parameters(&OF_TEAMS)
+            .summary("Lists the teams visible to the caller.")
+            .includes(&TEAM_INCLUDES)
+            .parameters(&TEAM_FILTERS)
             .to(list),
-        post(ALL, TEAMS).says("Creates a team.").to(create),
-        get(ONE, SEE).says("Reads a team.").includes(&OF_TEAM).to(read),
-        patch(ONE, TEAMS).says("Updates a team.").refuses().to(change),
-        delete(ONE, TEAMS).says("Deletes a team and its access.").conflicts().refuses().to(remove),
-        post(USERS, TEAMS).says("Adds users to a team, by name.").refuses().to(add_users),
-        delete(USERS, TEAMS).says("Removes users from a team.").conflicts().refuses().to(remove_users),
-        get(MEMBERS, SEE).says("Lists the members of a team.").includes(&OF_MEMBER).to(list_team_members),
-        post(MEMBERS, TEAMS).says("Adds members of the organization to a team.").refuses().to(add_members),
-        delete(MEMBERS, TEAMS).says("Removes members from a team.").conflicts().refuses().to(remove_members),
+        post(ALL, TEAMS).summary("Creates a team.").to(create),
+        get(ONE, SEE).summary("Reads a team.").includes(&TEAM_INCLUDES).to(read),
+        patch(ONE, TEAMS).summary("Updates a team.").refuses().to(change),
+        delete(ONE, TEAMS).summary("Deletes a team and its access.").conflicts().refuses().to(remove),
+        post(USERS, TEAMS).summary("Adds users to a team, by name.").refuses().to(add_users),
+        delete(USERS, TEAMS).summary("Removes users from a team.").conflicts().refuses().to(remove_users),
+        get(MEMBERS, SEE)
+            .summary("Lists the members of a team.")
+            .includes(&MEMBER_INCLUDES)
+            .to(list_team_members),
+        post(MEMBERS, TEAMS).summary("Adds members of the organization to a team.").refuses().to(add_members),
+        delete(MEMBERS, TEAMS)
+            .summary("Removes members from a team.")
+            .conflicts()
+            .refuses()
+            .to(remove_members),
         get(MEMBERSHIPS, SEE)
-            .says("Lists the members of the organization.")
-            .includes(&OF_MEMBER)
-            .parameters(&OF_MEMBERS)
+            .summary("Lists the members of the organization.")
+            .includes(&MEMBER_INCLUDES)
+            .parameters(&MEMBER_FILTERS)
             .to(list_members),
-        post(MEMBERSHIPS, PEOPLE).says("Invites a user to the organization.").to(invite),
+        post(MEMBERSHIPS, PEOPLE).summary("Invites a user to the organization.").to(invite),
         get("/api/v2/organization-memberships", Token)
-            .says("Lists the caller's memberships.")
-            .includes(&OF_MEMBER)
+            .summary("Lists the caller's memberships.")
+            .includes(&MEMBER_INCLUDES)
             .to(own_memberships),
-        get(MEMBERSHIP, SEE).says("Reads a membership.").includes(&OF_MEMBER).to(read_membership),
+        get(MEMBERSHIP, SEE).summary("Reads a membership.").includes(&MEMBER_INCLUDES).to(read_membership),
         delete(MEMBERSHIP, PEOPLE)
-            .says("Removes a user from the organization and its teams.")
+            .summary("Removes a user from the organization and its teams.")
             .conflicts()
             .refuses()
             .to(remove_membership),
-        get("/api/v2/users/{user}", Token).says("Reads a user.").to(read_user),
+        get("/api/v2/users/{user}", Token).summary("Reads a user.").to(read_user),
     ]
 }
 
 impl Reader {
     fn teams(&self, ids: &[TeamId], include: &Include) -> (Vec<wire::Team>, Included) {
         // Use a fresh snapshot, because this request may have changed the teams.
-        let directory = self.api.engine().directory();
+        let authorizer = self.api.engine().authorizer();
         let (mut documents, mut included) = (Vec::new(), Included::default());
-        for known in ids.iter().filter_map(|id| directory.team(*id)) {
-            documents.push(team::resource(&directory, self.user.principal(), &known));
-            for member in directory.members_of(&known) {
-                if include.has("users") && directory.config.users.contains_key(&member) {
+        for known in ids.iter().filter_map(|id| authorizer.team(*id)) {
+            documents.push(team::resource(&authorizer, self.user.principal(), &known));
+            for member in authorizer.members_of(&known) {
+                if include.has("users") && authorizer.config.users.contains_key(&member) {
                     included.add(&user::resource(&member));
                 }
                 if include.has("organization_memberships") {
                     included.add(&team::membership(
-                        &directory,
+                        &authorizer,
                         self.user.principal(),
                         known.organization,
                         &member,
@@ -110,20 +117,20 @@ impl Reader {
         of: &[(OrganizationId, String)],
         include: &Include,
     ) -> (Vec<wire::Membership>, Included) {
-        let directory = self.api.engine().directory();
+        let authorizer = self.api.engine().authorizer();
         let (mut documents, mut included) = (Vec::new(), Included::default());
         for (organization, member) in of {
-            documents.push(team::membership(&directory, self.user.principal(), *organization, member));
+            documents.push(team::membership(&authorizer, self.user.principal(), *organization, member));
             if include.has("user") {
-                let is_known = directory.config.users.contains_key(member);
+                let is_known = authorizer.config.users.contains_key(member);
                 let user = if is_known { user::resource(member) } else { user::invited(member) };
                 included.add(&user);
             }
             if include.has("teams") {
-                let teams = directory.teams_in(*organization).into_iter();
+                let teams = authorizer.teams_in(*organization).into_iter();
                 let theirs = teams.filter(|team| {
-                    directory.sees_team(self.user.principal(), team)
-                        && directory.members_of(team).contains(member)
+                    authorizer.sees_team(self.user.principal(), team)
+                        && authorizer.members_of(team).contains(member)
                 });
                 let ids: Vec<TeamId> = theirs.map(|team| team.id).collect();
                 self.teams(&ids, &Include::default()).0.iter().for_each(|team| included.add(team));
@@ -144,19 +151,19 @@ impl Reader {
     }
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TeamAttributes>> {
-    let directory = on.reader.api.engine().directory();
-    let text = ask.query.get("q").map(str::to_lowercase);
-    let names = ask.query.list("filter[names]");
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<TeamAttributes>> {
+    let authorizer = on.reader.api.engine().authorizer();
+    let text = request.query.get("q").map(str::to_lowercase);
+    let names = request.query.list("filter[names]");
     let is_found = |team: &authz::KnownTeam| {
-        directory.sees_team(on.reader.user.principal(), team)
+        authorizer.sees_team(on.reader.user.principal(), team)
             && text.as_ref().is_none_or(|text| team.name.to_lowercase().contains(text))
             && names.as_ref().is_none_or(|names| names.contains(&team.name.as_str()))
     };
-    let found = directory.teams_in(on.id).into_iter().filter(is_found).map(|team| team.id).collect();
-    let cut = cut(ask.page, found);
-    let (documents, included) = on.reader.teams(&cut.items, &ask.include);
-    Ok(ask.paged(cut.total, documents).including(included))
+    let found = authorizer.teams_in(on.id).into_iter().filter(is_found).map(|team| team.id).collect();
+    let cut = paginate(request.page, found);
+    let (documents, included) = on.reader.teams(&cut.items, &request.include);
+    Ok(request.paged(cut.total, documents).including(included))
 }
 
 /// Applies `settings` to a team, and returns whether its organization access changed.
@@ -178,7 +185,10 @@ fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<b
         Patch::Set(word) if word == "secret" => true,
         Patch::Set(word) if word == "organization" => false,
         Patch::Set(word) => {
-            return Err(refused("visibility", &format!("{word:.40?} is neither secret nor organization")));
+            return Err(invalid_attribute(
+                "visibility",
+                &format!("{word:.40?} is neither secret nor organization"),
+            ));
         }
     };
     let before = data.organization_access.clone();
@@ -187,7 +197,7 @@ fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<b
         Patch::Clear => data.organization_access.clear(),
         Patch::Set(given) => {
             data.organization_access = team::organization_access(&before, given)
-                .map_err(|(key, why)| refused(&format!("organization-access/{key}"), why))?;
+                .map_err(|(key, why)| invalid_attribute(&format!("organization-access/{key}"), why))?;
         }
     }
     let mut now = data.organization_access.clone();
@@ -197,31 +207,34 @@ fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<b
     Ok(now != before)
 }
 
-fn may_give_access(on: &Reader, organization: OrganizationId, gives: bool) -> Result<()> {
+fn check_can_grant_access(on: &Reader, organization: OrganizationId, gives: bool) -> Result<()> {
     if gives {
-        let needs = OrganizationRights::MANAGE_ORGANIZATION_ACCESS;
+        let needs = OrganizationPermissionSet::MANAGE_ORGANIZATION_ACCESS;
         on.api.admin().authorize_in_organization(on.user.principal(), organization, needs)?;
     }
     Ok(())
 }
 
-async fn create(on: OnOrganization, ask: Ask<Body<TeamSettings>>) -> Result<Created<One<TeamAttributes>>> {
+async fn create(
+    on: OnOrganization,
+    request: AuthorizedRequest<Body<TeamSettings>>,
+) -> Result<Created<One<TeamAttributes>>> {
     // HCP Terraform's defaults.
     let data = Team { secret: true, allow_member_token_management: true, ..Team::default() };
     let (mut name, mut data) = (String::new(), data);
-    let gives = apply(ask.body.data.attributes, &mut name, &mut data)?;
-    may_give_access(&on.reader, on.id, gives)?;
-    let made = on.reader.api.admin().create_team(on.reader.user.principal(), on.id, name, data).await?;
-    Ok(Created(on.reader.team(made.id, &ask.include)?))
+    let gives = apply(request.body.data.attributes, &mut name, &mut data)?;
+    check_can_grant_access(&on.reader, on.id, gives)?;
+    let created = on.reader.api.admin().create_team(on.reader.user.principal(), on.id, name, data).await?;
+    Ok(Created(on.reader.team(created.id, &request.include)?))
 }
 
-async fn read(on: OnTeam, ask: Ask) -> Result<One<TeamAttributes>> {
-    on.reader.team(on.team.id, &ask.include)
+async fn read(on: OnTeam, request: AuthorizedRequest) -> Result<One<TeamAttributes>> {
+    on.reader.team(on.team.id, &request.include)
 }
 
-async fn change(on: OnTeam, ask: Ask<Body<TeamSettings>>) -> Result<One<TeamAttributes>> {
+async fn change(on: OnTeam, request: AuthorizedRequest<Body<TeamSettings>>) -> Result<One<TeamAttributes>> {
     let engine = on.reader.api.engine();
-    let mut data = match on.team.of_file {
+    let mut data = match on.team.in_config_file {
         true => Team::default(),
         false => {
             let kept: Object<Team> = engine.store().object(on.team.id).await?;
@@ -229,13 +242,13 @@ async fn change(on: OnTeam, ask: Ask<Body<TeamSettings>>) -> Result<One<TeamAttr
         }
     };
     let mut name = on.team.name.clone();
-    let gives = apply(ask.body.data.attributes, &mut name, &mut data)?;
-    may_give_access(&on.reader, on.team.organization, gives)?;
+    let gives = apply(request.body.data.attributes, &mut name, &mut data)?;
+    check_can_grant_access(&on.reader, on.team.organization, gives)?;
     on.reader.api.admin().change_team(on.reader.user.principal(), &on.team, name, data).await?;
-    on.reader.team(on.team.id, &ask.include)
+    on.reader.team(on.team.id, &request.include)
 }
 
-async fn remove(on: OnTeam, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnTeam, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_team(on.reader.user.principal(), &on.team).await?;
     Ok(NoContent)
 }
@@ -246,8 +259,8 @@ async fn change_members(on: &OnTeam, handles: Vec<String>, how: Relink) -> Resul
 }
 
 /// Returns the user names in the body. On this endpoint `id` holds a user name, but user IDs are also accepted.
-fn named(on: &OnTeam, related: &RelatedTo) -> Vec<String> {
-    let config = &on.reader.user.directory.config;
+fn user_names(on: &OnTeam, related: &RelatedTo) -> Vec<String> {
+    let config = &on.reader.user.authorizer.config;
     let name = |id: String| match id.parse::<UserId>() {
         Ok(id) => {
             config.users.keys().find(|name| user::id(name) == id).cloned().unwrap_or_else(|| id.to_string())
@@ -257,17 +270,17 @@ fn named(on: &OnTeam, related: &RelatedTo) -> Vec<String> {
     related.ids().into_iter().map(name).collect()
 }
 
-async fn add_users(on: OnTeam, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    change_members(&on, named(&on, &ask.body), Relink::Add).await
+async fn add_users(on: OnTeam, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    change_members(&on, user_names(&on, &request.body), Relink::Add).await
 }
 
-async fn remove_users(on: OnTeam, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    change_members(&on, named(&on, &ask.body), Relink::Remove).await
+async fn remove_users(on: OnTeam, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    change_members(&on, user_names(&on, &request.body), Relink::Remove).await
 }
 
 /// Resolves membership IDs to user names or invited email addresses.
 fn members(on: &OnTeam, related: &RelatedTo) -> Result<Vec<String>> {
-    let members = on.reader.user.directory.members(on.team.organization);
+    let members = on.reader.user.authorizer.members(on.team.organization);
     let member = |id: String| {
         let found =
             members.iter().find(|member| membership_id(on.team.organization, member).to_string() == id);
@@ -276,50 +289,51 @@ fn members(on: &OnTeam, related: &RelatedTo) -> Result<Vec<String>> {
     related.ids().into_iter().map(member).collect()
 }
 
-async fn list_team_members(on: OnTeam, ask: Ask) -> Result<Page<MembershipAttributes>> {
-    let members = on.reader.api.engine().directory().members_of(&on.team);
+async fn list_team_members(on: OnTeam, request: AuthorizedRequest) -> Result<Page<MembershipAttributes>> {
+    let members = on.reader.api.engine().authorizer().members_of(&on.team);
     let all = members.into_iter().map(|member| (on.team.organization, member)).collect();
-    let cut = cut(ask.page, all);
-    let (documents, included) = on.reader.memberships(&cut.items, &ask.include);
-    Ok(ask.paged(cut.total, documents).including(included))
+    let cut = paginate(request.page, all);
+    let (documents, included) = on.reader.memberships(&cut.items, &request.include);
+    Ok(request.paged(cut.total, documents).including(included))
 }
 
-async fn add_members(on: OnTeam, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    change_members(&on, members(&on, &ask.body)?, Relink::Add).await
+async fn add_members(on: OnTeam, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    change_members(&on, members(&on, &request.body)?, Relink::Add).await
 }
 
-async fn remove_members(on: OnTeam, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    change_members(&on, members(&on, &ask.body)?, Relink::Remove).await
+async fn remove_members(on: OnTeam, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    change_members(&on, members(&on, &request.body)?, Relink::Remove).await
 }
 
-async fn list_members(on: OnOrganization, ask: Ask) -> Result<Page<MembershipAttributes>> {
-    let directory = on.reader.api.engine().directory();
-    let text = ask.query.get("q").map(str::to_lowercase);
-    let status = ask.query.get("filter[status]").map(str::to_owned);
-    let emails = ask.query.list("filter[email]");
+async fn list_members(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<MembershipAttributes>> {
+    let authorizer = on.reader.api.engine().authorizer();
+    let text = request.query.get("q").map(str::to_lowercase);
+    let status = request.query.get("filter[status]").map(str::to_owned);
+    let emails = request.query.list("filter[email]");
     let is_found = |member: &String| {
-        let handles = directory.handles_of(member);
-        let known = if directory.config.users.contains_key(member) { "active" } else { "invited" };
+        let handles = authorizer.handles_of(member);
+        let known = if authorizer.config.users.contains_key(member) { "active" } else { "invited" };
         text.as_ref().is_none_or(|text| handles.iter().any(|handle| handle.to_lowercase().contains(text)))
             && status.as_ref().is_none_or(|status| status == known)
             && emails
                 .as_ref()
                 .is_none_or(|emails| emails.iter().any(|email| handles.contains(&email.to_lowercase())))
     };
-    let found = directory.members(on.id).into_iter().filter(is_found).map(|member| (on.id, member)).collect();
-    let cut = cut(ask.page, found);
-    let (documents, included) = on.reader.memberships(&cut.items, &ask.include);
-    Ok(ask.paged(cut.total, documents).including(included))
+    let found =
+        authorizer.members(on.id).into_iter().filter(is_found).map(|member| (on.id, member)).collect();
+    let cut = paginate(request.page, found);
+    let (documents, included) = on.reader.memberships(&cut.items, &request.include);
+    Ok(request.paged(cut.total, documents).including(included))
 }
 
 async fn invite(
     on: OnOrganization,
-    ask: Ask<Body<Invitation>>,
+    request: AuthorizedRequest<Body<Invitation>>,
 ) -> Result<Created<One<MembershipAttributes>>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     let teams = data.relationships.get("teams").map(RelatedTo::ids).unwrap_or_default();
     let engine = on.reader.api.engine();
-    let needs = OrganizationRights::MANAGE_TEAMS;
+    let needs = OrganizationPermissionSet::MANAGE_TEAMS;
     let team =
         |id: &String| Ok(on.reader.api.admin().team_for(on.reader.user.principal(), identity(id)?, needs)?);
     let teams = teams.iter().map(team).collect::<Result<Vec<_>>>()?;
@@ -338,35 +352,35 @@ async fn invite(
             return Err(refused.into());
         }
     }
-    let directory = engine.directory();
-    let member = directory.user_known_as(&handle).unwrap_or(&handle);
-    Ok(Created(on.reader.membership(on.id, member, &ask.include)?))
+    let authorizer = engine.authorizer();
+    let member = authorizer.resolve_user(&handle).unwrap_or(&handle);
+    Ok(Created(on.reader.membership(on.id, member, &request.include)?))
 }
 
-async fn own_memberships(on: OnAccount, ask: Ask) -> Result<Page<MembershipAttributes>> {
+async fn own_memberships(on: OnAccount, request: AuthorizedRequest) -> Result<Page<MembershipAttributes>> {
     let name = &on.reader.user.name;
-    let directory = &on.reader.user.directory;
-    let is_member = |id: &OrganizationId| directory.members(*id).contains(name);
-    let own = directory
+    let authorizer = &on.reader.user.authorizer;
+    let is_member = |id: &OrganizationId| authorizer.members(*id).contains(name);
+    let own = authorizer
         .organizations(on.reader.user.principal())
         .into_iter()
         .filter(is_member)
         .map(|id| (id, name.clone()))
         .collect();
-    let cut = cut(ask.page, own);
-    let (documents, included) = on.reader.memberships(&cut.items, &ask.include);
-    Ok(ask.paged(cut.total, documents).including(included))
+    let cut = paginate(request.page, own);
+    let (documents, included) = on.reader.memberships(&cut.items, &request.include);
+    Ok(request.paged(cut.total, documents).including(included))
 }
 
-async fn read_membership(on: OnMembership, ask: Ask) -> Result<One<MembershipAttributes>> {
-    on.reader.membership(on.organization, &on.member, &ask.include)
+async fn read_membership(on: OnMembership, request: AuthorizedRequest) -> Result<One<MembershipAttributes>> {
+    on.reader.membership(on.organization, &on.member, &request.include)
 }
 
-async fn remove_membership(on: OnMembership, _: Ask) -> Result<NoContent> {
+async fn remove_membership(on: OnMembership, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().remove_member(on.reader.user.principal(), on.organization, &on.member).await?;
     Ok(NoContent)
 }
 
-async fn read_user(on: OnUser, _: Ask) -> Result<One<UserAttributes>> {
+async fn read_user(on: OnUser, _: AuthorizedRequest) -> Result<One<UserAttributes>> {
     Ok(user::resource(&on.name).into())
 }

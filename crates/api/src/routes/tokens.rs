@@ -2,14 +2,14 @@
 
 use admin::TokenRequest;
 use authz::Principal;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use wire::{Body, NewToken, One, TokenAttributes};
 
 use crate::document::team;
-use crate::jsonapi::{ApiError, Parameter, Query, Result, cut};
+use crate::jsonapi::{ApiError, Parameter, Query, Result, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, OnOrganization, OnOwnAccount, OnTeamTokens, OnToken, Operation, Own, Page,
-    delete, get, post,
+    AuthorizedRequest, Created, NoContent, OnOrganization, OnOwnAccount, OnTeamTokens, OnToken, Operation,
+    Own, Page, delete, get, post,
 };
 use crate::reader::Reader;
 
@@ -22,143 +22,146 @@ const SEARCH: [Parameter; 2] = [
 const KIND: Parameter = Parameter::new("token", "Unsupported: audit trail token requests return 400.");
 
 pub(super) fn operations() -> Vec<Operation> {
-    const OWN: OrganizationRights = OrganizationRights::OWN;
-    const TEAMS: OrganizationRights = OrganizationRights::MANAGE_TEAMS;
+    const OWN: OrganizationPermissionSet = OrganizationPermissionSet::OWN;
+    const TEAMS: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_TEAMS;
     const OF_USER: &str = "/api/v2/users/{user}/authentication-tokens";
     const ONE: &str = "/api/v2/authentication-tokens/{authentication_token}";
     const OF_TEAM: &str = "/api/v2/teams/{team}/authentication-tokens";
     const OF_TEAM_ALONE: &str = "/api/v2/teams/{team}/authentication-token";
     const OF_ORGANIZATION: &str = "/api/v2/organizations/{organization}/authentication-token";
     vec![
-        get(OF_USER, Own).says("Lists the caller's tokens that were created through the API.").to(of_user),
-        post(OF_USER, Own).says("Creates a token for the caller.").to(create_for_user),
-        get(ONE, Own).says("Reads a token, without its secret.").to(read),
-        delete(ONE, Own).says("Revokes a token.").to(remove),
-        get(OF_TEAM, TEAMS).says("Lists the tokens of a team.").to(of_team),
-        post(OF_TEAM, TEAMS).says("Creates another token for a team.").to(create_for_team),
+        get(OF_USER, Own).summary("Lists the caller's tokens that were created through the API.").to(of_user),
+        post(OF_USER, Own).summary("Creates a token for the caller.").to(create_for_user),
+        get(ONE, Own).summary("Reads a token, without its secret.").to(read),
+        delete(ONE, Own).summary("Revokes a token.").to(remove),
+        get(OF_TEAM, TEAMS).summary("Lists the tokens of a team.").to(of_team),
+        post(OF_TEAM, TEAMS).summary("Creates another token for a team.").to(create_for_team),
         get(OF_TEAM_ALONE, TEAMS)
-            .says("Reads the newest token of a team, without its secret.")
+            .summary("Reads the newest token of a team, without its secret.")
             .to(newest_of_team),
         post(OF_TEAM_ALONE, TEAMS)
-            .says("Creates a token for a team, and revokes its others.")
+            .summary("Creates a token for a team, and revokes its others.")
             .to(replace_for_team),
-        delete(OF_TEAM_ALONE, TEAMS).says("Revokes all tokens of a team.").to(remove_of_team),
+        delete(OF_TEAM_ALONE, TEAMS).summary("Revokes all tokens of a team.").to(remove_of_team),
         get("/api/v2/organizations/{organization}/team-tokens", TEAMS)
-            .says("Lists the tokens of all teams.")
+            .summary("Lists the tokens of all teams.")
             .parameters(&SEARCH)
             .to(of_all_teams),
         get(OF_ORGANIZATION, OWN)
-            .says("Reads the organization's token, without its secret.")
+            .summary("Reads the organization's token, without its secret.")
             .parameters(&[KIND])
             .to(of_organization),
         post(OF_ORGANIZATION, OWN)
-            .says("Creates the organization's token, and revokes the previous one.")
+            .summary("Creates the organization's token, and revokes the previous one.")
             .parameters(&[KIND])
             .to(create_for_organization),
         delete(OF_ORGANIZATION, OWN)
-            .says("Revokes the organization's token.")
+            .summary("Revokes the organization's token.")
             .parameters(&[KIND])
             .to(remove_of_organization),
     ]
 }
 
-pub(super) async fn make(
+pub(super) async fn issue(
     reader: &Reader,
-    whose: Principal<'_>,
+    owner: Principal<'_>,
     body: Option<Body<NewToken>>,
     alone: bool,
 ) -> Result<Created<One<TokenAttributes>>> {
     let new = body.map(|body| body.data.attributes).unwrap_or_default();
-    let request =
-        TokenRequest { description: new.description.unwrap_or_default(), expires_at: new.expired_at, alone };
-    let (token, secret) = reader.api.admin().create_token(reader.user.principal(), whose, request).await?;
+    let request = TokenRequest {
+        description: new.description.unwrap_or_default(),
+        expires_at: new.expired_at,
+        replace_existing: alone,
+    };
+    let (token, secret) = reader.api.admin().create_token(reader.user.principal(), owner, request).await?;
     Ok(Created(team::token(&token, Some(secret)).into()))
 }
 
-pub(super) fn all(reader: &Reader, whose: Principal<'_>) -> Vec<wire::Token> {
-    let tokens = reader.api.engine().directory().tokens_of(whose);
+pub(super) fn all(reader: &Reader, owner: Principal<'_>) -> Vec<wire::Token> {
+    let tokens = reader.api.engine().authorizer().tokens_of(owner);
     tokens.iter().map(|token| team::token(token, None)).collect()
 }
 
-fn newest(reader: &Reader, whose: Principal<'_>) -> Result<One<TokenAttributes>> {
-    let newest = all(reader, whose).pop();
+fn newest(reader: &Reader, owner: Principal<'_>) -> Result<One<TokenAttributes>> {
+    let newest = all(reader, owner).pop();
     Ok(newest.ok_or_else(|| ApiError::not_found("authentication token"))?.into())
 }
 
-async fn take_back(reader: &Reader, whose: Principal<'_>) -> Result<NoContent> {
+async fn revoke_all(reader: &Reader, owner: Principal<'_>) -> Result<NoContent> {
     let engine = reader.api.engine();
-    let tokens = engine.directory().tokens_of(whose);
+    let tokens = engine.authorizer().tokens_of(owner);
     if tokens.is_empty() {
         return Err(ApiError::not_found("authentication token"));
     }
     for token in tokens {
-        reader.api.admin().discard::<store::Token>(token.id).await?;
+        reader.api.admin().delete_object::<store::Token>(token.id).await?;
     }
     Ok(NoContent)
 }
 
-async fn of_user(on: OnOwnAccount, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, all(&on.reader, on.reader.user.principal()));
-    Ok(ask.paged(cut.total, cut.items))
+async fn of_user(on: OnOwnAccount, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
+    let cut = paginate(request.page, all(&on.reader, on.reader.user.principal()));
+    Ok(request.paged(cut.total, cut.items))
 }
 
 async fn create_for_user(
     on: OnOwnAccount,
-    ask: Ask<Option<Body<NewToken>>>,
+    request: AuthorizedRequest<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, on.reader.user.principal(), ask.body, false).await
+    issue(&on.reader, on.reader.user.principal(), request.body, false).await
 }
 
-async fn read(on: OnToken, _: Ask) -> Result<One<TokenAttributes>> {
+async fn read(on: OnToken, _: AuthorizedRequest) -> Result<One<TokenAttributes>> {
     Ok(team::token(&on.token, None).into())
 }
 
-async fn remove(on: OnToken, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<store::Token>(on.token.id).await?;
+async fn remove(on: OnToken, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<store::Token>(on.token.id).await?;
     Ok(NoContent)
 }
 
-async fn of_team(on: OnTeamTokens, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let cut = cut(ask.page, all(&on.reader, Principal::Team(on.team.id)));
-    Ok(ask.paged(cut.total, cut.items))
+async fn of_team(on: OnTeamTokens, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
+    let cut = paginate(request.page, all(&on.reader, Principal::Team(on.team.id)));
+    Ok(request.paged(cut.total, cut.items))
 }
 
 async fn create_for_team(
     on: OnTeamTokens,
-    ask: Ask<Option<Body<NewToken>>>,
+    request: AuthorizedRequest<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Principal::Team(on.team.id), ask.body, false).await
+    issue(&on.reader, Principal::Team(on.team.id), request.body, false).await
 }
 
-async fn newest_of_team(on: OnTeamTokens, _: Ask) -> Result<One<TokenAttributes>> {
+async fn newest_of_team(on: OnTeamTokens, _: AuthorizedRequest) -> Result<One<TokenAttributes>> {
     newest(&on.reader, Principal::Team(on.team.id))
 }
 
 async fn replace_for_team(
     on: OnTeamTokens,
-    ask: Ask<Option<Body<NewToken>>>,
+    request: AuthorizedRequest<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Principal::Team(on.team.id), ask.body, true).await
+    issue(&on.reader, Principal::Team(on.team.id), request.body, true).await
 }
 
-async fn remove_of_team(on: OnTeamTokens, _: Ask) -> Result<NoContent> {
-    take_back(&on.reader, Principal::Team(on.team.id)).await
+async fn remove_of_team(on: OnTeamTokens, _: AuthorizedRequest) -> Result<NoContent> {
+    revoke_all(&on.reader, Principal::Team(on.team.id)).await
 }
 
-async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttributes>> {
-    let text = ask.query.get("q").map(str::to_lowercase);
-    let teams = on.reader.user.directory.teams_in(on.id).into_iter();
+async fn of_all_teams(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
+    let text = request.query.get("q").map(str::to_lowercase);
+    let teams = on.reader.user.authorizer.teams_in(on.id).into_iter();
     let teams = teams.filter(|team| text.as_ref().is_none_or(|text| team.name.to_lowercase().contains(text)));
     let mut tokens: Vec<_> = teams.flat_map(|team| all(&on.reader, Principal::Team(team.id))).collect();
     // Tokens without an expiry sort last.
     let end = |token: &wire::Token| token.attributes.expired_at.unwrap_or(jiff::Timestamp::MAX);
-    match ask.query.get(SORT) {
+    match request.query.get(SORT) {
         Some("expired-at") => tokens.sort_by_key(end),
         Some("-expired-at") => tokens.sort_by_key(|token| std::cmp::Reverse(end(token))),
         _ => {}
     }
-    let cut = cut(ask.page, tokens);
-    Ok(ask.paged(cut.total, cut.items))
+    let cut = paginate(request.page, tokens);
+    Ok(request.paged(cut.total, cut.items))
 }
 
 /// Returns the organization as the token's owner. Rejects requests for an audit trail token, which must not read,
@@ -173,17 +176,17 @@ fn organization(on: &OnOrganization, query: &Query) -> Result<Principal<'static>
     }
 }
 
-async fn of_organization(on: OnOrganization, ask: Ask) -> Result<One<TokenAttributes>> {
-    newest(&on.reader, organization(&on, &ask.query)?)
+async fn of_organization(on: OnOrganization, request: AuthorizedRequest) -> Result<One<TokenAttributes>> {
+    newest(&on.reader, organization(&on, &request.query)?)
 }
 
 async fn create_for_organization(
     on: OnOrganization,
-    ask: Ask<Option<Body<NewToken>>>,
+    request: AuthorizedRequest<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, organization(&on, &ask.query)?, ask.body, true).await
+    issue(&on.reader, organization(&on, &request.query)?, request.body, true).await
 }
 
-async fn remove_of_organization(on: OnOrganization, ask: Ask) -> Result<NoContent> {
-    take_back(&on.reader, organization(&on, &ask.query)?).await
+async fn remove_of_organization(on: OnOrganization, request: AuthorizedRequest) -> Result<NoContent> {
+    revoke_all(&on.reader, organization(&on, &request.query)?).await
 }

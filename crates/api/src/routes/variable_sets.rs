@@ -1,7 +1,7 @@
 //! Variable sets.
 
-use admin::ShownVariable;
-use lifecycle::OrganizationRights;
+use admin::VariableView;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::id::{ProjectId, VariableId, VariableSetId, WorkspaceId};
 use lifecycle::names::check_title;
@@ -11,13 +11,13 @@ use wire::{
     VariableSetSettings, VariableSettings,
 };
 
-use super::organizations::refused;
+use super::organizations::invalid_attribute;
 use super::variables::change_of;
 use crate::document::variable;
-use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, cut, identity};
+use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, identity, paginate};
 use crate::operation::{
-    Ask, Created, NoContent, OnNewVariableSet, OnOrganization, OnProject, OnSetVariable, OnVariableSet,
-    OnWorkspace, Operation, Page, delete, get, patch, post,
+    AuthorizedRequest, Created, NoContent, OnNewVariableSet, OnOrganization, OnProject, OnSetVariable,
+    OnVariableSet, OnWorkspace, Operation, Page, delete, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -29,8 +29,8 @@ const FILTERS: [Parameter; 2] = [
 const INCLUDES: [&str; 3] = ["vars", "workspaces", "projects"];
 
 pub(super) fn operations() -> Vec<Operation> {
-    const READ: OrganizationRights = OrganizationRights::READ_VARIABLE_SETS;
-    const MANAGE: OrganizationRights = OrganizationRights::MANAGE_VARIABLE_SETS;
+    const READ: OrganizationPermissionSet = OrganizationPermissionSet::READ_VARIABLE_SETS;
+    const MANAGE: OrganizationPermissionSet = OrganizationPermissionSet::MANAGE_VARIABLE_SETS;
     const ALL: &str = "/api/v2/organizations/{organization}/varsets";
     const ONE: &str = "/api/v2/varsets/{variable_set}";
     const VARIABLES: &str = "/api/v2/varsets/{variable_set}/relationships/vars";
@@ -39,35 +39,38 @@ pub(super) fn operations() -> Vec<Operation> {
     const PROJECTS: &str = "/api/v2/varsets/{variable_set}/relationships/projects";
     vec![
         get(ALL, READ)
-            .says("Lists the variable sets of the organization.")
+            .summary("Lists the variable sets of the organization.")
             .includes(&INCLUDES)
             .parameters(&FILTERS)
             .to(list),
-        post(ALL, MANAGE).says("Creates a variable set, in the organization or in a project.").to(create),
+        post(ALL, MANAGE).summary("Creates a variable set, in the organization or in a project.").to(create),
         get("/api/v2/workspaces/{workspace}/varsets", Action::ReadVariables)
-            .says("Lists the variable sets that apply to a workspace.")
+            .summary("Lists the variable sets that apply to a workspace.")
             .includes(&INCLUDES)
             .to(of_workspace),
         get("/api/v2/workspaces/{workspace}/applicable-varsets", Action::ReadVariables)
-            .says("Lists the variable sets that apply to a workspace.")
+            .summary("Lists the variable sets that apply to a workspace.")
             .includes(&INCLUDES)
             .to(of_workspace),
-        get("/api/v2/projects/{project}/varsets", lifecycle::access::ProjectRights::READ_VARIABLE_SETS)
-            .says("Lists the variable sets attached to a project.")
-            .includes(&INCLUDES)
-            .to(of_project),
-        get(ONE, READ).says("Reads a variable set.").includes(&INCLUDES).to(read),
-        patch(ONE, MANAGE).says("Updates a variable set.").to(change),
-        delete(ONE, MANAGE).says("Deletes a variable set.").refuses().to(remove),
-        get(VARIABLES, READ).says("Lists the variables of a set.").to(list_variables),
-        post(VARIABLES, MANAGE).says("Creates a variable in a set.").to(create_variable),
-        get(VARIABLE, READ).says("Reads a variable of a set.").to(read_variable),
-        patch(VARIABLE, MANAGE).says("Updates a variable of a set.").conflicts().to(change_variable),
-        delete(VARIABLE, MANAGE).says("Deletes a variable of a set.").refuses().to(remove_variable),
-        post(WORKSPACES, MANAGE).says("Attaches a variable set to workspaces.").to(give),
-        delete(WORKSPACES, MANAGE).says("Detaches a variable set from workspaces.").to(take),
-        post(PROJECTS, MANAGE).says("Attaches a variable set to projects.").to(give),
-        delete(PROJECTS, MANAGE).says("Detaches a variable set from projects.").to(take),
+        get(
+            "/api/v2/projects/{project}/varsets",
+            lifecycle::access::ProjectPermissionSet::READ_VARIABLE_SETS,
+        )
+        .summary("Lists the variable sets attached to a project.")
+        .includes(&INCLUDES)
+        .to(of_project),
+        get(ONE, READ).summary("Reads a variable set.").includes(&INCLUDES).to(read),
+        patch(ONE, MANAGE).summary("Updates a variable set.").to(change),
+        delete(ONE, MANAGE).summary("Deletes a variable set.").refuses().to(remove),
+        get(VARIABLES, READ).summary("Lists the variables of a set.").to(list_variables),
+        post(VARIABLES, MANAGE).summary("Creates a variable in a set.").to(create_variable),
+        get(VARIABLE, READ).summary("Reads a variable of a set.").to(read_variable),
+        patch(VARIABLE, MANAGE).summary("Updates a variable of a set.").conflicts().to(change_variable),
+        delete(VARIABLE, MANAGE).summary("Deletes a variable of a set.").refuses().to(remove_variable),
+        post(WORKSPACES, MANAGE).summary("Attaches a variable set to workspaces.").to(attach),
+        delete(WORKSPACES, MANAGE).summary("Detaches a variable set from workspaces.").to(detach),
+        post(PROJECTS, MANAGE).summary("Attaches a variable set to projects.").to(attach),
+        delete(PROJECTS, MANAGE).summary("Detaches a variable set from projects.").to(detach),
     ]
 }
 
@@ -78,17 +81,17 @@ impl Reader {
         sets: &[Object<VariableSet>],
         include: &Include,
     ) -> Result<(Vec<wire::VariableSet>, Included)> {
-        let (store, directory) = (self.api.store(), self.api.engine().directory());
+        let (store, authorizer) = (self.api.store(), self.api.engine().authorizer());
         let given_to = store.linked(Link::VariableSet, sets.iter().map(|set| set.id)).await?;
         let (mut documents, mut included) = (Vec::with_capacity(sets.len()), Included::default());
         for set in sets {
             let variables = store.all_matching::<Variable>(&ObjectFilter::within(set.id)).await?;
             let ids: Vec<VariableId> = variables.iter().map(|one| one.id).collect();
             let to = given_to.get(&set.id.to_string()).map(Vec::as_slice).unwrap_or_default();
-            let organization = directory.organization_name(set.organization);
+            let organization = authorizer.organization_name(set.organization);
             documents.push(variable::set(set, organization, &ids, to, self.definition(set.id)));
             if include.has("vars") {
-                let shown = variables.iter().map(ShownVariable::from);
+                let shown = variables.iter().map(VariableView::from);
                 shown.for_each(|one| included.add(&variable::of_set(set.id, &one)));
             }
             if include.has("workspaces") {
@@ -118,20 +121,20 @@ impl Reader {
 
 async fn page(
     reader: &Reader,
-    ask: &Ask,
+    request: &AuthorizedRequest,
     found: store::Page<Object<VariableSet>>,
 ) -> Result<Page<VariableSetAttributes>> {
-    let (documents, included) = reader.variable_sets(&found.items, &ask.include).await?;
-    Ok(ask.paged(found.total, documents).including(included))
+    let (documents, included) = reader.variable_sets(&found.items, &request.include).await?;
+    Ok(request.paged(found.total, documents).including(included))
 }
 
-async fn list(on: OnOrganization, ask: Ask) -> Result<Page<VariableSetAttributes>> {
+async fn list(on: OnOrganization, request: AuthorizedRequest) -> Result<Page<VariableSetAttributes>> {
     let filter = ObjectFilter {
         organization: Some(on.id),
-        search: ask.query.get("q").map(str::to_owned),
+        search: request.query.get("q").map(str::to_owned),
         ..ObjectFilter::default()
     };
-    let global = match ask.query.get("filter[global]") {
+    let global = match request.query.get("filter[global]") {
         None => None,
         Some("true") => Some(true),
         Some("false") => Some(false),
@@ -139,19 +142,19 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<VariableSetAttributes
     };
     let mut all = on.reader.api.store().all_matching::<VariableSet>(&filter).await?;
     all.retain(|set| global.is_none_or(|global| set.data.global == global));
-    page(&on.reader, &ask, cut(ask.page, all)).await
+    page(&on.reader, &request, paginate(request.page, all)).await
 }
 
-async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<VariableSetAttributes>> {
+async fn of_workspace(on: OnWorkspace, request: AuthorizedRequest) -> Result<Page<VariableSetAttributes>> {
     let applied = on.reader.api.store().variable_sets_of(&on.workspace).await?;
-    page(&on.reader, &ask, cut(ask.page, applied.into_iter().map(|one| one.set).collect())).await
+    page(&on.reader, &request, paginate(request.page, applied.into_iter().map(|one| one.set).collect())).await
 }
 
-async fn of_project(on: OnProject, ask: Ask) -> Result<Page<VariableSetAttributes>> {
+async fn of_project(on: OnProject, request: AuthorizedRequest) -> Result<Page<VariableSetAttributes>> {
     let linked_to = Some((Link::VariableSet, vec![on.project.id.to_string()]));
     let filter = ObjectFilter { linked_to, ..ObjectFilter::default() };
-    let found = on.reader.api.store().objects::<VariableSet>(&filter, ask.page).await?;
-    page(&on.reader, &ask, found).await
+    let found = on.reader.api.store().objects::<VariableSet>(&filter, request.page).await?;
+    page(&on.reader, &request, found).await
 }
 
 /// Applies `settings` to a variable set owned by `parent`.
@@ -164,11 +167,14 @@ fn apply(
     let VariableSetSettings { name: new_name, description, global, priority } = settings;
     *name = new_name.apply(name.take());
     check_title("variable set", name.as_deref().unwrap_or_default())
-        .map_err(|rule| refused("name", &format!("Name can't be blank: {rule}")))?;
+        .map_err(|rule| invalid_attribute("name", &format!("Name can't be blank: {rule}")))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     if data.global && parent.parse::<ProjectId>().is_ok() {
-        return Err(refused("global", "a project's variable set cannot be attached to another project"));
+        return Err(invalid_attribute(
+            "global",
+            "a project's variable set cannot be attached to another project",
+        ));
     }
     data.priority = priority.apply(Some(data.priority)).unwrap_or_default();
     Ok(())
@@ -210,9 +216,9 @@ fn new_variables(related: &Related) -> Result<Vec<admin::VariableChange>> {
 
 async fn create(
     on: OnNewVariableSet,
-    ask: Ask<Body<VariableSetSettings>>,
+    request: AuthorizedRequest<Body<VariableSetSettings>>,
 ) -> Result<Created<One<VariableSetAttributes>>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     // The parent is either a project ID or the organization's name.
     let project = data.relationships.id("parent").filter(|id| id.starts_with("prj-"));
     let parent = on.parent(project.map(identity).transpose()?).await?;
@@ -220,31 +226,35 @@ async fn create(
     apply(data.attributes, &parent, &mut name, &mut set)?;
     let variables = new_variables(&data.relationships)?;
     let engine = on.reader.api.engine();
-    let made =
-        on.reader.api.admin().keep(Object::new(on.organization, parent, name, set, engine.now())).await?;
+    let created = on
+        .reader
+        .api
+        .admin()
+        .create_object(Object::new(on.organization, parent, name, set, engine.now()))
+        .await?;
     let filled = async {
         for variable in variables {
-            on.reader.api.admin().create_variable(on.organization, made.id, variable).await?;
+            on.reader.api.admin().create_variable(on.organization, created.id, variable).await?;
         }
-        relate(&on.reader, &made, &data.relationships).await
+        relate(&on.reader, &created, &data.relationships).await
     };
     if let Err(refused) = filled.await {
         // Roll back the creation.
-        on.reader.api.admin().discard::<VariableSet>(made.id).await?;
+        on.reader.api.admin().delete_object::<VariableSet>(created.id).await?;
         return Err(refused);
     }
-    Ok(Created(on.reader.variable_set(&made, &ask.include).await?))
+    Ok(Created(on.reader.variable_set(&created, &request.include).await?))
 }
 
-async fn read(on: OnVariableSet, ask: Ask) -> Result<One<VariableSetAttributes>> {
-    on.reader.variable_set(&on.set, &ask.include).await
+async fn read(on: OnVariableSet, request: AuthorizedRequest) -> Result<One<VariableSetAttributes>> {
+    on.reader.variable_set(&on.set, &request.include).await
 }
 
 async fn change(
     on: OnVariableSet,
-    ask: Ask<Body<VariableSetSettings>>,
+    request: AuthorizedRequest<Body<VariableSetSettings>>,
 ) -> Result<One<VariableSetAttributes>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     let (mut name, mut set) = (on.set.name.clone(), on.set.data.clone());
     apply(data.attributes, &on.set.parent, &mut name, &mut set)?;
     relate(&on.reader, &on.set, &data.relationships).await?;
@@ -252,57 +262,57 @@ async fn change(
         (object.name, object.data) = (name, set);
         Ok(())
     };
-    let changed = on.reader.api.admin().alter(on.set.id, change).await?;
-    on.reader.variable_set(&changed, &ask.include).await
+    let changed = on.reader.api.admin().update_object(on.set.id, change).await?;
+    on.reader.variable_set(&changed, &request.include).await
 }
 
-async fn remove(on: OnVariableSet, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<VariableSet>(on.set.id).await?;
+async fn remove(on: OnVariableSet, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<VariableSet>(on.set.id).await?;
     Ok(NoContent)
 }
 
-fn shown(set: VariableSetId, made: &Object<Variable>) -> wire::Variable {
-    variable::of_set(set, &ShownVariable::from(made))
+fn shown(set: VariableSetId, created: &Object<Variable>) -> wire::Variable {
+    variable::of_set(set, &VariableView::from(created))
 }
 
-async fn list_variables(on: OnVariableSet, _: Ask) -> Result<Many<VariableAttributes>> {
+async fn list_variables(on: OnVariableSet, _: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
     let all = on.reader.api.store().all_matching::<Variable>(&ObjectFilter::within(on.set.id)).await?;
     Ok(all.iter().map(|one| shown(on.set.id, one)).collect::<Vec<_>>().into())
 }
 
 async fn create_variable(
     on: OnVariableSet,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
-    let change = change_of(ask.body.data.attributes)?;
-    let made = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
-    Ok(Created(shown(on.set.id, &made).into()))
+    let change = change_of(request.body.data.attributes)?;
+    let created = on.reader.api.admin().create_variable(on.set.organization, on.set.id, change).await?;
+    Ok(Created(shown(on.set.id, &created).into()))
 }
 
-async fn read_variable(on: OnSetVariable, _: Ask) -> Result<One<VariableAttributes>> {
+async fn read_variable(on: OnSetVariable, _: AuthorizedRequest) -> Result<One<VariableAttributes>> {
     Ok(shown(on.set.id, &on.variable).into())
 }
 
 async fn change_variable(
     on: OnSetVariable,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<One<VariableAttributes>> {
-    let change = change_of(ask.body.data.attributes)?;
+    let change = change_of(request.body.data.attributes)?;
     let changed = on.reader.api.admin().change_variable(&on.variable, change).await?;
     Ok(shown(on.set.id, &changed).into())
 }
 
-async fn remove_variable(on: OnSetVariable, _: Ask) -> Result<NoContent> {
-    on.reader.api.admin().discard::<Variable>(on.variable.id).await?;
+async fn remove_variable(on: OnSetVariable, _: AuthorizedRequest) -> Result<NoContent> {
+    on.reader.api.admin().delete_object::<Variable>(on.variable.id).await?;
     Ok(NoContent)
 }
 
-async fn give(on: OnVariableSet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().apply_variable_set(&on.set, ask.body.ids(), Relink::Add).await?;
+async fn attach(on: OnVariableSet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    on.reader.api.admin().apply_variable_set(&on.set, request.body.ids(), Relink::Add).await?;
     Ok(NoContent)
 }
 
-async fn take(on: OnVariableSet, ask: Ask<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().relink(Link::VariableSet, on.set.id, ask.body.ids(), Relink::Remove).await?;
+async fn detach(on: OnVariableSet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
+    on.reader.api.admin().relink(Link::VariableSet, on.set.id, request.body.ids(), Relink::Remove).await?;
     Ok(NoContent)
 }

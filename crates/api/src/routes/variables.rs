@@ -1,22 +1,22 @@
 //! Workspace variables. Those defined in the config file are read-only.
 
-use admin::{ShownVariable, VariableChange};
+use admin::{VariableChange, VariableView};
 use lifecycle::id::WorkspaceId;
 use store::{Object, VariableCategory, Workspace};
 use wire::{Body, Many, One, Patch, VariableAttributes, VariableSettings};
 
-use super::organizations::refused;
+use super::organizations::invalid_attribute;
 use crate::document::variable;
 use crate::jsonapi::{ApiError, Parameter, Result, identity};
 use crate::operation::{
-    Action, Ask, Created, NoContent, OnNamedWorkspace, OnVariable, OnVariableAlone, OnWorkspace, Operation,
-    delete, get, patch, post,
+    Action, AuthorizedRequest, Created, NoContent, OnNamedWorkspace, OnVariable, OnVariableById, OnWorkspace,
+    Operation, delete, get, patch, post,
 };
 use crate::reader::Reader;
 
 const WORKSPACE: [Parameter; 2] = [
-    Parameter::needed("filter[organization][name]", "The name of the organization."),
-    Parameter::needed("filter[workspace][name]", "The name of the workspace."),
+    Parameter::required("filter[organization][name]", "The name of the organization."),
+    Parameter::required("filter[workspace][name]", "The name of the workspace."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -24,36 +24,36 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/workspaces/{workspace}/vars/{variable}";
     const ALONE: &str = "/api/v2/vars/{workspace_variable}";
     vec![
-        get(ALL, Action::ReadVariables).says("Lists the variables of a workspace.").to(list),
-        post(ALL, Action::WriteVariables).says("Creates a variable in a workspace.").refuses().to(create),
-        get(ONE, Action::ReadVariables).says("Reads a variable.").to(read),
-        patch(ONE, Action::WriteVariables).says("Updates a variable.").conflicts().refuses().to(change),
-        delete(ONE, Action::WriteVariables).says("Deletes a variable.").refuses().to(remove),
+        get(ALL, Action::ReadVariables).summary("Lists the variables of a workspace.").to(list),
+        post(ALL, Action::WriteVariables).summary("Creates a variable in a workspace.").refuses().to(create),
+        get(ONE, Action::ReadVariables).summary("Reads a variable.").to(read),
+        patch(ONE, Action::WriteVariables).summary("Updates a variable.").conflicts().refuses().to(change),
+        delete(ONE, Action::WriteVariables).summary("Deletes a variable.").refuses().to(remove),
         get("/api/v2/workspaces/{workspace}/all-vars", Action::ReadVariables)
-            .says("Lists the effective variables of a workspace, including those of its variable sets.")
+            .summary("Lists the effective variables of a workspace, including those of its variable sets.")
             .to(list_all),
         get("/api/v2/vars", Action::ReadVariables)
-            .says("Lists the variables of a workspace, for older clients.")
+            .summary("Lists the variables of a workspace, for older clients.")
             .parameters(&WORKSPACE)
             .to(list_named),
         post("/api/v2/vars", Action::WriteVariables)
-            .says("Creates a variable in the workspace given in the body, for older clients.")
+            .summary("Creates a variable in the workspace given in the body, for older clients.")
             .refuses()
             .to(create_named),
         patch(ALONE, Action::WriteVariables)
-            .says("Updates a variable, for older clients.")
+            .summary("Updates a variable, for older clients.")
             .conflicts()
             .refuses()
-            .to(|OnVariableAlone(on), ask| change(on, ask)),
+            .to(|OnVariableById(on), request| change(on, request)),
         delete(ALONE, Action::WriteVariables)
-            .says("Deletes a variable, for older clients.")
+            .summary("Deletes a variable, for older clients.")
             .refuses()
-            .to(|OnVariableAlone(on), ask| remove(on, ask)),
+            .to(|OnVariableById(on), request| remove(on, request)),
     ]
 }
 
 /// The maximum description length in characters, as in HCP Terraform.
-const MOST: usize = 512;
+const MAX_DESCRIPTION_CHARS: usize = 512;
 
 /// Validates the request attributes and converts them to a [`VariableChange`].
 pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
@@ -71,12 +71,15 @@ pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
         Some("env") => Some(VariableCategory::Env),
         Some(other) => {
             let why = format!("{other:.40?} is not a category; use terraform or env");
-            return Err(refused("category", &why));
+            return Err(invalid_attribute("category", &why));
         }
     };
     let description = given(description);
-    if description.as_ref().is_some_and(|text| text.chars().count() > MOST) {
-        return Err(refused("description", &format!("has more than {MOST} characters")));
+    if description.as_ref().is_some_and(|text| text.chars().count() > MAX_DESCRIPTION_CHARS) {
+        return Err(invalid_attribute(
+            "description",
+            &format!("has more than {MAX_DESCRIPTION_CHARS} characters"),
+        ));
     }
     Ok(VariableChange {
         key: given(key),
@@ -94,28 +97,28 @@ async fn documents(reader: &Reader, workspace: &Workspace) -> Result<Many<Variab
     Ok(all.iter().map(|one| variable::of_workspace(workspace, one)).collect::<Vec<_>>().into())
 }
 
-async fn make(
+async fn create_in_workspace(
     reader: &Reader,
     workspace: &Workspace,
     settings: VariableSettings,
 ) -> Result<Created<One<VariableAttributes>>> {
     let admin = reader.api.admin();
-    admin.not_in_file(workspace)?;
-    let made = admin.create_variable(workspace.organization, workspace.id, change_of(settings)?).await?;
-    Ok(Created(variable::of_workspace(workspace, &ShownVariable::from(&made)).into()))
+    admin.check_api_managed(workspace)?;
+    let created = admin.create_variable(workspace.organization, workspace.id, change_of(settings)?).await?;
+    Ok(Created(variable::of_workspace(workspace, &VariableView::from(&created)).into()))
 }
 
-async fn list(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
+async fn list(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
     documents(&on.reader, &on.workspace).await
 }
 
-async fn list_all(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
+async fn list_all(on: OnWorkspace, _: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
     let admin = on.reader.api.admin();
     let own = admin.variables_of(&on.workspace).await?;
     let inherited = admin.inherited_variables(&on.workspace).await?;
     // Omit variables that a priority set overrides. Terraform 1.14 uses the first duplicate, and later versions the
     // last.
-    let counts = |own: &&ShownVariable| {
+    let counts = |own: &&VariableView| {
         !inherited.iter().any(|(_, one)| (one.category, &one.key) == (own.category, &own.key))
     };
     let own = own.iter().filter(counts).map(|one| variable::of_workspace(&on.workspace, one));
@@ -125,47 +128,50 @@ async fn list_all(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
 
 async fn create(
     on: OnWorkspace,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
-    make(&on.reader, &on.workspace, ask.body.data.attributes).await
+    create_in_workspace(&on.reader, &on.workspace, request.body.data.attributes).await
 }
 
-async fn read(on: OnVariable, _: Ask) -> Result<One<VariableAttributes>> {
+async fn read(on: OnVariable, _: AuthorizedRequest) -> Result<One<VariableAttributes>> {
     Ok(variable::of_workspace(&on.workspace, &on.variable).into())
 }
 
 /// Loads the record of an API-managed variable.
 async fn record(on: &OnVariable) -> Result<Object<store::Variable>> {
-    on.reader.api.admin().not_in_file(&on.workspace)?;
+    on.reader.api.admin().check_api_managed(&on.workspace)?;
     Ok(on.reader.api.store().object(on.variable.id).await?)
 }
 
-async fn change(on: OnVariable, ask: Ask<Body<VariableSettings>>) -> Result<One<VariableAttributes>> {
+async fn change(
+    on: OnVariable,
+    request: AuthorizedRequest<Body<VariableSettings>>,
+) -> Result<One<VariableAttributes>> {
     let before = record(&on).await?;
     let changed =
-        on.reader.api.admin().change_variable(&before, change_of(ask.body.data.attributes)?).await?;
-    Ok(variable::of_workspace(&on.workspace, &ShownVariable::from(&changed)).into())
+        on.reader.api.admin().change_variable(&before, change_of(request.body.data.attributes)?).await?;
+    Ok(variable::of_workspace(&on.workspace, &VariableView::from(&changed)).into())
 }
 
-async fn remove(on: OnVariable, _: Ask) -> Result<NoContent> {
+async fn remove(on: OnVariable, _: AuthorizedRequest) -> Result<NoContent> {
     let found = record(&on).await?;
-    on.reader.api.admin().discard::<store::Variable>(found.id).await?;
+    on.reader.api.admin().delete_object::<store::Variable>(found.id).await?;
     Ok(NoContent)
 }
 
-async fn list_named(on: OnNamedWorkspace, ask: Ask) -> Result<Many<VariableAttributes>> {
+async fn list_named(on: OnNamedWorkspace, request: AuthorizedRequest) -> Result<Many<VariableAttributes>> {
     let [organization, name] =
-        WORKSPACE.map(|parameter| ask.query.get(parameter.name).unwrap_or_default().to_owned());
+        WORKSPACE.map(|parameter| request.query.get(parameter.name).unwrap_or_default().to_owned());
     let workspace = on.workspace_by_name(&organization, &name).await?;
     documents(&on.reader, &workspace).await
 }
 
 async fn create_named(
     on: OnNamedWorkspace,
-    ask: Ask<Body<VariableSettings>>,
+    request: AuthorizedRequest<Body<VariableSettings>>,
 ) -> Result<Created<One<VariableAttributes>>> {
-    let data = ask.body.data;
+    let data = request.body.data;
     let named = data.relationships.id("workspace").or_else(|| data.relationships.id("configurable"));
     let id: WorkspaceId = identity(named.ok_or_else(|| ApiError::not_found("workspace"))?)?;
-    make(&on.reader, &on.workspace(id).await?, data.attributes).await
+    create_in_workspace(&on.reader, &on.workspace(id).await?, data.attributes).await
 }

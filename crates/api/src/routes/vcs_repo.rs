@@ -88,7 +88,7 @@ impl RepositoryPatch {
                 .unwrap_or(false),
             tags_regex: given(wanted.tags_regex.apply(old.and_then(|old| old.tags_regex))),
         };
-        match source::wrong_reference(&repository.reference()) {
+        match source::reference_error(&repository.reference()) {
             Some(why) => Err(invalid("/data/attributes/vcs-repo/branch", why)),
             None => Ok((repository, &client.data)),
         }

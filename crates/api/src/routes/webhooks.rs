@@ -6,7 +6,7 @@ use std::time::Duration;
 use vcs::webhook::{MAX_BYTES, Signature, hint};
 
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{Accepted, Ask, OnConnection, Operation, Signed, Upload, post};
+use crate::operation::{Accepted, AuthorizedRequest, OnConnection, Operation, Signed, Upload, post};
 use crate::spool::{self, Limits};
 
 /// Forges give up after ten seconds.
@@ -15,15 +15,15 @@ const LIMITS: Limits = Limits { size: MAX_BYTES, time: Duration::from_secs(10) }
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         post("/webhooks/vcs/{connection}", Signed)
-            .says("Receives a webhook from a VCS provider.")
+            .summary("Receives a webhook from a VCS provider.")
             .unaudited("only brings the next poll forward")
             .to(receive),
     ]
 }
 
-async fn receive(on: OnConnection, ask: Ask<Upload>) -> Result<Accepted> {
+async fn receive(on: OnConnection, request: AuthorizedRequest<Upload>) -> Result<Accepted> {
     let OnConnection { api, connection } = on;
-    let Ask { headers, body: Upload(body), .. } = ask;
+    let AuthorizedRequest { headers, body: Upload(body), .. } = request;
     let header = |name: &str| headers.get(name)?.to_str().ok();
     let signatures = Signature::read(connection.site.kind, header);
     let refused = |why: &str| {
@@ -51,6 +51,6 @@ async fn receive(on: OnConnection, ask: Ask<Upload>) -> Result<Accepted> {
         refused("the signature is missing or wrong; give the webhook the connection's secret")
     })?;
     metrics::counter!("signalbox_vcs_webhooks_total", "result" => "accepted").increment(1);
-    api.engine().take_hint(&connection, &hint);
+    api.engine().handle_webhook_hint(&connection, &hint);
     Ok(Accepted)
 }

@@ -6,7 +6,7 @@ use store::{NamePattern, WorkspaceFilter, WorkspaceOrder};
 use wire::WorkspaceAttributes;
 
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
-use crate::operation::{Ask, InOrganization, Page};
+use crate::operation::{AuthorizedRequest, InOrganization, Page};
 
 pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("search[name]", "Filters by name substring."),
@@ -82,7 +82,7 @@ fn pattern(text: &str) -> NamePattern {
 
 pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Page<WorkspaceAttributes>> {
     let List { filter, order, descending } = List::parse(&ask.query)?;
     let filter = WorkspaceFilter { visible: reader.user.visible(id), ..filter };

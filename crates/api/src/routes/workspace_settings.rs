@@ -6,8 +6,8 @@ use versions::{BadConstraint, Constraint};
 use wire::{Patch, WorkspaceSettings};
 
 use super::execution_settings;
-use super::organizations::refused;
-use super::patches::{note, overwrite, spelling};
+use super::organizations::invalid_attribute;
+use super::patches::{overwrite, spelling, store_verbatim};
 use crate::jsonapi::Result;
 
 fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
@@ -72,7 +72,7 @@ pub(super) fn apply(
         ),
     ];
     if let Some((_, place, why)) = refusals.into_iter().find(|(is_given, ..)| *is_given) {
-        return Err(refused(place, why));
+        return Err(invalid_attribute(place, why));
     }
 
     settings.description = description.apply(settings.description.take());
@@ -85,7 +85,7 @@ pub(super) fn apply(
     set(&mut settings.project_remote_state, project_remote_state, false);
     if settings.global_remote_state && settings.project_remote_state {
         let why = "Project remote state cannot be enabled when global remote state sharing is enabled";
-        return Err(refused("project-remote-state", why));
+        return Err(invalid_attribute("project-remote-state", why));
     }
     let mut may_destroy = !settings.forbid_destroy;
     set(&mut may_destroy, allow_destroy_plan, true);
@@ -114,7 +114,7 @@ pub(super) fn apply(
         ("source-name", source_name.map(Value::from)),
         ("source-url", source_url.map(Value::from)),
     ];
-    note(&mut settings.notes, notes);
+    store_verbatim(&mut settings.notes, notes);
     Ok(())
 }
 
@@ -122,7 +122,7 @@ pub(super) fn apply(
 fn working_directory_of(text: &str) -> Result<String> {
     let parts: Vec<&str> = text.trim().split('/').filter(|part| !part.is_empty() && *part != ".").collect();
     if text.contains('\0') || parts.contains(&"..") {
-        return Err(refused("working-directory", "this directory is not within the configuration"));
+        return Err(invalid_attribute("working-directory", "this directory is not within the configuration"));
     }
     Ok(parts.join("/"))
 }
@@ -134,7 +134,7 @@ fn version_of(asked: &str) -> Result<Option<Constraint>> {
         asked => asked
             .parse()
             .map(Some)
-            .map_err(|bad: BadConstraint| refused("terraform-version", &bad.to_string())),
+            .map_err(|bad: BadConstraint| invalid_attribute("terraform-version", &bad.to_string())),
     }
 }
 

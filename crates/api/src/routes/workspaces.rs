@@ -1,7 +1,7 @@
 //! Workspaces. Those defined in the config file are read-only, and errors point to their definition.
 
 use admin::WorkspaceRequest;
-use lifecycle::access::ProjectRights;
+use lifecycle::access::ProjectPermissionSet;
 use store::ExecutionMode;
 use store::Settings;
 use wire::{Body, Data, LockReason, One, Patch, WorkspaceAttributes, WorkspaceSettings};
@@ -12,8 +12,8 @@ use super::vcs_repo::RepositoryPatch;
 use super::{workspace_list, workspace_settings};
 use crate::jsonapi::{Result, identity};
 use crate::operation::{
-    Action, Ask, ById, ByName, Created, NoContent, OnNamedProject, OnWorkspace, Operation, Visible, delete,
-    get, patch, post,
+    Action, AuthorizedRequest, ById, ByName, Created, NoContent, OnNamedProject, OnWorkspace, Operation,
+    Visible, delete, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -42,82 +42,86 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/workspaces/{workspace}";
     vec![
         get(ALL, Visible)
-            .says("Lists the workspaces.")
-            .on_the_way()
+            .summary("Lists the workspaces.")
+            .allow_run_tokens()
             .includes(&INCLUDES)
             .parameters(&workspace_list::PARAMETERS)
             .to(workspace_list::list),
-        post(ALL, ProjectRights::CREATE_WORKSPACES)
-            .says("Creates a workspace in the given project, or in the default project.")
+        post(ALL, ProjectPermissionSet::CREATE_WORKSPACES)
+            .summary("Creates a workspace in the given project, or in the default project.")
             .to(create),
         get(NAMED, Action::Read)
-            .says("Reads a workspace by its name.")
-            .on_the_way()
+            .summary("Reads a workspace by its name.")
+            .allow_run_tokens()
             .includes(&INCLUDES)
             .to(read::<ByName>),
-        patch(NAMED, Action::Manage).says("Updates a workspace.").refuses().to(change::<ByName>),
+        patch(NAMED, Action::Manage).summary("Updates a workspace.").refuses().to(change::<ByName>),
         delete(NAMED, Action::Delete)
-            .says("Deletes a workspace, even if it manages resources.")
+            .summary("Deletes a workspace, even if it manages resources.")
             .conflicts()
             .refuses()
             .to(remove::<ByName>),
-        get(ONE, Action::Read).says("Reads a workspace.").on_the_way().includes(&INCLUDES).to(read::<ById>),
-        patch(ONE, Action::Manage).says("Updates a workspace.").refuses().to(change::<ById>),
+        get(ONE, Action::Read)
+            .summary("Reads a workspace.")
+            .allow_run_tokens()
+            .includes(&INCLUDES)
+            .to(read::<ById>),
+        patch(ONE, Action::Manage).summary("Updates a workspace.").refuses().to(change::<ById>),
         delete(ONE, Action::Delete)
-            .says("Deletes a workspace, even if it manages resources.")
+            .summary("Deletes a workspace, even if it manages resources.")
             .conflicts()
             .refuses()
             .to(remove::<ById>),
         post("/api/v2/organizations/{organization}/workspaces/{name}/actions/safe-delete", Action::Delete)
-            .says("Deletes a workspace that manages no resources.")
+            .summary("Deletes a workspace that manages no resources.")
             .conflicts()
             .refuses()
             .to(remove_safely::<ByName>),
         post("/api/v2/workspaces/{workspace}/actions/safe-delete", Action::Delete)
-            .says("Deletes a workspace that manages no resources.")
+            .summary("Deletes a workspace that manages no resources.")
             .conflicts()
             .refuses()
             .to(remove_safely::<ById>),
         post("/api/v2/workspaces/{workspace}/actions/lock", Action::Lock)
-            .says("Locks a workspace: its runs stay pending.")
+            .summary("Locks a workspace: its runs stay pending.")
             .conflicts()
             .to(lock),
         post("/api/v2/workspaces/{workspace}/actions/unlock", Action::Lock)
-            .says("Releases the caller's lock.")
+            .summary("Releases the caller's lock.")
             .conflicts()
             .to(unlock),
         post("/api/v2/workspaces/{workspace}/actions/force-unlock", Action::ForceUnlock)
-            .says("Releases any user's lock.")
+            .summary("Releases any user's lock.")
             .conflicts()
             .to(force_unlock),
     ]
 }
 
-async fn read<By>(on: OnWorkspace<By>, ask: Ask) -> Result<One<WorkspaceAttributes>> {
-    on.reader.workspace_document(&on.workspace, &ask.include).await
+async fn read<By>(on: OnWorkspace<By>, request: AuthorizedRequest) -> Result<One<WorkspaceAttributes>> {
+    on.reader.workspace_document(&on.workspace, &request.include).await
 }
 
-async fn lock(on: OnWorkspace, ask: Ask<LockReason>) -> Result<One<WorkspaceAttributes>> {
+async fn lock(on: OnWorkspace, request: AuthorizedRequest<LockReason>) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
-    let locked = api.engine().lock_workspace(user.principal(), on.workspace.id, ask.body.text()).await?;
-    on.reader.workspace_document(&locked, &ask.include).await
+    let locked = api.engine().lock_workspace(user.principal(), on.workspace.id, request.body.text()).await?;
+    on.reader.workspace_document(&locked, &request.include).await
 }
 
-async fn unlock(on: OnWorkspace, ask: Ask) -> Result<One<WorkspaceAttributes>> {
+async fn unlock(on: OnWorkspace, request: AuthorizedRequest) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
     let unlocked = api.engine().unlock_workspace(user.principal(), on.workspace.id).await?;
-    on.reader.workspace_document(&unlocked, &ask.include).await
+    on.reader.workspace_document(&unlocked, &request.include).await
 }
 
-async fn force_unlock(on: OnWorkspace, ask: Ask) -> Result<One<WorkspaceAttributes>> {
+async fn force_unlock(on: OnWorkspace, request: AuthorizedRequest) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
     let unlocked = api.engine().force_unlock_workspace(user.principal(), on.workspace.id).await?;
-    on.reader.workspace_document(&unlocked, &ask.include).await
+    on.reader.workspace_document(&unlocked, &request.include).await
 }
 
 async fn create(
     on: OnNamedProject,
-    ask: Ask<Body<WorkspaceSettings>>,
+    ask: AuthorizedRequest<Body<WorkspaceSettings>>,
 ) -> Result<Created<One<WorkspaceAttributes>>> {
     let Data { attributes, relationships, .. } = ask.body.data;
     let engine = on.reader.api.engine();
@@ -138,27 +142,27 @@ async fn create(
         .await?
         .apply(&mut request.settings)?;
     let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
-    let inherited = on.reader.user.directory.default_execution_mode(on.organization, project.id);
+    let inherited = on.reader.user.authorizer.default_execution_mode(on.organization, project.id);
     workspace_settings::apply(attributes, inherited, &mut request.settings)?;
     repository.apply(&mut request.settings)?;
     if let Some(pool) = request.settings.execution_mode.and_then(ExecutionMode::agent_pool) {
         on.reader.api.admin().check_agent_pool(on.organization, project.id, None, pool).await?;
     }
-    let made =
+    let created =
         on.reader.api.admin().create_workspace(on.reader.user.principal(), on.organization, request).await?;
-    Ok(Created(on.reader.workspace_document(&made, &ask.include).await?))
+    Ok(Created(on.reader.workspace_document(&created, &ask.include).await?))
 }
 
 async fn change<By>(
     on: OnWorkspace<By>,
-    ask: Ask<Body<WorkspaceSettings>>,
+    request: AuthorizedRequest<Body<WorkspaceSettings>>,
 ) -> Result<One<WorkspaceAttributes>> {
     let Reader { api, user } = &on.reader;
-    let Data { attributes, relationships, .. } = ask.body.data;
+    let Data { attributes, relationships, .. } = request.body.data;
     let engine = api.engine();
-    api.admin().not_in_file(&on.workspace)?;
+    api.admin().check_api_managed(&on.workspace)?;
     let name = attributes.name.clone();
-    let inherited = user.directory.default_execution_mode(on.workspace.organization, on.workspace.project);
+    let inherited = user.authorizer.default_execution_mode(on.workspace.organization, on.workspace.project);
     // Validate the request before changing anything.
     let mode = engine.public_settings(&[&on.workspace]).await?.remove(&on.workspace.id);
     let mode = mode.filter(|settings| settings.own_execution_mode).map(|settings| settings.execution_mode);
@@ -172,7 +176,7 @@ async fn change<By>(
         let store::Workspace { organization, id, project: own, .. } = on.workspace;
         api.admin().check_agent_pool(organization, project.unwrap_or(own), Some(id), pool).await?;
     }
-    let commands = CommandPatch::new(on.reader.api.admin(), &attributes, &ask.headers).await?;
+    let commands = CommandPatch::new(on.reader.api.admin(), &attributes, &request.headers).await?;
     let repository =
         RepositoryPatch::new(engine, on.workspace.organization, attributes.vcs_repo.clone()).await?;
     let change = move |workspace: &mut store::Workspace, settings: &mut Settings| {
@@ -191,15 +195,15 @@ async fn change<By>(
     };
     let changed =
         api.admin().change_workspace(user.principal(), on.workspace.id, project, tags, change).await?;
-    on.reader.workspace_document(&changed, &ask.include).await
+    on.reader.workspace_document(&changed, &request.include).await
 }
 
-async fn remove<By>(on: OnWorkspace<By>, _: Ask) -> Result<NoContent> {
+async fn remove<By>(on: OnWorkspace<By>, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_workspace(on.reader.user.principal(), on.workspace.id, false).await?;
     Ok(NoContent)
 }
 
-async fn remove_safely<By>(on: OnWorkspace<By>, _: Ask) -> Result<NoContent> {
+async fn remove_safely<By>(on: OnWorkspace<By>, _: AuthorizedRequest) -> Result<NoContent> {
     on.reader.api.admin().delete_workspace(on.reader.user.principal(), on.workspace.id, true).await?;
     Ok(NoContent)
 }

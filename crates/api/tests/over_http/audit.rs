@@ -7,7 +7,7 @@ use axum::http::{Method, header};
 use serde_json::{Value, json};
 use store::{AuditEvent, Digest};
 
-use crate::support::{Seeding, Server, body, made, request, send, token};
+use crate::support::{Seeding, Server, body, create_workspace, request, send, token};
 
 const LOG: &str = "/api/signalbox/v1/audit-log";
 
@@ -44,7 +44,7 @@ fn mutations_are_audited_or_exempt() {
 #[tokio::test]
 async fn entries_omit_variable_values() {
     let server = Seeding::begin().await.start().await;
-    let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "app" })).await;
     assert_eq!(last(&server).await["resources"], json!([{ "id": workspace, "name": "app" }]));
     let all = format!("workspaces/{workspace}/vars");
     let new = json!({ "key": "password", "value": "hunter2", "sensitive": true, "hunter3": 1 });
@@ -75,8 +75,8 @@ async fn entries_omit_variable_values() {
 #[tokio::test]
 async fn entries_identify_tokens_and_grants() {
     let server = Seeding::begin().await.start().await;
-    let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
-    let team = authz::team_of_file("admins");
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "app" })).await;
+    let team = authz::config_team_id("admins");
     let relationships =
         json!({ "team": { "data": { "id": team } }, "workspace": { "data": { "id": workspace } } });
     let grant = json!({ "data": { "attributes": { "access": "admin" }, "relationships": relationships } });

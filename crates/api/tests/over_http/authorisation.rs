@@ -7,47 +7,52 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 
 use crate::support::{Seeding, request};
-use api::{Audit, Operation, Right};
+use api::{Audit, Operation, Permission};
 use axum::body::to_bytes;
 use axum::http::{Method, StatusCode, header};
 use lifecycle::access::Action;
-use lifecycle::access::ProjectRights;
-use lifecycle::{OrganizationRights, State, WorkspaceRights};
+use lifecycle::access::ProjectPermissionSet;
+use lifecycle::{OrganizationPermissionSet, State, WorkspacePermissionSet};
 use serde_json::Value;
 use tower::ServiceExt as _;
 use world::{RUN, World};
 
 /// Each caller's user name, column heading and workspace permissions (`None` without a valid token).
-const CALLERS: [(&str, &str, Option<WorkspaceRights>); 9] = [
+const CALLERS: [(&str, &str, Option<WorkspacePermissionSet>); 9] = [
     ("", "none", None),
     ("nobody", "wrong", None),
-    ("stranger", "strngr", Some(WorkspaceRights::NONE)),
-    ("reader", "read", Some(WorkspaceRights::READ)),
-    ("planner", "plan", Some(WorkspaceRights::PLAN)),
-    ("operator", "write", Some(WorkspaceRights::WRITE)),
-    ("admin", "admin", Some(WorkspaceRights::ADMIN)),
-    ("owner", "owner", Some(WorkspaceRights::OWNER)),
-    (RUN, "run", Some(OF_RUN)),
+    ("stranger", "strngr", Some(WorkspacePermissionSet::NONE)),
+    ("reader", "read", Some(WorkspacePermissionSet::READ)),
+    ("planner", "plan", Some(WorkspacePermissionSet::PLAN)),
+    ("operator", "write", Some(WorkspacePermissionSet::WRITE)),
+    ("admin", "admin", Some(WorkspacePermissionSet::ADMIN)),
+    ("owner", "owner", Some(WorkspacePermissionSet::OWNER)),
+    (RUN, "run", Some(RUN_TOKEN_PERMISSIONS)),
 ];
 
 /// The permissions of a run token.
-const OF_RUN: WorkspaceRights =
-    WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_OUTPUTS).union(WorkspaceRights::READ_STATE);
+const RUN_TOKEN_PERMISSIONS: WorkspacePermissionSet = WorkspacePermissionSet::READ_RUNS
+    .union(WorkspacePermissionSet::READ_OUTPUTS)
+    .union(WorkspacePermissionSet::READ_STATE);
 
 /// Returns a test caller's organization permissions. All callers are members.
-fn in_organization(rights: WorkspaceRights) -> OrganizationRights {
-    if rights == WorkspaceRights::OWNER { OrganizationRights::OWNER } else { OrganizationRights::MEMBER }
+fn in_organization(permissions: WorkspacePermissionSet) -> OrganizationPermissionSet {
+    if permissions == WorkspacePermissionSet::OWNER {
+        OrganizationPermissionSet::OWNER
+    } else {
+        OrganizationPermissionSet::MEMBER
+    }
 }
 
-fn in_project(rights: WorkspaceRights) -> ProjectRights {
-    in_organization(rights).in_projects()
+fn in_project(permissions: WorkspacePermissionSet) -> ProjectPermissionSet {
+    in_organization(permissions).in_projects()
 }
 
 /// Returns the acceptable statuses for a caller with these permissions.
-fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<StatusCode> {
+fn expected(operation: &Operation, permissions: Option<WorkspacePermissionSet>) -> BTreeSet<StatusCode> {
     let done = || {
         let successes = operation.successes.iter().map(|success| success.status);
-        let not_now = operation.refusals.get(&StatusCode::CONFLICT).copied();
+        let not_now = operation.error_statuses.get(&StatusCode::CONFLICT).copied();
         let never = operation.successes.is_empty() || operation.refuses;
         let never = never.then_some(StatusCode::UNPROCESSABLE_ENTITY);
         // Nothing listens at the notification's URL.
@@ -57,25 +62,34 @@ fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<
             .then_some(StatusCode::BAD_REQUEST);
         successes.chain(not_now).chain(never).chain(unanswered).collect()
     };
-    match (operation.right, rights) {
-        (Right::Public | Right::SecretInPath, _) => done(),
-        (Right::Signature, _) => BTreeSet::from([StatusCode::BAD_REQUEST]),
-        (Right::Agent, _) | (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
-        (Right::Token | Right::Visible, Some(_)) => done(),
+    match (operation.permission, permissions) {
+        (Permission::Public | Permission::SecretInPath, _) => done(),
+        (Permission::Signature, _) => BTreeSet::from([StatusCode::BAD_REQUEST]),
+        (Permission::Agent, _) | (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
+        (Permission::Token | Permission::Visible, Some(_)) => done(),
         // The user and token fixtures belong to the owner.
-        (Right::Own, Some(rights)) if rights == WorkspaceRights::OWNER => done(),
-        (Right::In(action), Some(rights)) if rights.allows(action) => done(),
-        (Right::Organization(needs), Some(rights)) if in_organization(rights).contains(needs) => done(),
-        (Right::Project(needs), Some(rights)) if in_project(rights).contains(needs) => done(),
-        // No caller holds a run task token.
-        (Right::Asked | Right::Own | Right::In(_) | Right::Organization(_) | Right::Project(_), Some(_)) => {
-            BTreeSet::from([StatusCode::NOT_FOUND])
+        (Permission::Own, Some(permissions)) if permissions == WorkspacePermissionSet::OWNER => done(),
+        (Permission::Workspace(action), Some(permissions)) if permissions.allows(action) => done(),
+        (Permission::Organization(needs), Some(permissions))
+            if in_organization(permissions).contains(needs) =>
+        {
+            done()
         }
+        (Permission::Project(needs), Some(permissions)) if in_project(permissions).contains(needs) => done(),
+        // No caller holds a run task token.
+        (
+            Permission::RunTaskToken
+            | Permission::Own
+            | Permission::Workspace(_)
+            | Permission::Organization(_)
+            | Permission::Project(_),
+            Some(_),
+        ) => BTreeSet::from([StatusCode::NOT_FOUND]),
     }
 }
 
 /// Returns a run state in which the operation can succeed.
-fn suitable(operation: &Operation) -> State {
+fn required_run_state(operation: &Operation) -> State {
     let is_about = |name: &str| operation.variables.iter().any(|variable| variable.name == name);
     match operation.method {
         Method::GET => State::PolicyOverride,
@@ -88,7 +102,7 @@ fn suitable(operation: &Operation) -> State {
 
 /// Returns whether a run token may call the operation.
 fn is_for_runs(operation: &Operation) -> bool {
-    const ON_THE_WAY: [&str; 6] = [
+    const RUN_TOKEN_PATHS: [&str; 6] = [
         "/api/v2/account/details",
         "/api/v2/organizations/{organization}",
         "/api/v2/organizations/{organization}/entitlement-set",
@@ -96,9 +110,9 @@ fn is_for_runs(operation: &Operation) -> bool {
         "/api/v2/organizations/{organization}/workspaces/{name}",
         "/api/v2/workspaces/{workspace}",
     ];
-    matches!(operation.right, Right::In(Action::ReadState | Action::ReadOutputs))
+    matches!(operation.permission, Permission::Workspace(Action::ReadState | Action::ReadOutputs))
         || operation.path.starts_with("/api/registry/")
-        || operation.method == Method::GET && ON_THE_WAY.contains(&operation.path)
+        || operation.method == Method::GET && RUN_TOKEN_PATHS.contains(&operation.path)
 }
 
 fn is_upload(operation: &Operation) -> bool {
@@ -115,7 +129,7 @@ fn needs_lock(operation: &Operation) -> bool {
 async fn check(
     world: &World,
     operation: &Operation,
-    (user, heading, rights): (&str, &str, Option<WorkspaceRights>),
+    (user, heading, permissions): (&str, &str, Option<WorkspacePermissionSet>),
 ) -> (StatusCode, bool) {
     // Reuse the dump taken after the previous request.
     let known = world.known.take();
@@ -126,14 +140,14 @@ async fn check(
     }
     let is_prepared = needs_lock(operation) || is_upload(operation);
     let address =
-        if is_upload(operation) { world.announced(operation).await } else { world.address(operation) };
+        if is_upload(operation) { world.upload_url(operation).await } else { world.address(operation) };
     let before = if is_prepared { world.records().await } else { untouched.clone() };
-    let (status, words) = world.ask(operation, user, &address).await;
+    let (status, words) = world.call(operation, user, &address).await;
     let after = world.records().await;
     let name = format!("{} {} by {heading}", operation.method, operation.path);
     if user == RUN
-        && operation.right.has_token()
-        && operation.right != Right::Agent
+        && operation.permission.requires_token()
+        && operation.permission != Permission::Agent
         && !is_for_runs(operation)
     {
         assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
@@ -142,24 +156,24 @@ async fn check(
     }
     // Only those who may read the workspace learn that it has no result.
     if words.contains("has had no drift check") {
-        assert!(rights.is_some_and(|rights| rights.allows(Action::Read)), "{name}");
+        assert!(permissions.is_some_and(|permissions| permissions.allows(Action::Read)), "{name}");
         return (status, false);
     }
     // A change exists only for those who may read one of its workspaces.
-    if operation.path.ends_with("{change}") && rights == Some(WorkspaceRights::NONE) {
+    if operation.path.ends_with("{change}") && permissions == Some(WorkspacePermissionSet::NONE) {
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         return (status, false);
     }
-    assert!(expected(operation, rights).contains(&status), "{name}: {status} {words}");
+    assert!(expected(operation, permissions).contains(&status), "{name}: {status} {words}");
     if !status.is_success() {
         assert_eq!(after, before, "{name}: refused, and it changed something");
     }
     // Only callers who can see the resource learn which permission is required.
-    let sees = rights.is_some_and(|rights| match operation.right {
-        Right::Own | Right::Asked => false,
-        Right::Organization(_) => in_organization(rights).contains(OrganizationRights::SEE),
-        Right::Project(_) => in_project(rights).contains(ProjectRights::READ),
-        _ => rights.allows(Action::Read),
+    let sees = permissions.is_some_and(|permissions| match operation.permission {
+        Permission::Own | Permission::RunTaskToken => false,
+        Permission::Organization(_) => in_organization(permissions).contains(OrganizationPermissionSet::SEE),
+        Permission::Project(_) => in_project(permissions).contains(ProjectPermissionSet::READ),
+        _ => permissions.allows(Action::Read),
     });
     if status == StatusCode::NOT_FOUND {
         assert_eq!(words.contains(": it requires "), sees, "{name}: {words}");
@@ -179,10 +193,10 @@ async fn operations_enforce_declared_permissions() {
     let mut matrix = format!("{:<108}", "");
     CALLERS.iter().for_each(|(_, heading, _)| write!(matrix, " {heading:>6}").unwrap());
     for operation in api::operations() {
-        let right = operation.right.to_string();
-        write!(matrix, "\n{:<6} {:<75} {right:<25}", operation.method.as_str(), operation.path).unwrap();
+        let permission = operation.permission.to_string();
+        write!(matrix, "\n{:<6} {:<75} {permission:<25}", operation.method.as_str(), operation.path).unwrap();
         for caller in CALLERS {
-            let state = suitable(&operation);
+            let state = required_run_state(&operation);
             let world = match worlds.remove(&state) {
                 Some(world) => world,
                 None => World::new(state).await,
@@ -205,21 +219,21 @@ async fn audited_operations_fail_without_audit_entry() {
     let mut refused = Vec::new();
     for operation in api::operations().iter().filter(|operation| operation.audit == Audit::Recorded) {
         let name = format!("{} {}", operation.method, operation.path);
-        let world = World::new(suitable(operation)).await;
+        let world = World::new(required_run_state(operation)).await;
         let log = async || world.server.engine.store().audit_log(None, None, 1000).await.unwrap();
         if needs_lock(operation) {
             let lock = format!("/api/v2/workspaces/{}/actions/lock", world.run.workspace);
             world.server.post("owner", &lock, "").await.ok(200);
         }
         let address =
-            if is_upload(operation) { world.announced(operation).await } else { world.address(operation) };
+            if is_upload(operation) { world.upload_url(operation).await } else { world.address(operation) };
         let (records, known) = (world.records().await, log().await.len());
         world.server.sql(BREAK).await;
-        let (status, _) = world.ask(operation, "owner", &address).await;
+        let (status, _) = world.call(operation, "owner", &address).await;
         assert!(!status.is_success(), "{name} succeeded unrecorded");
         assert_eq!(world.records().await, records, "{name} changed something unrecorded");
         world.server.sql("DROP TRIGGER no_log").await;
-        let (status, _) = world.ask(operation, "owner", &address).await;
+        let (status, _) = world.call(operation, "owner", &address).await;
         let added: Vec<_> = log().await.drain(known..).map(|entry| entry.event).collect();
         if status.is_success() {
             let (actor, target) = match address.rsplit_once('/') {
@@ -245,9 +259,9 @@ async fn audited_operations_fail_without_audit_entry() {
 async fn matrix_permissions_match_callers() {
     let server = Seeding::begin().await.start().await;
     let network = server.engine.store().workspace_by_name("network").await.unwrap().unwrap();
-    for (user, _, rights) in CALLERS {
-        let Some(rights) = rights.filter(|_| user != RUN) else { continue };
-        assert_eq!(server.engine.access(authz::Principal::User(user), &network), rights, "{user}");
+    for (user, _, permissions) in CALLERS {
+        let Some(permissions) = permissions.filter(|_| user != RUN) else { continue };
+        assert_eq!(server.engine.access(authz::Principal::User(user), &network), permissions, "{user}");
     }
 }
 

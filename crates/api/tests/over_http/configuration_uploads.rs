@@ -1,6 +1,6 @@
 //! Creating and uploading configuration versions.
 
-use crate::support::{Answer, Seeding, Server, new_run};
+use crate::support::{Seeding, Server, TestResponse, new_run};
 use axum::body::Body;
 use axum::http::{Method, Request, header};
 use flate2::Compression;
@@ -32,12 +32,12 @@ impl Uploads {
         Self { server, path }
     }
 
-    async fn announce(&self, attributes: Value) -> Value {
+    async fn create(&self, attributes: Value) -> Value {
         let body = json!({ "data": { "type": "configuration-versions", "attributes": attributes } });
         self.server.post("planner", &self.path, body.to_string()).await.ok(201)
     }
 
-    async fn put(&self, announced: &Value, body: impl Into<Body>) -> Answer {
+    async fn put(&self, announced: &Value, body: impl Into<Body>) -> TestResponse {
         let url = announced["data"]["attributes"]["upload-url"].as_str().unwrap();
         let path = url.strip_prefix("https://signalbox.example").unwrap();
         self.server.send(Request::put(path).body(body.into()).unwrap()).await
@@ -59,7 +59,7 @@ impl Uploads {
 #[tokio::test]
 async fn uploaded_configuration_can_be_run() {
     let uploads = Uploads::new().await;
-    let announced = uploads.announce(json!({ "auto-queue-runs": false, "speculative": true })).await;
+    let announced = uploads.create(json!({ "auto-queue-runs": false, "speculative": true })).await;
     assert_eq!(announced["data"]["attributes"]["status"], "pending");
     let pending = uploads.read(&announced).await;
     assert_eq!(pending["attributes"]["upload-url"], Value::Null, "it is for who announced it");
@@ -107,7 +107,7 @@ async fn invalid_archive_is_rejected_with_reason() {
         (b"hello".to_vec(), "not a valid tar.gz"),
         (Vec::new(), "not a valid tar.gz"),
     ] {
-        let announced = uploads.announce(json!({})).await;
+        let announced = uploads.create(json!({})).await;
         let refused = uploads.put(&announced, content).await;
         let detail = refused.ok(422)["errors"][0]["detail"].as_str().unwrap().to_owned();
         assert!(detail.contains(why), "{detail}");
@@ -122,8 +122,8 @@ async fn invalid_archive_is_rejected_with_reason() {
 #[tokio::test]
 async fn upload_checks_signature_and_size() {
     let uploads = Uploads::new().await;
-    let first = uploads.announce(json!({})).await;
-    let mut second = uploads.announce(json!({})).await;
+    let first = uploads.create(json!({})).await;
+    let mut second = uploads.create(json!({})).await;
     let url = |of: &Value| of["data"]["attributes"]["upload-url"].as_str().unwrap().to_owned();
     let (path, secret) = (url(&first), url(&second));
     let path = path.rsplit_once('/').unwrap().0;
@@ -154,15 +154,15 @@ async fn soft_deleted_content_is_restorable_until_archived() {
     let uploads = Uploads::new().await;
     let mut versions = Vec::new();
     for file in ["main.tf", "more.tf"] {
-        let announced = uploads.announce(json!({ "auto-queue-runs": false })).await;
+        let announced = uploads.create(json!({ "auto-queue-runs": false })).await;
         uploads.put(&announced, archive(&[file])).await.ok(200);
         versions.push(announced);
     }
     let path = |version: &Value| {
         format!("/api/v2/configuration-versions/{}", version["data"]["id"].as_str().unwrap())
     };
-    let act = async |who, version: &Value, action: &str| {
-        uploads.server.post(who, &format!("{}/actions/{action}", path(version)), "").await
+    let act = async |principal, version: &Value, action: &str| {
+        uploads.server.post(principal, &format!("{}/actions/{action}", path(version)), "").await
     };
     let download = async |version: &Value| {
         uploads.server.get("owner", &format!("{}/download", path(version))).await.status.as_u16()
@@ -188,8 +188,8 @@ async fn soft_deleted_content_is_restorable_until_archived() {
 #[tokio::test]
 async fn current_configuration_skips_speculative_versions() {
     let uploads = Uploads::new().await;
-    let next = uploads.announce(json!({ "auto-queue-runs": false })).await;
-    let trial = uploads.announce(json!({ "auto-queue-runs": false, "speculative": true })).await;
+    let next = uploads.create(json!({ "auto-queue-runs": false })).await;
+    let trial = uploads.create(json!({ "auto-queue-runs": false, "speculative": true })).await;
     for announced in [&next, &trial] {
         uploads.put(announced, archive(&["main.tf"])).await.ok(200);
     }

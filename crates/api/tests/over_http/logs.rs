@@ -88,7 +88,7 @@ async fn skipped_stage_has_complete_empty_log() {
 struct Stream(axum::body::BodyDataStream, String);
 
 #[derive(Debug)]
-struct Sent {
+struct SseEvent {
     name: String,
     id: Option<String>,
     data: Value,
@@ -107,7 +107,7 @@ impl Stream {
     }
 
     /// The next event; `None` at the end of the stream.
-    async fn next(&mut self) -> Option<Sent> {
+    async fn next(&mut self) -> Option<SseEvent> {
         loop {
             if let Some((event, rest)) = self.1.split_once("\n\n") {
                 let (event, rest) = (event.to_owned(), rest.to_owned());
@@ -117,7 +117,7 @@ impl Stream {
                 };
                 let Some(name) = field("event:") else { continue };
                 let data = serde_json::from_str(&field("data:").unwrap()).unwrap();
-                return Some(Sent { name, id: field("id:"), data });
+                return Some(SseEvent { name, id: field("id:"), data });
             }
             let more =
                 tokio::time::timeout(Duration::from_secs(30), self.0.next()).await.expect("an event in time");
@@ -126,7 +126,7 @@ impl Stream {
     }
 }
 
-fn piece(event: &Sent) -> (u64, Vec<u8>) {
+fn piece(event: &SseEvent) -> (u64, Vec<u8>) {
     assert_eq!(event.name, "log");
     (
         event.data["offset"].as_u64().unwrap(),

@@ -147,14 +147,19 @@ async fn responses_match_their_schemas() {
         let answer = server.get("reader", &path).await.ok(200);
         let schema = described(template, "get");
         assert!(schema.is_object(), "{template}");
-        fits(&answer, &schema, &document, template);
+        assert_matches_schema(&answer, &schema, &document, template);
     }
 }
 
 /// Asserts that `value` has the schema's types and required members, and no undeclared members.
-fn fits(value: &Value, schema: &Value, document: &Value, at: &str) {
+fn assert_matches_schema(value: &Value, schema: &Value, document: &Value, at: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
-        return fits(value, document.pointer(reference.strip_prefix('#').unwrap()).unwrap(), document, at);
+        return assert_matches_schema(
+            value,
+            document.pointer(reference.strip_prefix('#').unwrap()).unwrap(),
+            document,
+            at,
+        );
     }
     if let Some(any) = schema["anyOf"].as_array() {
         let null = |schema: &&Value| schema["type"] == "null";
@@ -162,7 +167,7 @@ fn fits(value: &Value, schema: &Value, document: &Value, at: &str) {
             Value::Null => assert!(any.iter().any(|schema| null(&schema)), "{at} is null"),
             _ => {
                 if let [only] = any.iter().filter(|schema| !null(schema)).collect::<Vec<_>>()[..] {
-                    fits(value, only, document, at);
+                    assert_matches_schema(value, only, document, at);
                 }
             }
         }
@@ -182,7 +187,9 @@ fn fits(value: &Value, schema: &Value, document: &Value, at: &str) {
     };
     assert!(types.is_empty() || types.contains(&is), "{at} is {value}, and not {types:?}");
     if let Value::Array(items) = value {
-        items.iter().for_each(|item| fits(item, &schema["items"], document, &format!("{at}/items")));
+        items
+            .iter()
+            .for_each(|item| assert_matches_schema(item, &schema["items"], document, &format!("{at}/items")));
     }
     let Some(members) = value.as_object() else { return };
     for required in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
@@ -191,7 +198,7 @@ fn fits(value: &Value, schema: &Value, document: &Value, at: &str) {
     let Some(properties) = schema["properties"].as_object() else { return };
     for (name, member) in members {
         match properties.get(name) {
-            Some(property) => fits(member, property, document, &format!("{at}/{name}")),
+            Some(property) => assert_matches_schema(member, property, document, &format!("{at}/{name}")),
             None => assert!(schema.get("additionalProperties").is_some(), "{at}: {name} is not described"),
         }
     }

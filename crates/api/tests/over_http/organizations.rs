@@ -1,6 +1,6 @@
 //! API-managed organizations, projects, workspaces and tags.
 
-use crate::support::{Seeding, body, made, new_run, send};
+use crate::support::{Seeding, body, create_workspace, new_run, send};
 use axum::http::Method;
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ async fn organizations_are_isolated() {
     assert_eq!(again.pointers(), ["/data/attributes/name"]);
 
     // A workspace name can be reused in another organization.
-    let network = made(&server, "globex", &json!({ "name": "network" })).await;
+    let network = create_workspace(&server, "globex", &json!({ "name": "network" })).await;
     assert_ne!(network, server.workspace("network").await.to_string());
     let read = server.get("owner", "/api/v2/organizations/globex/workspaces/network").await.ok(200);
     assert_eq!(read["data"]["id"], json!(network));
@@ -72,9 +72,12 @@ async fn workspace_crud_frees_name_on_delete() {
     let new = body("workspaces", &json!({ "name": "edge" }));
     let refused = server.post("admin", "/api/v2/organizations/acme/workspaces", new).await;
     assert_eq!(refused.status, 404);
-    let id =
-        made(&server, "acme", &json!({ "name": "edge", "auto-apply": true, "description": "at the edge" }))
-            .await;
+    let id = create_workspace(
+        &server,
+        "acme",
+        &json!({ "name": "edge", "auto-apply": true, "description": "at the edge" }),
+    )
+    .await;
     let settings =
         body("workspaces", &json!({ "description": null, "execution-mode": "local", "name": "rim" }));
     let changed = send(&server, Method::PATCH, "owner", &format!("workspaces/{id}"), settings).await.ok(200);
@@ -102,7 +105,7 @@ async fn workspace_crud_frees_name_on_delete() {
     send(&server, Method::POST, "owner", &format!("workspaces/{id}/actions/unlock"), "").await.ok(200);
     send(&server, Method::POST, "owner", &format!("workspaces/{id}/actions/safe-delete"), "").await.ok(204);
     server.get("owner", &format!("/api/v2/workspaces/{id}")).await.ok(404);
-    let again = made(&server, "acme", &json!({ "name": "rim" })).await;
+    let again = create_workspace(&server, "acme", &json!({ "name": "rim" })).await;
     assert_ne!(again, id);
     send(&server, Method::DELETE, "owner", "organizations/acme/workspaces/rim", "").await.ok(204);
 }
@@ -168,8 +171,9 @@ async fn filters_workspaces_by_tag_and_project() {
 async fn reserved_tag_prevents_workspace_override() {
     let server = Seeding::begin().await.start().await;
     let keys = "/api/v2/organizations/acme/reserved-tag-keys";
-    let reserve =
-        async |who, attributes: Value| server.post(who, keys, body("reserved-tag-keys", &attributes)).await;
+    let reserve = async |principal, attributes: Value| {
+        server.post(principal, keys, body("reserved-tag-keys", &attributes)).await
+    };
     reserve("operator", json!({ "key": "env" })).await.ok(404);
     let env = reserve("owner", json!({ "key": "env", "disable-overrides": true })).await.ok(201);
     reserve("owner", json!({ "key": "team" })).await.ok(201);
@@ -186,7 +190,7 @@ async fn reserved_tag_prevents_workspace_override() {
             { "type": "tag-bindings", "attributes": { "key": "team", "value": team } },
         ] })
     };
-    let edge = made(&server, "acme", &json!({ "name": "edge" })).await;
+    let edge = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
     let of_edge = format!("workspaces/{edge}/tag-bindings");
     let set =
         async |path: &str, tags: Value| send(&server, Method::PATCH, "owner", path, tags.to_string()).await;
@@ -236,8 +240,8 @@ async fn rejects_unsupported_security_settings() {
 #[tokio::test]
 async fn leaving_project_revokes_shared_state_access() {
     let server = Seeding::begin().await.start().await;
-    let consumer = made(&server, "acme", &json!({ "name": "consumer" })).await;
-    let shared = made(&server, "acme", &json!({ "name": "shared" })).await;
+    let consumer = create_workspace(&server, "acme", &json!({ "name": "consumer" })).await;
+    let shared = create_workspace(&server, "acme", &json!({ "name": "shared" })).await;
     let sharing = body("workspaces", &json!({ "project-remote-state": true }));
     send(&server, Method::PATCH, "owner", &format!("workspaces/{shared}"), sharing).await.ok(200);
     let is_consumer = async || {

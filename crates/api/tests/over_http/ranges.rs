@@ -3,9 +3,9 @@
 use axum::http::Method;
 use lifecycle::Stage;
 
-use crate::support::{Answer, Seeding, Server, request};
+use crate::support::{Seeding, Server, TestResponse, request};
 
-async fn get(server: &Server, path: &str, headers: &[(&'static str, &str)]) -> Answer {
+async fn get(server: &Server, path: &str, headers: &[(&'static str, &str)]) -> TestResponse {
     let mut request = request(Method::GET, "owner", path, None);
     for (name, value) in headers {
         request.headers_mut().insert(*name, value.parse().unwrap());

@@ -26,9 +26,9 @@ async fn missing_or_invalid_token_returns_401() {
             assert_eq!(error["status"], "401", "{path} {authorization}");
         }
     }
-    let who = server.get("operator", "/api/v2/account/details").await.ok(200);
+    let principal = server.get("operator", "/api/v2/account/details").await.ok(200);
     assert_eq!(
-        (&who["data"]["type"], &who["data"]["attributes"]["username"]),
+        (&principal["data"]["type"], &principal["data"]["attributes"]["username"]),
         (&json!("users"), &json!("operator"))
     );
 }

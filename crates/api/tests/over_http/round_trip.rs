@@ -7,7 +7,7 @@ use axum::http::Method;
 use schemars::JsonSchema;
 use serde_json::{Value, json};
 
-use crate::support::{Seeding, Server, get, made, request, send};
+use crate::support::{Seeding, Server, create_workspace, get, request, send};
 
 /// Whether `read` has everything in `written`.
 fn contains(read: &Value, written: &Value) -> bool {
@@ -211,7 +211,7 @@ async fn policy_and_variable_attributes_read_back() {
         .check::<wire::VariableSetSettings>(&server)
         .await;
 
-    let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "app" })).await;
     for path in [format!("workspaces/{workspace}/vars"), format!("varsets/{set}/relationships/vars")] {
         let writes = [
             json!({
@@ -246,7 +246,7 @@ async fn team_and_access_attributes_read_back() {
     let token = case(&format!("teams/{team}/authentication-tokens"), "authentication-tokens", [token]);
     token.check::<wire::NewToken>(&server).await;
 
-    let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "app" })).await;
     let writes = [
         json!({ "access": "write" }),
         json!({
@@ -262,7 +262,7 @@ async fn team_and_access_attributes_read_back() {
     let access = Case { relationships, ..case("team-workspaces", "team-workspaces", writes) };
     access.check::<wire::TeamAccessSettings>(&server).await;
 
-    let project = lifecycle::id::OrganizationId::OF_FILE.default_project().to_string();
+    let project = lifecycle::id::OrganizationId::CONFIG_FILE.default_project().to_string();
     let writes = [
         json!({ "access": "maintain" }),
         json!({
@@ -281,7 +281,7 @@ async fn team_and_access_attributes_read_back() {
 #[tokio::test]
 async fn integration_attributes_read_back() {
     let (server, _peer, url) = with_silent_peer().await;
-    let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "app" })).await;
     let writes = [
         json!({
             "name": "The ops", "destination-type": "generic", "enabled": false, "url": url, "token": "secret",
@@ -340,7 +340,7 @@ async fn integration_attributes_read_back() {
 #[tokio::test]
 async fn workspace_inherits_project_execution_mode() {
     let server = Seeding::begin().await.start().await;
-    let project = format!("projects/{}", lifecycle::id::OrganizationId::OF_FILE.default_project());
+    let project = format!("projects/{}", lifecycle::id::OrganizationId::CONFIG_FILE.default_project());
     let set = async |attributes: Value| {
         let body = json!({ "data": { "attributes": attributes } }).to_string();
         send(&server, Method::PATCH, "owner", &project, body).await.ok(200);
@@ -354,7 +354,7 @@ async fn workspace_inherits_project_execution_mode() {
     set(json!({ "default-execution-mode": "local" })).await;
     let inherits =
         json!({ "name": "app", "setting-overwrites": { "execution-mode": false, "agent-pool": false } });
-    made(&server, "acme", &inherits).await;
+    create_workspace(&server, "acme", &inherits).await;
     assert_eq!(mode("app").await, json!(["local", false]));
     assert_eq!(
         mode("network").await,
@@ -372,7 +372,7 @@ async fn terraform_cli_reads_effective_settings() {
         "name": "app", "terraform-version": "~> 0.99.0", "working-directory": "/envs/prod/",
         "structured-run-output-enabled": true,
     });
-    let id = made(&server, "acme", &written).await;
+    let id = create_workspace(&server, "acme", &written).await;
     let mut read = request(Method::GET, "owner", &format!("/api/v2/workspaces/{id}"), None);
     read.headers_mut().insert("terraform-version", "1.11.4".parse().unwrap());
     let read = server.send(read).await.ok(200);

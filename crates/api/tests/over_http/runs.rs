@@ -174,8 +174,9 @@ async fn force_execute_discards_earlier_runs() {
         async || run_id(&server.post("operator", "/api/v2/runs", new_run(network, json!({}))).await.ok(201));
     let [first, second, third] = [queue().await, queue().await, queue().await];
     let path = |run: &RunId| format!("/api/v2/runs/{run}");
-    let go_first =
-        async |who, run: &RunId| server.post(who, &format!("{}/actions/force-execute", path(run)), "").await;
+    let go_first = async |principal, run: &RunId| {
+        server.post(principal, &format!("{}/actions/force-execute", path(run)), "").await
+    };
     go_first("planner", &second).await.ok(404);
     go_first("operator", &second).await.ok(202);
     for (run, status) in [(&first, "discarded"), (&second, "pending"), (&third, "pending")] {
@@ -282,7 +283,7 @@ async fn only_owner_overrides_failed_policy() {
         let with_run = server.get("operator", &format!("{path}?include=run.workspace")).await.ok(200);
         let kinds: Vec<_> = with_run["included"].as_array().unwrap().iter().map(|it| &it["type"]).collect();
         assert_eq!(kinds, ["workspaces", "runs"]);
-        assert_no_circle(&with_run, &path);
+        assert_no_cycle(&with_run, &path);
         server.get("operator", &format!("{path}?include=nonsense")).await.ok(400);
     }
     let beyond = format!("/api/v2/runs/{}/policy-checks?include=run&page[number]=2", run.id);
@@ -334,7 +335,7 @@ fn depth(
     deepest
 }
 
-fn assert_no_circle(document: &Value, path: &str) {
+fn assert_no_cycle(document: &Value, path: &str) {
     let included = document["included"].as_array().unwrap();
     let by_id: HashMap<_, _> =
         included.iter().map(|r| ((r["type"].to_string(), r["id"].to_string()), r.clone())).collect();
@@ -362,7 +363,7 @@ async fn included_resources_have_no_cycles() {
         "/api/v2/organizations/acme/workspaces?include=current_run.plan,locked_by".to_owned(),
     ];
     for path in paths {
-        assert_no_circle(&server.get("owner", &path).await.ok(200), &path);
+        assert_no_cycle(&server.get("owner", &path).await.ok(200), &path);
     }
     server.get("owner", &format!("/api/v2/runs/{}?include=workspace.current_run", run.id)).await.ok(400);
 }

@@ -1,6 +1,6 @@
 //! Creating and uploading state versions.
 
-use crate::support::{Answer, Seeding, Server};
+use crate::support::{Seeding, Server, TestResponse};
 use axum::body::Body;
 use axum::http::{Method, Request, header};
 use serde_json::{Value, json};
@@ -27,16 +27,16 @@ impl Uploads {
         Self { server, workspace }
     }
 
-    async fn announce(&self, attributes: Value) -> Answer {
+    async fn try_create(&self, attributes: Value) -> TestResponse {
         let body = json!({ "data": { "type": "state-versions", "attributes": attributes } }).to_string();
         self.server.post("admin", &format!("{}/state-versions", self.workspace), &body).await
     }
 
-    async fn announced(&self, attributes: Value) -> Value {
-        self.announce(attributes).await.ok(201)
+    async fn create(&self, attributes: Value) -> Value {
+        self.try_create(attributes).await.ok(201)
     }
 
-    async fn put(&self, url: &Value, body: impl Into<Body>) -> Answer {
+    async fn put(&self, url: &Value, body: impl Into<Body>) -> TestResponse {
         let path = url.as_str().unwrap().strip_prefix("https://signalbox.example").unwrap();
         self.server.send(Request::put(path).body(body.into()).unwrap()).await
     }
@@ -54,7 +54,7 @@ fn url<'v>(announced: &'v Value, of: &str) -> &'v Value {
 #[tokio::test]
 async fn pending_state_becomes_current_after_upload() {
     let uploads = Uploads::new().await;
-    let announced = uploads.announced(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
+    let announced = uploads.create(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
     let pending = uploads.read(&announced).await;
     assert_eq!(pending["data"]["attributes"]["status"], "pending");
     assert_eq!(pending["data"]["attributes"]["hosted-state-download-url"], Value::Null);
@@ -78,9 +78,9 @@ async fn pending_state_becomes_current_after_upload() {
 #[tokio::test]
 async fn mismatched_upload_leaves_version_pending() {
     let uploads = Uploads::new().await;
-    let announced = uploads.announced(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
+    let announced = uploads.create(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
     let at = url(&announced, "state");
-    let words = |answer: Answer| answer.ok(422)["errors"][0]["detail"].as_str().unwrap().to_owned();
+    let words = |answer: TestResponse| answer.ok(422)["errors"][0]["detail"].as_str().unwrap().to_owned();
     assert!(words(uploads.put(at, state(2)).await).contains(MD5));
     assert!(words(uploads.put(at, "").await).contains("MD5"));
     uploads.put(at, state(1)).await.ok(200);
@@ -91,25 +91,25 @@ async fn mismatched_upload_leaves_version_pending() {
         (json!({}), String::new(), "the state is empty"),
         (json!({}), "hello".to_owned(), "not a terraform state"),
     ] {
-        let announced = uploads.announced(attributes).await;
+        let announced = uploads.create(attributes).await;
         let words = words(uploads.put(url(&announced, "state"), sent).await);
         assert!(words.contains(why), "{words}");
     }
-    let announced = uploads.announced(json!({})).await;
+    let announced = uploads.create(json!({})).await;
     assert!(words(uploads.put(url(&announced, "json-state"), "{").await).contains("not JSON"));
 }
 
 #[tokio::test]
 async fn rejects_conflicting_state_before_upload() {
     let uploads = Uploads::new().await;
-    let announced = uploads.announced(json!({ "serial": 5, "lineage": "abc" })).await;
+    let announced = uploads.create(json!({ "serial": 5, "lineage": "abc" })).await;
     uploads.put(url(&announced, "state"), state(5)).await.ok(200);
-    uploads.announce(json!({ "serial": 4, "lineage": "abc" })).await.ok(409);
-    uploads.announce(json!({ "serial": 6, "lineage": "xyz" })).await.ok(409);
-    uploads.announced(json!({ "serial": 6, "lineage": "xyz", "force": true })).await;
-    let next = uploads.announced(json!({ "serial": 6, "lineage": "abc" })).await;
+    uploads.try_create(json!({ "serial": 4, "lineage": "abc" })).await.ok(409);
+    uploads.try_create(json!({ "serial": 6, "lineage": "xyz" })).await.ok(409);
+    uploads.create(json!({ "serial": 6, "lineage": "xyz", "force": true })).await;
+    let next = uploads.create(json!({ "serial": 6, "lineage": "abc" })).await;
     uploads.server.post("admin", &format!("{}/actions/unlock", uploads.workspace), "").await.ok(200);
-    uploads.announce(json!({ "serial": 6, "lineage": "abc" })).await.ok(409);
+    uploads.try_create(json!({ "serial": 6, "lineage": "abc" })).await.ok(409);
     // The workspace is unlocked, so a run could be changing the state.
     uploads.put(url(&next, "state"), state(6)).await.ok(409);
 }
@@ -117,8 +117,8 @@ async fn rejects_conflicting_state_before_upload() {
 #[tokio::test]
 async fn upload_signature_binds_version_and_format() {
     let uploads = Uploads::new().await;
-    let first = uploads.announced(json!({})).await;
-    let second = uploads.announced(json!({})).await;
+    let first = uploads.create(json!({})).await;
+    let second = uploads.create(json!({})).await;
     let (first, json) = (url(&first, "state").as_str().unwrap(), url(&first, "json-state").as_str().unwrap());
     let second = url(&second, "state").as_str().unwrap();
     let (path, _) = first.rsplit_once('/').unwrap();
@@ -132,7 +132,7 @@ async fn upload_signature_binds_version_and_format() {
 #[tokio::test]
 async fn rejects_oversized_content_length() {
     let uploads = Uploads::new().await;
-    let announced = uploads.announced(json!({})).await;
+    let announced = uploads.create(json!({})).await;
     let path = url(&announced, "state").as_str().unwrap().strip_prefix("https://signalbox.example").unwrap();
     let length = (1_u64 << 30) + 1;
     let request = Request::builder().method(Method::PUT).uri(path).header(header::CONTENT_LENGTH, length);
@@ -145,13 +145,13 @@ async fn inline_state_is_finalized_immediately() {
     use base64::Engine as _;
     let uploads = Uploads::new().await;
     let inline = base64::prelude::BASE64_STANDARD.encode(state(1));
-    let kept = uploads.announced(json!({ "state": &inline, "md5": MD5, "json-state": "e30=" })).await;
+    let kept = uploads.create(json!({ "state": &inline, "md5": MD5, "json-state": "e30=" })).await;
     assert_eq!(kept["data"]["attributes"]["status"], "finalized");
-    let refused = uploads.announce(json!({ "state": inline, "md5": "0123" })).await;
+    let refused = uploads.try_create(json!({ "state": inline, "md5": "0123" })).await;
     assert_eq!(refused.pointers(), ["/data/attributes/md5"]);
-    let refused = uploads.announce(json!({ "state": "###" })).await;
+    let refused = uploads.try_create(json!({ "state": "###" })).await;
     assert_eq!(refused.pointers(), ["/data/attributes/state"]);
-    let refused = uploads.announce(json!({ "state": 3 })).await;
+    let refused = uploads.try_create(json!({ "state": 3 })).await;
     assert_eq!(refused.pointers(), ["/data/attributes/state"]);
 }
 
@@ -160,13 +160,13 @@ async fn deletes_backing_data_of_older_state() {
     let uploads = Uploads::new().await;
     let mut versions = Vec::new();
     for serial in [1, 2] {
-        let announced = uploads.announced(json!({ "serial": serial })).await;
+        let announced = uploads.create(json!({ "serial": serial })).await;
         uploads.put(url(&announced, "state"), state(serial)).await.ok(200);
         versions.push(format!("/api/v2/state-versions/{}", announced["data"]["id"].as_str().unwrap()));
     }
     let [older, current] = &versions[..] else { unreachable!() };
-    let act = async |who, version: &str, action: &str| {
-        uploads.server.post(who, &format!("{version}/actions/{action}_backing_data"), "").await
+    let act = async |principal, version: &str, action: &str| {
+        uploads.server.post(principal, &format!("{version}/actions/{action}_backing_data"), "").await
     };
     act("admin", current, "soft_delete").await.ok(409);
     act("operator", older, "soft_delete").await.ok(404);
@@ -219,7 +219,7 @@ async fn workspace_with_invalid_state_stays_usable() {
 
         server.post("admin", &format!("{workspace}/actions/lock"), "").await.ok(200);
         let uploads = Uploads { server, workspace };
-        uploads.put(url(&uploads.announced(json!({})).await, "state"), state(2)).await.ok(200);
+        uploads.put(url(&uploads.create(json!({})).await, "state"), state(2)).await.ok(200);
         uploads.server.get("admin", &contents).await.ok(200);
     }
 }

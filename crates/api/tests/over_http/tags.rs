@@ -4,7 +4,7 @@ use axum::http::Method;
 use lifecycle::id::OrganizationId;
 use serde_json::{Value, json};
 
-use crate::support::{Seeding, Server, get, made, request, send};
+use crate::support::{Seeding, Server, create_workspace, get, request, send};
 
 fn bindings(pairs: &[(&str, &str)]) -> Value {
     let one = |(key, value): &(&str, &str)| json!({ "type": "tag-bindings", "attributes": { "key": key, "value": value } });
@@ -23,7 +23,7 @@ async fn patch(server: &Server, path: &str, body: Value) -> Value {
 #[tokio::test]
 async fn names_and_bindings_change_independently() {
     let server = Seeding::begin().await.start().await;
-    let path = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
+    let path = format!("workspaces/{}", create_workspace(&server, "acme", &json!({ "name": "app" })).await);
     let name = async |method| {
         let body = json!({ "data": [{ "type": "tags", "attributes": { "name": "env" } }] }).to_string();
         send(&server, method, "owner", &format!("{path}/relationships/tags"), body).await.ok(204);
@@ -45,8 +45,9 @@ async fn names_and_bindings_change_independently() {
 #[tokio::test]
 async fn relationship_patch_replaces_and_collection_patch_adds() {
     let server = Seeding::begin().await.start().await;
-    let workspace = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
-    for owner in [workspace, format!("projects/{}", OrganizationId::OF_FILE.default_project())] {
+    let workspace =
+        format!("workspaces/{}", create_workspace(&server, "acme", &json!({ "name": "app" })).await);
+    for owner in [workspace, format!("projects/{}", OrganizationId::CONFIG_FILE.default_project())] {
         let (add, replace) = (format!("{owner}/tag-bindings"), format!("{owner}/relationships/tag-bindings"));
         patch(&server, &add, bindings(&[("a", "1")])).await;
         assert_eq!(
@@ -61,9 +62,10 @@ async fn relationship_patch_replaces_and_collection_patch_adds() {
 #[tokio::test]
 async fn only_inherited_bindings_name_their_project() {
     let server = Seeding::begin().await.start().await;
-    let id = OrganizationId::OF_FILE.default_project();
+    let id = OrganizationId::CONFIG_FILE.default_project();
     let project = format!("projects/{id}");
-    let workspace = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
+    let workspace =
+        format!("workspaces/{}", create_workspace(&server, "acme", &json!({ "name": "app" })).await);
     patch(&server, &format!("{project}/tag-bindings"), bindings(&[("a", "1"), ("b", "1")])).await;
     patch(&server, &format!("{workspace}/tag-bindings"), bindings(&[("b", "2")])).await;
     let inherited = |tags: &Value| -> Vec<Value> {
@@ -88,7 +90,7 @@ async fn only_inherited_bindings_name_their_project() {
 #[tokio::test]
 async fn terraform_valueless_binding_becomes_tag_name() {
     let server = Seeding::begin().await.start().await;
-    let path = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
+    let path = format!("workspaces/{}", create_workspace(&server, "acme", &json!({ "name": "app" })).await);
     let body = bindings(&[("shop", ""), ("env", "prod")]).to_string();
     let mut add = request(Method::PATCH, "owner", &format!("/api/v2/{path}/tag-bindings"), Some(body));
     add.headers_mut().insert("terraform-version", "1.11.4".parse().unwrap());

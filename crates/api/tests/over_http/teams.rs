@@ -1,29 +1,29 @@
 //! Teams, memberships, team access and tokens.
 
-use crate::support::{Answer, Seeding, Server, body, made, new_run, send};
+use crate::support::{Seeding, Server, TestResponse, body, create_workspace, new_run, send};
 use axum::http::{Method, Request, header};
 use serde_json::{Value, json};
 
-async fn post(server: &Server, path: &str, document: &Value) -> Answer {
+async fn post(server: &Server, path: &str, document: &Value) -> TestResponse {
     server.post("owner", &format!("/api/v2/{path}"), document.to_string()).await
 }
 
-async fn make(server: &Server, path: &str, attributes: &Value) -> String {
-    let made = post(server, path, &json!({ "data": { "attributes": attributes } })).await.ok(201);
-    made["data"]["id"].as_str().unwrap().to_owned()
+async fn create(server: &Server, path: &str, attributes: &Value) -> String {
+    let created = post(server, path, &json!({ "data": { "attributes": attributes } })).await.ok(201);
+    created["data"]["id"].as_str().unwrap().to_owned()
 }
 
 fn to(kind: &str, id: &str) -> Value {
     json!({ "data": { "type": kind, "id": id } })
 }
 
-async fn put_into(server: &Server, team: &str, user: &str) {
+async fn add_member(server: &Server, team: &str, user: &str) {
     let users = json!({ "data": [{ "type": "users", "id": user }] });
     post(server, &format!("teams/{team}/relationships/users"), &users).await.ok(204);
 }
 
 /// Sends a request with `secret` as the bearer token, and returns the status.
-async fn with(server: &Server, secret: &str, method: Method, path: &str, body: String) -> u16 {
+async fn status_with_token(server: &Server, secret: &str, method: Method, path: &str, body: String) -> u16 {
     let request = Request::builder().method(method).uri(format!("/api/v2/{path}"));
     let request = request
         .header(header::AUTHORIZATION, format!("Bearer {secret}"))
@@ -34,11 +34,11 @@ async fn with(server: &Server, secret: &str, method: Method, path: &str, body: S
 #[tokio::test]
 async fn workspace_access_follows_team_membership() {
     let server = Seeding::begin().await.start().await;
-    let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
     let seen = format!("/api/v2/workspaces/{workspace}");
     server.get("stranger", &seen).await.ok(404);
-    let team = make(&server, "organizations/acme/teams", &json!({ "name": "edge" })).await;
-    put_into(&server, &team, "stranger").await;
+    let team = create(&server, "organizations/acme/teams", &json!({ "name": "edge" })).await;
+    add_member(&server, &team, "stranger").await;
     let access = json!({ "data": {
         "attributes": { "access": "custom", "runs": "plan", "workspace-locking": true },
         "relationships": { "team": to("teams", &team), "workspace": to("workspaces", &workspace) },
@@ -71,10 +71,10 @@ async fn workspace_access_follows_team_membership() {
 async fn team_managers_cannot_escalate_privileges() {
     let server = Seeding::begin().await.start().await;
     let managers = json!({ "name": "managers", "organization-access": { "manage-teams": true } });
-    let managers = make(&server, "organizations/acme/teams", &managers).await;
-    put_into(&server, &managers, "reader").await;
+    let managers = create(&server, "organizations/acme/teams", &managers).await;
+    add_member(&server, &managers, "reader").await;
     let strong = json!({ "name": "strong", "organization-access": { "manage-workspaces": true } });
-    let strong = make(&server, "organizations/acme/teams", &strong).await;
+    let strong = create(&server, "organizations/acme/teams", &strong).await;
     let reader = async |method: Method, path: &str, body: String| {
         send(&server, method, "reader", path, body).await.status.as_u16()
     };
@@ -90,7 +90,7 @@ async fn team_managers_cannot_escalate_privileges() {
     );
     assert_eq!(reader(Method::DELETE, &format!("teams/{strong}"), String::new()).await, 404);
     // A manager cannot create tokens for a config file team.
-    let admins = format!("teams/{}/authentication-token", authz::team_of_file("admins"));
+    let admins = format!("teams/{}/authentication-token", authz::config_team_id("admins"));
     assert_eq!(reader(Method::POST, &admins, String::new()).await, 404);
     let more = body("teams", &json!({ "organization-access": { "manage-workspaces": true } }));
     assert_eq!(reader(Method::PATCH, &format!("teams/{managers}"), more).await, 404);
@@ -128,8 +128,8 @@ async fn user_token_authenticates_until_revoked() {
     let own = format!("users/{}/authentication-tokens", account["data"]["id"].as_str().unwrap());
     let new = send(&server, Method::POST, "reader", &own, "").await.ok(201);
     let secret = new["data"]["attributes"]["token"].as_str().unwrap();
-    assert_eq!(with(&server, secret, Method::GET, "workspaces/x", String::new()).await, 404);
-    assert_eq!(with(&server, secret, Method::GET, "account/details", String::new()).await, 200);
+    assert_eq!(status_with_token(&server, secret, Method::GET, "workspaces/x", String::new()).await, 404);
+    assert_eq!(status_with_token(&server, secret, Method::GET, "account/details", String::new()).await, 200);
     let listed = send(&server, Method::GET, "reader", &own, "").await.ok(200);
     assert_eq!(listed["data"][0]["attributes"]["token"], Value::Null);
     // Other users can neither create nor revoke this user's tokens.
@@ -137,7 +137,7 @@ async fn user_token_authenticates_until_revoked() {
     let one = format!("authentication-tokens/{}", new["data"]["id"].as_str().unwrap());
     assert_eq!(send(&server, Method::DELETE, "admin", &one, "").await.status, 404);
     send(&server, Method::DELETE, "reader", &one, "").await.ok(204);
-    assert_eq!(with(&server, secret, Method::GET, "account/details", String::new()).await, 401);
+    assert_eq!(status_with_token(&server, secret, Method::GET, "account/details", String::new()).await, 401);
     let past = body("authentication-tokens", &json!({ "expired-at": "2020-01-01T00:00:00Z" }));
     let past = send(&server, Method::POST, "reader", &own, past).await;
     assert_eq!(past.pointers(), ["/data/attributes/expired-at"]);
@@ -146,27 +146,27 @@ async fn user_token_authenticates_until_revoked() {
 #[tokio::test]
 async fn issues_team_and_organization_tokens() {
     let server = Seeding::begin().await.start().await;
-    let team = authz::team_of_file("planners");
+    let team = authz::config_team_id("planners");
     let token = async |path: String| {
-        let made = post(&server, &path, &json!({})).await.ok(201);
-        made["data"]["attributes"]["token"].as_str().unwrap().to_owned()
+        let created = post(&server, &path, &json!({})).await.ok(201);
+        created["data"]["attributes"]["token"].as_str().unwrap().to_owned()
     };
     let first = token(format!("teams/{team}/authentication-token")).await;
     let network = server.workspace("network").await;
     let run = || new_run(network, json!({ "plan-only": true }));
-    assert_eq!(with(&server, &first, Method::POST, "runs", run()).await, 201);
+    assert_eq!(status_with_token(&server, &first, Method::POST, "runs", run()).await, 201);
     // The singular endpoint replaces the team's tokens; the plural one adds a token.
     let second = token(format!("teams/{team}/authentication-token")).await;
     token(format!("teams/{team}/authentication-tokens")).await;
-    assert_eq!(with(&server, &first, Method::GET, "account/details", String::new()).await, 401);
-    assert_eq!(with(&server, &second, Method::GET, "account/details", String::new()).await, 200);
+    assert_eq!(status_with_token(&server, &first, Method::GET, "account/details", String::new()).await, 401);
+    assert_eq!(status_with_token(&server, &second, Method::GET, "account/details", String::new()).await, 200);
 
     // A team token cannot create user tokens, which would outlive it.
     let request = Request::builder().uri("/api/v2/account/details");
     let request = request.header(header::AUTHORIZATION, format!("Bearer {second}"));
     let account = server.send(request.body(String::new().into()).unwrap()).await.ok(200);
     let own = format!("users/{}/authentication-tokens", account["data"]["id"].as_str().unwrap());
-    assert_eq!(with(&server, &second, Method::POST, &own, String::new()).await, 404);
+    assert_eq!(status_with_token(&server, &second, Method::POST, &own, String::new()).await, 404);
 
     let of_organization = token("organizations/acme/authentication-token".to_owned()).await;
     // Requests for an audit trail token must not affect the organization token.
@@ -176,19 +176,22 @@ async fn issues_team_and_organization_tokens() {
             .ok(400);
     }
     assert_eq!(
-        with(&server, &of_organization, Method::POST, "runs", run()).await,
+        status_with_token(&server, &of_organization, Method::POST, "runs", run()).await,
         404,
         "it manages, and runs nothing"
     );
     let new = body("teams", &json!({ "name": "by-token" }));
-    assert_eq!(with(&server, &of_organization, Method::POST, "organizations/acme/teams", new).await, 201);
+    assert_eq!(
+        status_with_token(&server, &of_organization, Method::POST, "organizations/acme/teams", new).await,
+        201
+    );
 }
 
 #[tokio::test]
 async fn invitation_activates_for_known_email() {
     let server = Seeding::begin().await.start().await;
-    make(&server, "organizations", &json!({ "name": "globex", "email": "ada@example.com" })).await;
-    let team = make(&server, "organizations/globex/teams", &json!({ "name": "edge" })).await;
+    create(&server, "organizations", &json!({ "name": "globex", "email": "ada@example.com" })).await;
+    let team = create(&server, "organizations/globex/teams", &json!({ "name": "edge" })).await;
     let members = "organizations/globex/organization-memberships";
     let invite = |email: &str| {
         let teams = json!({ "teams": { "data": [{ "type": "teams", "id": team }] } });
@@ -220,7 +223,7 @@ async fn invitation_activates_for_known_email() {
 async fn manages_agent_pools_and_their_tokens() {
     let server = Seeding::begin().await.start().await;
     let pools = "organizations/acme/agent-pools";
-    let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
     let within = json!({ "data": {
         "attributes": { "name": "inside", "organization-scoped": false },
         "relationships": { "allowed-workspaces": { "data": [{ "type": "workspaces", "id": workspace }] } },
@@ -228,7 +231,7 @@ async fn manages_agent_pools_and_their_tokens() {
     let pool = post(&server, pools, &within).await.ok(201);
     let id = pool["data"]["id"].as_str().unwrap();
     assert_eq!(pool["data"]["relationships"]["allowed-workspaces"]["data"][0]["id"], workspace);
-    make(&server, pools, &json!({ "name": "everywhere" })).await;
+    create(&server, pools, &json!({ "name": "everywhere" })).await;
     for (of, names) in
         [("edge", &["everywhere", "inside"][..]), ("network", &["everywhere"]), ("nowhere", &[])]
     {
@@ -247,7 +250,7 @@ async fn manages_agent_pools_and_their_tokens() {
 
     let token = post(&server, &format!("{one}/authentication-tokens"), &json!({ "data": {} })).await.ok(201);
     let secret = token["data"]["attributes"]["token"].as_str().unwrap();
-    assert_eq!(with(&server, secret, Method::GET, "account/details", String::new()).await, 401);
+    assert_eq!(status_with_token(&server, secret, Method::GET, "account/details", String::new()).await, 401);
     let token = format!("authentication-tokens/{}", token["data"]["id"].as_str().unwrap());
     send(&server, Method::GET, "owner", &token, "").await.ok(200);
     send(&server, Method::GET, "reader", &token, "").await.ok(404);

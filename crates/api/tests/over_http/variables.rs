@@ -1,6 +1,6 @@
 //! Variables of workspaces and variable sets.
 
-use crate::support::{Seeding, Server, body, made, send};
+use crate::support::{Seeding, Server, body, create_workspace, send};
 use axum::http::Method;
 use serde_json::{Value, json};
 
@@ -8,15 +8,15 @@ fn variable(attributes: &Value) -> String {
     body("vars", attributes)
 }
 
-async fn make(server: &Server, path: &str, attributes: &Value) -> String {
-    let made = server.post("owner", &format!("/api/v2/{path}"), body("", attributes)).await.ok(201);
-    made["data"]["id"].as_str().unwrap().to_owned()
+async fn create(server: &Server, path: &str, attributes: &Value) -> String {
+    let created = server.post("owner", &format!("/api/v2/{path}"), body("", attributes)).await.ok(201);
+    created["data"]["id"].as_str().unwrap().to_owned()
 }
 
 #[tokio::test]
 async fn variable_crud_validates_keys_and_values() {
     let server = Seeding::begin().await.start().await;
-    let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
     let all = format!("workspaces/{workspace}/vars");
     let new = variable(&json!({ "key": "size", "value": "small", "description": "how large" }));
     let new = send(&server, Method::POST, "owner", &all, new).await.ok(201);
@@ -26,7 +26,7 @@ async fn variable_crud_validates_keys_and_values() {
 
     let again = send(&server, Method::POST, "owner", &all, variable(&json!({ "key": "size" }))).await;
     assert_eq!((again.status.as_u16(), again.pointers()), (422, vec!["/data/attributes/key".to_owned()]));
-    make(&server, &all, &json!({ "key": "size", "category": "env" })).await;
+    create(&server, &all, &json!({ "key": "size", "category": "env" })).await;
 
     let one = format!("{all}/{id}");
     let change = variable(&json!({ "value": "[1, 2]", "hcl": true }));
@@ -58,9 +58,10 @@ async fn variable_crud_validates_keys_and_values() {
 #[tokio::test]
 async fn sensitive_values_are_write_only() {
     let server = Seeding::begin().await.start().await;
-    let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
+    let workspace = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
     let all = format!("workspaces/{workspace}/vars");
-    let id = make(&server, &all, &json!({ "key": "password", "value": "hunter4", "sensitive": true })).await;
+    let id =
+        create(&server, &all, &json!({ "key": "password", "value": "hunter4", "sensitive": true })).await;
     let one = format!("{all}/{id}");
     // Updating the description does not reveal the value.
     let changed = variable(&json!({ "description": "of the database" }));
@@ -101,8 +102,8 @@ async fn config_file_variables_are_read_only() {
 #[tokio::test]
 async fn variable_set_applies_to_attached_resources() {
     let server = Seeding::begin().await.start().await;
-    let edge = made(&server, "acme", &json!({ "name": "edge" })).await;
-    let project = make(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
+    let edge = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
+    let project = create(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
     let inside = json!({ "data": {
         "attributes": { "name": "credentials", "priority": true },
         "relationships": {
@@ -140,8 +141,8 @@ async fn variable_set_applies_to_attached_resources() {
 #[tokio::test]
 async fn project_variable_set_stays_within_project() {
     let server = Seeding::begin().await.start().await;
-    let edge = made(&server, "acme", &json!({ "name": "edge" })).await;
-    let project = make(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
+    let edge = create_workspace(&server, "acme", &json!({ "name": "edge" })).await;
+    let project = create(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
     let moved = |to: &str| {
         let project = json!({ "data": { "type": "projects", "id": to } });
         json!({ "data": { "type": "workspaces", "relationships": { "project": project } } }).to_string()
@@ -194,7 +195,8 @@ async fn failed_variable_set_creation_rolls_back() {
 #[tokio::test]
 async fn legacy_endpoints_update_and_delete_variables() {
     let server = Seeding::begin().await.start().await;
-    let all = format!("workspaces/{}/vars", made(&server, "acme", &json!({ "name": "made" })).await);
+    let all =
+        format!("workspaces/{}/vars", create_workspace(&server, "acme", &json!({ "name": "made" })).await);
     let new =
         send(&server, Method::POST, "owner", &all, body("vars", &json!({ "key": "size" }))).await.ok(201);
     let one = format!("vars/{}", new["data"]["id"].as_str().unwrap());

@@ -70,7 +70,7 @@ impl<'a> Changes<'a> {
             let is_replaced = old.pipeline.as_ref().is_none_or(|pipeline| pipeline.id.is_none())
                 && checks.contains(&(&old.commit, &old.context));
             let is_open = old.state().is_none_or(|state| state == Pending);
-            let ending = match summary_in(wanted, old).filter(|_| !old.is_of_push()) {
+            let ending = match summary_in(wanted, old).filter(|_| !old.is_push_status()) {
                 _ if is_replaced || old.state() == Some(Success) => None,
                 // A workspace that is no longer affected must not block the merge.
                 Some(Success) => Some((Success, Kind::Obsolete)),
@@ -106,13 +106,13 @@ pub fn into_pipelines<'a>(
         targets.entry(head).or_default().extend(pipeline.map(Some));
         *is_known.entry(head).or_insert(true) &= pipeline.is_some();
     }
-    for status in posted.values().filter(|status| !status.is_of_push()) {
+    for status in posted.values().filter(|status| !status.is_push_status()) {
         if is_known.get(status.commit.as_str()) != Some(&true) {
             targets.entry(&status.commit).or_default().insert(status.pipeline.as_ref());
         }
     }
     let (mut all, of_requests): (Statuses, Statuses) =
-        wanted.into_iter().partition(|(_, status)| status.is_of_push());
+        wanted.into_iter().partition(|(_, status)| status.is_push_status());
     for status in of_requests.values() {
         for pipeline in targets.get(status.commit.as_str()).into_iter().flatten() {
             let copy = PostedStatus { pipeline: pipeline.cloned(), ..status.clone() };

@@ -10,7 +10,7 @@ use super::order::Report;
 
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// The number of failures after which a report moves to the back of the queue.
-const KEEPS_RANK: u32 = 3;
+const DEMOTION_THRESHOLD: u32 = 3;
 
 /// Returns the backoff after this many consecutive failures.
 pub fn retry_pause(failures: u32) -> Duration {
@@ -54,7 +54,7 @@ impl Retries {
 
     /// Since when the report, or all of its scope, has been refused. An essential report always gets its own attempt.
     pub fn refused_since(&self, report: &Report) -> Option<Instant> {
-        let own = self.failures.get(&report.name).filter(|failure| failure.error.is_lasting());
+        let own = self.failures.get(&report.name).filter(|failure| failure.error.is_permanent());
         let of_scope = self.refusals.get(&report.scope).filter(|Failure { error, .. }| {
             !report.kind.is_essential() && (error.has_status(401) || error.has_status(403))
         });
@@ -81,7 +81,7 @@ impl Retries {
     /// A sort key under which reports with repeated transient failures come last, and take turns.
     pub fn rank(&self, report: &Report) -> Option<Instant> {
         let failure = self.failures.get(&report.name)?;
-        (failure.count >= KEEPS_RANK && !failure.error.is_lasting()).then_some(failure.last)
+        (failure.count >= DEMOTION_THRESHOLD && !failure.error.is_permanent()).then_some(failure.last)
     }
 
     /// Records a success, which reopens the report's scope.
@@ -96,12 +96,12 @@ impl Retries {
     /// Records a failure.
     pub fn failed(&mut self, report: &Report, error: &forge::Error, now: Instant) {
         let was_probe = self.refused_since(report).is_some();
-        if was_probe || (error.is_lasting() && self.refusals.is_empty()) {
+        if was_probe || (error.is_permanent() && self.refusals.is_empty()) {
             self.failed_probes = if was_probe { self.failed_probes + 1 } else { 1 };
             self.next_probe = Some(now + retry_pause(self.failed_probes));
         }
         Failure::record(&mut self.failures, &report.name, error, now);
-        if was_probe || error.is_lasting() {
+        if was_probe || error.is_permanent() {
             Failure::record(&mut self.refusals, &report.scope, error, now);
         }
     }

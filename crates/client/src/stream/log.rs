@@ -13,7 +13,7 @@ use crate::sse::Event;
 use crate::{Client, ClientError, Stage};
 
 /// The maximum number of consecutive gaps in a log before the stream fails.
-const GAPS: u32 = 5;
+const MAX_GAPS: u32 = 5;
 
 /// A chunk of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,9 +34,9 @@ impl Client {
         stage: Stage,
         offset: u64,
     ) -> BoxStream<'static, Result<Update<LogChunk>, ClientError>> {
-        let url = self.own(["runs", run_id, "logs", stage.as_str(), "stream"]);
+        let url = self.extension_url(["runs", run_id, "logs", stage.as_str(), "stream"]);
         let follower =
-            Follower { source: Source::new(self.clone(), url), position: offset, gaps: 0, over: false };
+            Follower { source: Source::new(self.clone(), url), position: offset, gaps: 0, finished: false };
         futures::stream::unfold(follower, |mut follower| async move {
             let update = follower.next().await.transpose()?;
             Some((update, follower))
@@ -50,12 +50,12 @@ struct Follower {
     /// The offset of the next byte to yield.
     position: u64,
     gaps: u32,
-    over: bool,
+    finished: bool,
 }
 
 impl Follower {
     async fn next(&mut self) -> Result<Option<Update<LogChunk>>, ClientError> {
-        while !self.over {
+        while !self.finished {
             let position = (self.position > 0).then(|| self.position.to_string());
             let event = match self.source.next(position.as_deref()).await {
                 Ok(Incoming::Event(event)) => event,
@@ -63,19 +63,19 @@ impl Follower {
                 Err(error) => return self.end(error),
             };
             match event.name.as_str() {
-                "end" => self.over = true,
-                "log" => match piece(&event, self.position) {
-                    Ok(Piece::New(chunk)) => {
+                "end" => self.finished = true,
+                "log" => match parse_chunk(&event, self.position) {
+                    Ok(ChunkUpdate::New(chunk)) => {
                         self.gaps = 0;
                         self.position = chunk.offset + chunk.bytes.len() as u64;
                         return Ok(Some(Update::New(chunk)));
                     }
-                    Ok(Piece::Known) => {}
-                    Ok(Piece::Gap { .. }) if self.gaps < GAPS => {
+                    Ok(ChunkUpdate::Duplicate) => {}
+                    Ok(ChunkUpdate::Gap { .. }) if self.gaps < MAX_GAPS => {
                         self.gaps += 1;
                         self.source.disconnect();
                     }
-                    Ok(Piece::Gap { from }) => {
+                    Ok(ChunkUpdate::Gap { from }) => {
                         let why = format!("it left out the bytes {} to {from} of a log", self.position);
                         return self.end(unexpected(self.source.url(), why));
                     }
@@ -88,20 +88,20 @@ impl Follower {
     }
 
     fn end<T>(&mut self, error: ClientError) -> Result<T, ClientError> {
-        self.over = true;
+        self.finished = true;
         Err(error)
     }
 }
 
 /// How a log event relates to the bytes already received.
 #[derive(Debug, PartialEq, Eq)]
-enum Piece {
+enum ChunkUpdate {
     New(LogChunk),
-    Known,
+    Duplicate,
     Gap { from: u64 },
 }
 
-fn piece(event: &Event, position: u64) -> Result<Piece, String> {
+fn parse_chunk(event: &Event, position: u64) -> Result<ChunkUpdate, String> {
     let LogEvent { offset, data } = serde_json::from_str(&event.data)
         .map_err(|error| format!("an event of the log is not readable: {error}"))?;
     let bytes =
@@ -115,13 +115,13 @@ fn piece(event: &Event, position: u64) -> Result<Piece, String> {
         return Err(format!("a log event declares the end offset {id}, but ends at {end}"));
     }
     if offset > position {
-        return Ok(Piece::Gap { from: offset });
+        return Ok(ChunkUpdate::Gap { from: offset });
     }
     let known = usize::try_from(position - offset).unwrap_or(usize::MAX);
     if known >= bytes.len() {
-        return Ok(Piece::Known);
+        return Ok(ChunkUpdate::Duplicate);
     }
-    Ok(Piece::New(LogChunk { offset: position, bytes: Bytes::from(bytes).slice(known..) }))
+    Ok(ChunkUpdate::New(LogChunk { offset: position, bytes: Bytes::from(bytes).slice(known..) }))
 }
 
 #[cfg(test)]
@@ -135,14 +135,20 @@ mod tests {
 
     #[test]
     fn yields_only_new_bytes() {
-        let new =
-            |offset, bytes: &'static [u8]| Piece::New(LogChunk { offset, bytes: Bytes::from_static(bytes) });
-        let table = [(0, new(0, b"plan")), (2, new(2, b"an")), (4, Piece::Known), (9, Piece::Known)];
+        let new = |offset, bytes: &'static [u8]| {
+            ChunkUpdate::New(LogChunk { offset, bytes: Bytes::from_static(bytes) })
+        };
+        let table = [
+            (0, new(0, b"plan")),
+            (2, new(2, b"an")),
+            (4, ChunkUpdate::Duplicate),
+            (9, ChunkUpdate::Duplicate),
+        ];
         for (position, expected) in table {
-            assert_eq!(piece(&event(0, b"plan", Some(4)), position), Ok(expected), "{position}");
+            assert_eq!(parse_chunk(&event(0, b"plan", Some(4)), position), Ok(expected), "{position}");
         }
-        assert_eq!(piece(&event(7, b"plan", Some(11)), 5), Ok(Piece::Gap { from: 7 }));
-        assert_eq!(piece(&event(5, b"", None), 5), Ok(Piece::Known));
+        assert_eq!(parse_chunk(&event(7, b"plan", Some(11)), 5), Ok(ChunkUpdate::Gap { from: 7 }));
+        assert_eq!(parse_chunk(&event(5, b"", None), 5), Ok(ChunkUpdate::Duplicate));
     }
 
     #[test]
@@ -150,7 +156,7 @@ mod tests {
         let unreadable = Event { name: "log".into(), data: "plan".into(), id: None };
         let no_base64 = Event { data: r#"{"offset":0,"data":"§"}"#.into(), ..unreadable.clone() };
         for event in [unreadable, no_base64, event(0, b"plan", Some(5)), event(u64::MAX, b"plan", None)] {
-            assert!(piece(&event, 0).is_err(), "{event:?}");
+            assert!(parse_chunk(&event, 0).is_err(), "{event:?}");
         }
     }
 }

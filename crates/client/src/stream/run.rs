@@ -13,10 +13,10 @@ impl Client {
     ///
     /// The stream ends after the first error.
     pub fn follow_run(&self, run_id: &str) -> BoxStream<'static, Result<Update<Run>, ClientError>> {
-        let mut url = self.own(["runs", run_id, "events"]);
+        let mut url = self.extension_url(["runs", run_id, "events"]);
         url.query_pairs_mut().append_pair(INCLUDE.0, INCLUDE.1);
         let follower =
-            Follower { source: Source::new(self.clone(), url), last: None, last_id: None, over: false };
+            Follower { source: Source::new(self.clone(), url), last: None, last_id: None, finished: false };
         futures::stream::unfold(follower, |mut follower| async move {
             let update = follower.next().await.transpose()?;
             Some((update, follower))
@@ -30,17 +30,17 @@ struct Follower {
     /// The last run yielded, used to skip the duplicate that follows a reconnect.
     last: Option<Run>,
     last_id: Option<String>,
-    over: bool,
+    finished: bool,
 }
 
 impl Follower {
     async fn next(&mut self) -> Result<Option<Update<Run>>, ClientError> {
-        while !self.over {
+        while !self.finished {
             let event = match self.source.next(self.last_id.as_deref()).await {
                 Ok(Incoming::Event(event)) => event,
                 Ok(Incoming::Interrupted(why)) => return Ok(Some(Update::Interrupted(why))),
                 Err(error) => {
-                    self.over = true;
+                    self.finished = true;
                     return Err(error);
                 }
             };
@@ -49,10 +49,10 @@ impl Follower {
                 continue;
             }
             let run = Run::from_document(&event.data).map_err(|why| {
-                self.over = true;
+                self.finished = true;
                 unexpected(self.source.url(), why)
             })?;
-            self.over = run.is_final();
+            self.finished = run.is_final();
             if self.last.as_ref() != Some(&run) {
                 self.last = Some(run.clone());
                 return Ok(Some(Update::New(run)));

@@ -16,13 +16,13 @@ use crate::{Client, ClientError};
 
 const EVENT_STREAM: &str = "text/event-stream";
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
 /// The timeout for receiving response headers.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// A connection with no data or keep-alives for this long is considered dead, because the peer may have vanished
 /// without closing it.
-const SILENCE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An event stream that reconnects automatically.
 pub(super) struct Source {
@@ -79,7 +79,7 @@ impl Source {
                         self.connection = Some(connection);
                         continue;
                     }
-                    Err(error) if error.is_passing() => error,
+                    Err(error) if error.is_transient() => error,
                     Err(error) => return Err(error),
                 },
                 Some(connection) => match connection.next().await {
@@ -93,16 +93,18 @@ impl Source {
                         self.connection = None;
                         continue;
                     }
-                    Err(Lost::Ended) => self.client.lost("the connection was closed"),
-                    Err(Lost::Failed(error)) if error.is_timeout() => self.client.unreachable(&error),
+                    Err(StreamError::Ended) => self.client.connection_error("the connection was closed"),
+                    Err(StreamError::Failed(error)) if error.is_timeout() => self.client.unreachable(&error),
                     // The transport's details are not useful to the user.
-                    Err(Lost::Failed(_)) => self.client.lost("the connection was interrupted"),
-                    Err(Lost::Unreadable(error)) => return Err(unexpected(&self.url, error)),
+                    Err(StreamError::Failed(_)) => {
+                        self.client.connection_error("the connection was interrupted")
+                    }
+                    Err(StreamError::Unreadable(error)) => return Err(unexpected(&self.url, error)),
                 },
             };
             self.connection = None;
             let outage = self.outage.get_or_insert_with(|| Outage { since: Instant::now(), attempts: 0 });
-            if outage.since.elapsed() >= self.client.patience {
+            if outage.since.elapsed() >= self.client.reconnect_timeout {
                 return Err(lost);
             }
             outage.attempts += 1;
@@ -114,10 +116,9 @@ impl Source {
 
     async fn connect(&mut self, last_event_id: Option<&str>) -> Result<Connection, ClientError> {
         if let Some(outage) = &self.outage {
-            let first = self.retry.unwrap_or(FIRST_PAUSE).min(LONGEST_PAUSE);
-            let pause =
-                first.saturating_mul(1 << outage.attempts.saturating_sub(1).min(16)).min(LONGEST_PAUSE);
-            let left = self.client.patience.saturating_sub(outage.since.elapsed());
+            let first = self.retry.unwrap_or(INITIAL_BACKOFF).min(MAX_BACKOFF);
+            let pause = first.saturating_mul(1 << outage.attempts.saturating_sub(1).min(16)).min(MAX_BACKOFF);
+            let left = self.client.reconnect_timeout.saturating_sub(outage.since.elapsed());
             tokio::time::sleep(pause.min(left)).await;
         }
         let mut request = self.client.request(Method::GET, &self.url).header(ACCEPT, EVENT_STREAM);
@@ -125,7 +126,8 @@ impl Source {
             request = request.header(LAST_EVENT_ID, id);
         }
         let answer = tokio::time::timeout(HEAD_TIMEOUT, self.client.send(request, &self.url)).await;
-        let response = answer.unwrap_or_else(|_| Err(self.client.lost("the request timed out")))?;
+        let response =
+            answer.unwrap_or_else(|_| Err(self.client.connection_error("the request timed out")))?;
         let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         if !content_type.is_some_and(|given| given.starts_with(EVENT_STREAM)) {
             let given = content_type.unwrap_or("nothing");
@@ -139,7 +141,7 @@ impl Source {
     }
 }
 
-enum Lost {
+enum StreamError {
     Ended,
     Failed(reqwest::Error),
     Unreadable(crate::sse::TooLarge),
@@ -147,17 +149,17 @@ enum Lost {
 
 impl Connection {
     /// Returns the next event, or `None` after the idle timeout.
-    async fn next(&mut self) -> Result<Option<Event>, Lost> {
+    async fn next(&mut self) -> Result<Option<Event>, StreamError> {
         loop {
             if let Some(event) = self.events.pop_front() {
                 return Ok(Some(event));
             }
-            match tokio::time::timeout(SILENCE, self.body.next()).await {
+            match tokio::time::timeout(IDLE_TIMEOUT, self.body.next()).await {
                 Err(_) => return Ok(None),
-                Ok(None) => return Err(Lost::Ended),
-                Ok(Some(Err(error))) => return Err(Lost::Failed(error)),
+                Ok(None) => return Err(StreamError::Ended),
+                Ok(Some(Err(error))) => return Err(StreamError::Failed(error)),
                 Ok(Some(Ok(bytes))) => {
-                    self.events.extend(self.parser.feed(&bytes).map_err(Lost::Unreadable)?)
+                    self.events.extend(self.parser.feed(&bytes).map_err(StreamError::Unreadable)?)
                 }
             }
         }

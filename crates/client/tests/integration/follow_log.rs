@@ -24,7 +24,7 @@ fn position(request: &Request) -> usize {
 
 /// Follows a log, and returns its bytes, the number of interruptions and the final error.
 async fn follow(address: &str, from: u64) -> (Vec<u8>, usize, Option<ClientError>) {
-    let client = Client::new(address, "token").unwrap().with_patience(Duration::from_secs(10));
+    let client = Client::new(address, "token").unwrap().with_reconnect_timeout(Duration::from_secs(10));
     let mut stream = client.follow_log("run-1", Stage::Plan, from);
     let (mut given, mut losses) = (Vec::new(), 0);
     while let Some(update) = stream.next().await {
@@ -54,12 +54,12 @@ struct Connection {
     /// The number of stream bytes, including event framing, after which the connection closes.
     cut: usize,
     /// Whether the client sees the close as an error.
-    rude: bool,
+    abrupt: bool,
 }
 
 fn connections() -> impl Strategy<Value = Vec<Connection>> {
     let connection = (0usize..40, 1usize..40, 0usize..400, any::<bool>())
-        .prop_map(|(overlap, step, cut, rude)| Connection { overlap, step, cut, rude });
+        .prop_map(|(overlap, step, cut, rude)| Connection { overlap, step, cut, abrupt: rude });
     proptest::collection::vec(connection, 0..3)
 }
 
@@ -78,8 +78,8 @@ proptest! {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let (given, _, end) = runtime.block_on(async {
             let server = Server::start(move |request| {
-                let whole = Connection { overlap: 7, step: 64, cut: usize::MAX, rude: false };
-                let Connection { overlap, step, cut, rude } = connections.get(request.number).unwrap_or(&whole);
+                let whole = Connection { overlap: 7, step: 64, cut: usize::MAX, abrupt: false };
+                let Connection { overlap, step, cut, abrupt: rude } = connections.get(request.number).unwrap_or(&whole);
                 let mut at = position(request).saturating_sub(*overlap);
                 let mut body = String::from(": hello\n\n");
                 while at < log.len() {
@@ -164,8 +164,9 @@ async fn wrong_content_type_is_rejected() {
 
 #[tokio::test]
 async fn stream_fails_after_reconnect_timeout() {
-    let client =
-        Client::new(&crate::server::nobody(), "token").unwrap().with_patience(Duration::from_millis(300));
+    let client = Client::new(&crate::server::unused_address(), "token")
+        .unwrap()
+        .with_reconnect_timeout(Duration::from_millis(300));
     let mut stream = client.follow_log("run-1", Stage::Apply, 0);
     assert!(matches!(stream.next().await, Some(Ok(Update::Interrupted(ClientError::Unreachable { .. })))));
     assert!(matches!(stream.next().await, Some(Err(ClientError::Unreachable { .. }))));

@@ -32,7 +32,7 @@ fn plan(log_read_url: &str) -> Value {
     } } })
 }
 
-async fn answering(status: &'static str, body: String) -> (Server, Client) {
+async fn mock_response(status: &'static str, body: String) -> (Server, Client) {
     let server = Server::start(move |_| vec![crate::server::json(status, &body)]).await;
     let client = Client::new(&server.address(), "top-secret").unwrap();
     (server, client)
@@ -40,7 +40,7 @@ async fn answering(status: &'static str, body: String) -> (Server, Client) {
 
 #[tokio::test]
 async fn run_resolves_includes_and_ignores_unknown_fields() {
-    let (server, client) = answering("200 OK", run(State::NeedsConfirmation, "why").to_string()).await;
+    let (server, client) = mock_response("200 OK", run(State::NeedsConfirmation, "why").to_string()).await;
     let run = client.run("run-1").await.unwrap();
     assert_eq!(run.workspace_name.as_deref(), Some("network-prod"));
     assert_eq!(run.created_by.as_deref(), Some("operator"));
@@ -57,7 +57,7 @@ async fn run_resolves_includes_and_ignores_unknown_fields() {
 #[tokio::test]
 async fn run_state_comes_from_daemon() {
     for state in State::all() {
-        let (_server, client) = answering("200 OK", run(state, "").to_string()).await;
+        let (_server, client) = mock_response("200 OK", run(state, "").to_string()).await;
         let run = client.run("run-1").await.unwrap();
         assert_eq!(
             (run.state(), run.state_name(), run.is_final()),
@@ -77,7 +77,7 @@ async fn unknown_run_state_is_preserved() {
             "state": "assessing:running", "state-name": "Assessing", "is-final": is_final, "waits-for": null,
             "error": null,
         });
-        let (_server, client) = answering("200 OK", newer.to_string()).await;
+        let (_server, client) = mock_response("200 OK", newer.to_string()).await;
         let run = client.run("run-1").await.unwrap();
         assert_eq!((run.state(), run.state_name(), run.is_final()), (None, "Assessing", is_final));
         assert_eq!(run.progress(Stage::Plan), Progress::Begun);
@@ -88,7 +88,7 @@ async fn unknown_run_state_is_preserved() {
 
 #[tokio::test]
 async fn create_run_sends_all_options() {
-    let (server, client) = answering("201 Created", run(State::Pending, "").to_string()).await;
+    let (server, client) = mock_response("201 Created", run(State::Pending, "").to_string()).await;
     let new = NewRun {
         options: PlanOptions { target_addrs: vec!["a.b".into()], ..PlanOptions::default() },
         message: Some("why".into()),
@@ -113,10 +113,10 @@ async fn create_run_sends_all_options() {
 
 #[tokio::test]
 async fn error_statuses_map_to_client_errors() {
-    type IsRight = fn(&ClientError) -> bool;
+    type ErrorMatcher = fn(&ClientError) -> bool;
     let words =
         r#"{"errors":[{"status":"x","title":"t","detail":"the words","source":{"pointer":"/data"}}]}"#;
-    let table: [(&str, IsRight); 8] = [
+    let table: [(&str, ErrorMatcher); 8] = [
         ("401 Unauthorized", |error| matches!(error, ClientError::Unauthorized { .. })),
         ("403 Forbidden", |error| matches!(error, ClientError::Forbidden(_))),
         ("404 Not Found", |error| matches!(error, ClientError::NotFound(_))),
@@ -129,7 +129,7 @@ async fn error_statuses_map_to_client_errors() {
         ("500 Internal Server Error", |error| matches!(error, ClientError::Server { status: 500, .. })),
     ];
     for (status, is_right) in table {
-        let (_server, client) = answering(status, words.to_owned()).await;
+        let (_server, client) = mock_response(status, words.to_owned()).await;
         let error = client.act_on_run("run-1", RunAction::Apply, None).await.unwrap_err();
         assert!(is_right(&error), "{status}: {error:?}");
         let told = error.to_string();
@@ -142,18 +142,19 @@ async fn non_daemon_responses_are_unexpected() {
     for (status, body) in
         [("200 OK", "<html>"), ("404 Not Found", "<html>"), ("302 Found", ""), ("200 OK", "{}")]
     {
-        let (_server, client) = answering(status, body.to_owned()).await;
+        let (_server, client) = mock_response(status, body.to_owned()).await;
         let error = client.run("run-1").await.unwrap_err();
         assert!(matches!(error, ClientError::Unexpected { .. }), "{status} {body}: {error:?}");
     }
     let workspace = json!({ "data": { "type": "workspaces", "id": "ws-1", "attributes": {} } });
-    let (_server, client) = answering("200 OK", workspace.to_string()).await;
+    let (_server, client) = mock_response("200 OK", workspace.to_string()).await;
     assert!(matches!(client.run("run-1").await, Err(ClientError::Unexpected { .. })));
 }
 
 #[tokio::test]
 async fn connection_refused_has_helpful_message() {
-    let error = Client::new(&crate::server::nobody(), "token").unwrap().run("run-1").await.unwrap_err();
+    let error =
+        Client::new(&crate::server::unused_address(), "token").unwrap().run("run-1").await.unwrap_err();
     let told = error.to_string();
     assert!(told.starts_with("can't reach the daemon at http://127.0.0.1:"), "{told}");
     assert!(told.to_lowercase().contains("connection refused"), "{told}");
@@ -200,7 +201,7 @@ async fn log_is_fetched_once_without_framing() {
     })
     .await;
     let client = Client::new(&server.address(), "token").unwrap();
-    let (_documents, reader) = answering("200 OK", run(State::NeedsConfirmation, "").to_string()).await;
+    let (_documents, reader) = mock_response("200 OK", run(State::NeedsConfirmation, "").to_string()).await;
     let run = reader.run("run-1").await.unwrap();
     assert_eq!(client.log(&run, Stage::Plan).await.unwrap(), vec![b'x'; 70_000]);
     assert_eq!(server.requests().len(), 2, "the plan, then its log");
@@ -208,10 +209,10 @@ async fn log_is_fetched_once_without_framing() {
 
 #[tokio::test]
 async fn token_is_not_sent_to_other_hosts() {
-    let (elsewhere, _) = answering("200 OK", String::new()).await;
+    let (elsewhere, _) = mock_response("200 OK", String::new()).await;
     let plan = plan(&format!("{}/log", elsewhere.address()));
-    let (_daemon, client) = answering("200 OK", plan.to_string()).await;
-    let (_documents, reader) = answering("200 OK", run(State::NeedsConfirmation, "").to_string()).await;
+    let (_daemon, client) = mock_response("200 OK", plan.to_string()).await;
+    let (_documents, reader) = mock_response("200 OK", run(State::NeedsConfirmation, "").to_string()).await;
     let run = reader.run("run-1").await.unwrap();
     client.log(&run, Stage::Plan).await.unwrap();
     assert_eq!(elsewhere.requests()[0].header("authorization"), None);

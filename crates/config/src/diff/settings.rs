@@ -346,7 +346,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.show("isolation", isolation);
     block.retention(retention);
     block.engine(engine);
-    let current = encryption.writes_with();
+    let current = encryption.current_id();
     block.show("pass_env", pass_env);
     block.hide("encryption_key", current.map(|id| id.to_string()));
     let previous = encryption.ids().filter(|id| Some(*id) != current);

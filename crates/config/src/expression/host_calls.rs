@@ -99,7 +99,7 @@ fn file(
 ) -> Result<(String, Origin), Issue> {
     let issue = |message| Issue::error(Code::UnreadableFile, span, message);
     let path = crate::text::resolve(text, context.base_of(span))
-        .map_err(|fault| issue(format!("invalid path: {}", fault.what)).help(fault.help))?;
+        .map_err(|fault| issue(format!("invalid path: {}", fault.problem)).help(fault.help))?;
     let shown = if *quotable { quoted(&path.to_string_lossy()) } else { "the file".into() };
     let content = read_once(&path, context).map_err(|error| {
         let help =
@@ -107,7 +107,7 @@ fn file(
         let issue = issue(format!("can't read {shown}: {error}")).help(help);
         if error.kind() == std::io::ErrorKind::NotFound { issue } else { issue.uncatchable() }
     })?;
-    context.has_read(span, path.clone());
+    context.record_file_read(span, path.clone());
     match files::text::decode(&content) {
         Ok(text) => {
             let text = without_last_line_break(text);

@@ -16,7 +16,7 @@ use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
-pub(crate) use syntax::{conceal, local_references};
+pub(crate) use syntax::{local_references, redact_literals};
 
 /// The context in which an expression is evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,14 +48,14 @@ fn record_origins(node: &Node, attribute: &Span, context: &mut Context<'_>) {
     if node.origin.is_secret() {
         context.mark_external(&node.span);
     }
-    node.origin.files().for_each(|file| context.has_read(&node.span, file.clone()));
+    node.origin.files().for_each(|file| context.record_file_read(&node.span, file.clone()));
     node.items().unwrap_or_default().iter().for_each(|item| record_origins(item, attribute, context));
     let Value::Map(map) = &node.value else { return };
     for entry in map.iter() {
         if entry.key_origin.is_secret() {
             context.withhold_details(attribute);
         }
-        entry.key_origin.files().for_each(|file| context.has_read(&entry.key_span, file.clone()));
+        entry.key_origin.files().for_each(|file| context.record_file_read(&entry.key_span, file.clone()));
         record_origins(&entry.value, attribute, context);
     }
 }

@@ -31,14 +31,14 @@ pub(crate) fn local_references<'e>(expression: &'e Expression<'_>) -> Vec<(&'e s
 
 /// Hides the literals of an expression whose value may be used as a secret elsewhere. Keys, references and the arguments
 /// of `env` and `file` stay visible.
-pub(crate) fn conceal(expression: &Expression<'_>, context: &mut Context<'_>) {
+pub(crate) fn redact_literals(expression: &Expression<'_>, context: &mut Context<'_>) {
     let has_words =
         |part: &Part<'_>| matches!(part, Part::Text(text) if text.contains(char::is_alphanumeric));
     match &expression.kind {
         Kind::String(_) | Kind::Number(_) => context.hide(&expression.span),
         Kind::Template(parts) if parts.iter().any(has_words) => context.hide(&expression.span),
         Kind::Call(call) if matches!(call.name.as_str(), "env" | "file") => {}
-        _ => Parts::of(expression).values.into_iter().for_each(|value| conceal(value, context)),
+        _ => Parts::of(expression).values.into_iter().for_each(|value| redact_literals(value, context)),
     }
 }
 

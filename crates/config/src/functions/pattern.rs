@@ -98,8 +98,8 @@ fn translate(mut rest: &str) -> String {
 }
 
 fn is_repetition(bounds: &str) -> bool {
-    let (least, most) = bounds.split_once(',').unwrap_or((bounds, ""));
-    !least.is_empty() && least.bytes().chain(most.bytes()).all(|byte| byte.is_ascii_digit())
+    let (min, max) = bounds.split_once(',').unwrap_or((bounds, ""));
+    !min.is_empty() && min.bytes().chain(max.bytes()).all(|byte| byte.is_ascii_digit())
 }
 
 fn literal(text: &str) -> String {

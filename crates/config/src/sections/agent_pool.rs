@@ -5,7 +5,7 @@ use hcl_reader::Block;
 use super::kubernetes::kubernetes;
 use super::labels::single_block;
 use super::team::unknown;
-use super::tokens::{Holder, Tokens, hide_what_is_no_digest};
+use super::tokens::{Holder, Tokens, redact_non_digests};
 use crate::context::{Context, Issue};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
@@ -19,7 +19,7 @@ pub(crate) fn agent_pool(
     known: &mut Tokens,
     context: &mut Context<'_>,
 ) -> Option<AgentPoolConfig> {
-    hide_what_is_no_digest(block, context);
+    redact_non_digests(block, context);
     let subject = format!("the agent pool {}", quoted(name));
     let fields = Fields::read(&block.body, subject, &block.header(), &AGENT_POOL, context);
     if let Some((block, span)) = single_block(&fields, "kubernetes", context) {

@@ -11,12 +11,12 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::schema::CLUSTER;
 use crate::storage::ClusterConfig;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 struct Address(String);
 
 impl FromText for Address {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let parsed = text.rsplit_once(':').and_then(|(host, port)| {
             let port: u16 = port.parse().ok().filter(|port| *port != 0)?;
             let host = Host::parse(host).ok().filter(|host| match host {
@@ -29,7 +29,7 @@ impl FromText for Address {
             Some(Self(format!("{host}:{port}")))
         });
         parsed.ok_or_else(|| {
-            Fault::new(
+            ValueError::new(
                 "not the host and port of one machine",
                 "write where the other daemons reach this one: \"10.0.0.11:8080\"",
             )

@@ -15,7 +15,7 @@ use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::sensitive::Sensitive;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// Reads the command options and `sensitive_backend_config`.
 pub(super) fn command_options(
@@ -28,7 +28,7 @@ pub(super) fn command_options(
         backend_config_files: files(fields, "backend_config_files", context),
         backend_config: plain.into_iter().collect(),
         terraform_workspace: fields.optional("terraform_workspace", context).map(|WorkspaceName(name)| name),
-        parallelism: fields.whole("parallelism", PARALLELISM, context),
+        parallelism: fields.integer("parallelism", PARALLELISM, context),
         lock_timeout: fields.optional("lock_timeout", context),
         terragrunt: fields.optional("terragrunt", context).unwrap_or(false),
     };
@@ -44,14 +44,14 @@ fn files(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<Stri
     files.into_iter().map(|(File(path), _)| path).collect()
 }
 
-fn fault(invalid: InvalidOption) -> Fault {
-    Fault::new(invalid.problem, invalid.fix)
+fn fault(invalid: InvalidOption) -> ValueError {
+    ValueError::new(invalid.problem, invalid.fix)
 }
 
 struct File(String);
 
 impl FromText for File {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         check_file(text).map(|()| Self(text.to_owned())).map_err(fault)
     }
 }
@@ -59,7 +59,7 @@ impl FromText for File {
 struct WorkspaceName(String);
 
 impl FromText for WorkspaceName {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         check_terraform_workspace(text).map(|()| Self(text.to_owned())).map_err(fault)
     }
 }

@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use url::Url;
 use vcs::{App, Connection, Credentials, ForgeKind, Secret, Site};
 
-use super::settings::hide_unless_read;
+use super::settings::hide_unless_host_call;
 use super::team::unknown;
 use crate::automation::ForgeLink;
 use crate::context::{Context, Issue, Span};
@@ -17,7 +17,7 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::schema::CONNECTION;
 use crate::suggest::{listed, quoted};
-use crate::text::{Fault, FromText, Line};
+use crate::text::{FromText, Line, ValueError};
 
 pub(crate) type Connections = IndexMap<String, Connection>;
 
@@ -25,7 +25,7 @@ pub(crate) fn connection(name: &str, block: &Block<'_>, context: &mut Context<'_
     // Redact before reading the attributes, because a misspelled attribute may hold a secret too.
     for attribute in &block.body.attributes {
         if !["kind", "url", "api_url", "app_id", "poll_interval"].contains(&attribute.name.as_str()) {
-            hide_unless_read(&attribute.value, context);
+            hide_unless_host_call(&attribute.value, context);
             context.secret(&attribute.value.span);
         }
     }
@@ -147,12 +147,12 @@ pub(super) fn forge_link(
 }
 
 impl FromText for ForgeKind {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         match text {
             "github" => Ok(Self::GitHub),
             "gitlab" => Ok(Self::GitLab),
             "gitea" | "forgejo" => Ok(Self::Gitea),
-            _ => Err(Fault::new(
+            _ => Err(ValueError::new(
                 "not a supported forge",
                 "write \"github\", \"gitlab\", \"gitea\" or \"forgejo\"",
             )),
@@ -161,9 +161,9 @@ impl FromText for ForgeKind {
 }
 
 impl FromText for Secret {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         Self::new(text).ok_or_else(|| {
-            Fault::new(
+            ValueError::new(
                 "it is empty, or has more than one line",
                 "check the variable or file that it comes from",
             )
@@ -174,19 +174,19 @@ impl FromText for Secret {
 struct SiteUrl(Url);
 
 impl FromText for SiteUrl {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         Site::parse_url(text)
             .map(Self)
-            .map_err(|what| Fault::new(what, "write it as \"https://git.example.com\""))
+            .map_err(|what| ValueError::new(what, "write it as \"https://git.example.com\""))
     }
 }
 
 struct Identifier(String);
 
 impl FromText for Identifier {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         vcs::check_identifier(text)
-            .map_err(|what| Fault::new(what, "write the path of the repository on its forge"))?;
+            .map_err(|what| ValueError::new(what, "write the path of the repository on its forge"))?;
         Ok(Self(text.to_owned()))
     }
 }

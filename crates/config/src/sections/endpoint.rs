@@ -7,7 +7,7 @@ use lifecycle::integration::check_url;
 use crate::context::Context;
 use crate::fields::Fields;
 use crate::sensitive::Sensitive;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// The required `url`.
 pub(super) fn url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Sensitive<String>> {
@@ -26,8 +26,8 @@ pub(super) fn signing_key(
 struct Endpoint(String);
 
 impl FromText for Endpoint {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        check_url(text).map_err(|rule| Fault::new(rule, "write it as \"https://example.com/hook\""))?;
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        check_url(text).map_err(|rule| ValueError::new(rule, "write it as \"https://example.com/hook\""))?;
         Ok(Self(text.to_owned()))
     }
 }

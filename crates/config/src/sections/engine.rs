@@ -15,7 +15,7 @@ use crate::fields::Fields;
 use crate::model::{EngineChoice, EngineConfig};
 use crate::schema::{ENGINE, FILE};
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText, Program};
+use crate::text::{FromText, Program, ValueError};
 
 /// Reads the `engine` blocks, which configure how each engine is installed.
 pub(crate) fn engines<'a>(
@@ -37,7 +37,7 @@ pub(crate) fn engines<'a>(
         let engine = match Engine::from_text(name, context.base) {
             Ok(engine) => engine,
             Err(fault) => {
-                let message = format!("{}: {}", quoted(name), fault.what);
+                let message = format!("{}: {}", quoted(name), fault.problem);
                 context.report(Issue::error(Code::InvalidValue, &label, message).help(fault.help));
                 continue;
             }
@@ -69,7 +69,7 @@ pub(super) fn choice(fields: &Fields<'_>, context: &mut Context<'_>) -> EngineCh
 }
 
 impl FromText for Engine {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let names = || Self::ALL.map(Self::as_str);
         text.parse().map_err(|_| {
             let near = match text {
@@ -77,17 +77,17 @@ impl FromText for Engine {
                 other => nearest(other, names()),
             };
             let near = near.map(|near| format!("did you mean \"{near}\"? ")).unwrap_or_default();
-            Fault::new("no such engine", format!("{near}write \"terraform\", or \"tofu\" for OpenTofu"))
+            ValueError::new("no such engine", format!("{near}write \"terraform\", or \"tofu\" for OpenTofu"))
         })
     }
 }
 
 impl FromText for Constraint {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        text.parse().map_err(|bad: versions::BadConstraint| Fault::new(bad.what, bad.help))
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        text.parse().map_err(|bad: versions::BadConstraint| ValueError::new(bad.what, bad.help))
     }
 
-    fn of_number(number: &str) -> Option<String> {
+    fn suggest_for_number(number: &str) -> Option<String> {
         Some(format!("~> {number}"))
     }
 }
@@ -96,18 +96,21 @@ impl FromText for Constraint {
 struct Mirror(Url);
 
 impl FromText for Mirror {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str = "write it as \"https://mirror.example.com/terraform\"";
         let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-        let url = url.ok_or_else(|| Fault::new("not an http or https URL", HELP))?;
+        let url = url.ok_or_else(|| ValueError::new("not an http or https URL", HELP))?;
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(Fault::new(
+            return Err(ValueError::new(
                 "it must not contain a user or a password, because it appears in logs",
                 HELP,
             ));
         }
         if url.query().is_some() || url.fragment().is_some() {
-            return Err(Fault::new("file names are appended to it, so nothing may follow its path", HELP));
+            return Err(ValueError::new(
+                "file names are appended to it, so nothing may follow its path",
+                HELP,
+            ));
         }
         Ok(Self(url))
     }
@@ -117,11 +120,11 @@ impl FromText for Mirror {
 struct PublicKey(String);
 
 impl FromText for PublicKey {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         if text.trim_start().starts_with("-----BEGIN PGP PUBLIC KEY BLOCK-----") {
             return Ok(Self(text.to_owned()));
         }
         let help = "write `file(\"./publisher.asc\")`: the key as `gpg --armor --export` prints it";
-        Err(Fault::new("no OpenPGP public key", help))
+        Err(ValueError::new("no OpenPGP public key", help))
     }
 }

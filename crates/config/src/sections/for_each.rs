@@ -8,7 +8,7 @@ use super::labels::{only_label, register, register_name};
 use crate::context::{Context, Issue, Names, Scope, Span};
 use crate::decode::Decode as _;
 use crate::diagnostic::Code;
-use crate::expression::{Mode, conceal, evaluate};
+use crate::expression::{Mode, evaluate, redact_literals};
 use crate::fields::Fields;
 use crate::node::{Node, Origin, Value};
 use crate::schema::WORKSPACE;
@@ -62,7 +62,7 @@ fn count(blocks: &[&Block<'_>], context: &mut Context<'_>) -> Option<Vec<Option<
         // The elements of a set are keys, which are public.
         let is_set = matches!(&attribute.value.kind, Kind::Call(call) if call.name.as_str() == "toset");
         if attribute.name.as_str() == "for_each" && !is_set {
-            conceal(&attribute.value, context);
+            redact_literals(&attribute.value, context);
         }
     }
     let (mut counted, mut generated) = (Vec::new(), 0);

@@ -11,7 +11,7 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::schema::HOOK;
 use crate::suggest::listed;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 const TIME_LIMIT: Duration = Duration::from_secs(10 * 60);
 
@@ -36,22 +36,25 @@ pub(super) fn hooks(workspace: &Fields<'_>, context: &mut Context<'_>) -> Vec<Ho
 }
 
 impl FromText for HookPoint {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let help = || format!("write {}", listed(Self::ALL.map(Self::as_str), "or"));
         let found = Self::ALL.into_iter().find(|point| point.as_str() == text);
-        found.ok_or_else(|| Fault::new("not a hook point", help()))
+        found.ok_or_else(|| ValueError::new("not a hook point", help()))
     }
 }
 
 struct Command(String);
 
 impl FromText for Command {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         if text.trim().is_empty() || text.contains('\0') {
-            return Err(Fault::new("it is empty, or contains a NUL", "write a shell command"));
+            return Err(ValueError::new("it is empty, or contains a NUL", "write a shell command"));
         }
         if text.len() > MAX_COMMAND_KIB << 10 {
-            return Err(Fault::new(format!("longer than {MAX_COMMAND_KIB} KiB"), "call a script instead"));
+            return Err(ValueError::new(
+                format!("longer than {MAX_COMMAND_KIB} KiB"),
+                "call a script instead",
+            ));
         }
         // A shell would treat the CR of a Windows line ending as part of a word.
         Ok(Self(text.replace("\r\n", "\n")))

@@ -13,7 +13,7 @@ use crate::fields::Fields;
 use crate::identities::KubernetesConfig;
 use crate::schema::KUBERNETES;
 use crate::sensitive::Sensitive;
-use crate::text::{Fault, FromText, LocalPath};
+use crate::text::{FromText, LocalPath, ValueError};
 
 /// Where Kubernetes mounts the credentials of a pod.
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -28,12 +28,12 @@ pub(super) fn kubernetes(
     let namespace = fields.required("namespace", context).map(|Namespace(name)| name);
     let pod_template = pod_template(&fields, context);
     let address = fields.required("address", context).map(|Address(url)| url);
-    let max_jobs = fields.whole("max_jobs", 1..=1000, context).and_then(|limit| limit.try_into().ok());
+    let max_jobs = fields.integer("max_jobs", 1..=1000, context).and_then(|limit| limit.try_into().ok());
     let start_time_limit = fields.optional("start_time_limit", context);
     let kubeconfig = fields.optional("kubeconfig", context).map(|LocalPath(path)| path);
     // Credentials that can create Jobs can read every pod's token, so hide them from local runs.
     context.secret(span);
-    context.has_read(span, kubeconfig.clone().unwrap_or_else(|| SERVICE_ACCOUNT.into()));
+    context.record_file_read(span, kubeconfig.clone().unwrap_or_else(|| SERVICE_ACCOUNT.into()));
     Some(KubernetesConfig {
         pass_env: pass_env(&fields, context),
         namespace: namespace?,
@@ -49,7 +49,7 @@ fn pod_template(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<String
     let LocalPath(path) = fields.required("pod_template", context)?;
     let span = &fields.node("pod_template")?.span;
     context.secret(span);
-    context.has_read(span, path.clone());
+    context.record_file_read(span, path.clone());
     let problem = match context.host.read_file(&path) {
         Ok(bytes) if bytes.len() > MAX_TEMPLATE_BYTES => "larger than 256 KiB".to_owned(),
         Ok(bytes) => match files::text::decode(&bytes) {
@@ -66,12 +66,12 @@ fn pod_template(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<String
 struct Namespace(String);
 
 impl FromText for Namespace {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
         if (1..=63).contains(&text.len()) && text.bytes().all(is_allowed) && text.trim_matches('-') == text {
             return Ok(Self(text.to_owned()));
         }
-        Err(Fault::new(
+        Err(ValueError::new(
             "not a Kubernetes namespace",
             "use up to 63 lowercase letters, digits and inner hyphens",
         ))
@@ -81,13 +81,13 @@ impl FromText for Namespace {
 struct Address(String);
 
 impl FromText for Address {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str =
             "write the URL at which pods reach the daemon, such as \"https://signalbox.example.com\"";
         let url = Url::parse(text).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
-        let url = url.ok_or_else(|| Fault::new("not an HTTP or HTTPS URL", HELP))?;
+        let url = url.ok_or_else(|| ValueError::new("not an HTTP or HTTPS URL", HELP))?;
         if !url.username().is_empty() || url.password().or(url.query()).or(url.fragment()).is_some() {
-            return Err(Fault::new("it has credentials, a query or a fragment", HELP));
+            return Err(ValueError::new("it has credentials, a query or a fragment", HELP));
         }
         Ok(Self(url.as_str().trim_end_matches('/').to_owned()))
     }

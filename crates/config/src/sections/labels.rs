@@ -9,7 +9,7 @@ use crate::context::{Context, Issue, Names, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText, Line, Name};
+use crate::text::{FromText, Line, Name, ValueError};
 
 /// Returns the block's label. Reports an error unless there is exactly one.
 pub(crate) fn only_label<'a>(
@@ -52,7 +52,7 @@ pub(super) fn register_name(
     context: &mut Context<'_>,
 ) {
     if let Err(fault) = check_name(kind, name, context.base) {
-        let message = format!("invalid {} {}: {}", quoted(kind), quoted(name), fault.what);
+        let message = format!("invalid {} {}: {}", quoted(kind), quoted(name), fault.problem);
         context.report(Issue::error(Code::InvalidValue, &span, message).help(fault.help));
     }
     if let Some(first) = names.get(name) {
@@ -71,8 +71,8 @@ pub(super) fn register_name(
 }
 
 /// Validates a block name. Objects that the API can also create follow the API's naming rules.
-fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
-    let fault = |rule: &str| Fault::new(rule, "choose another name");
+fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), ValueError> {
+    let fault = |rule: &str| ValueError::new(rule, "choose another name");
     match kind {
         "project" => check_project_name(name).map_err(fault),
         "module" => check_module_name(name),
@@ -85,7 +85,7 @@ fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
 }
 
 /// Checks that `label` is a `NAME/PROVIDER` pair that Terraform accepts in a registry address.
-fn check_module_name(label: &str) -> Result<(), Fault> {
+fn check_module_name(label: &str) -> Result<(), ValueError> {
     let is_part = |part: &str, inner: &[char]| {
         (1..=64).contains(&part.len())
             && part.trim_matches(inner) == part
@@ -99,7 +99,7 @@ fn check_module_name(label: &str) -> Result<(), Fault> {
         [_, _] => return Ok(()),
         _ => "it is not NAME/PROVIDER",
     };
-    Err(Fault::new(rule, "write it like \"vpc/aws\""))
+    Err(ValueError::new(rule, "write it like \"vpc/aws\""))
 }
 
 /// Returns the first nested block of type `name`, and reports any duplicates.

@@ -12,7 +12,7 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::objects::NotificationConfig;
 use crate::schema::NOTIFICATION;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 pub(super) fn notifications(owner: &Fields<'_>, context: &mut Context<'_>) -> Vec<NotificationConfig> {
     let mut names = Names::new();
@@ -44,16 +44,16 @@ pub(super) fn notifications(owner: &Fields<'_>, context: &mut Context<'_>) -> Ve
 }
 
 impl FromText for Destination {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        text.parse().map_err(|why| Fault::new(format!("it {why}"), "\"generic\" sends JSON to any URL"))
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        text.parse().map_err(|why| ValueError::new(format!("it {why}"), "\"generic\" sends JSON to any URL"))
     }
 }
 
 struct Trigger(String);
 
 impl FromText for Trigger {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        check_trigger(text).map_err(|why| Fault::new(format!("it {why}"), "write one of these"))?;
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        check_trigger(text).map_err(|why| ValueError::new(format!("it {why}"), "write one of these"))?;
         Ok(Self(text.to_owned()))
     }
 }

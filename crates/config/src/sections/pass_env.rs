@@ -8,7 +8,7 @@ use super::settings::forbidden_environment;
 use crate::context::Context;
 use crate::decode::List;
 use crate::fields::Fields;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// Signalbox acts on these before a stage starts, so only the workspace's settings can change them.
 const MANAGED: [&str; 6] = [
@@ -47,10 +47,10 @@ pub fn check_pass_env(pattern: &str) -> Result<(), &'static str> {
 struct Pattern(String);
 
 impl FromText for Pattern {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         check_pass_env(text)
             .map(|()| Self(text.to_owned()))
-            .map_err(|fix| Fault::new("it cannot be passed to runs", fix))
+            .map_err(|fix| ValueError::new("it cannot be passed to runs", fix))
     }
 }
 

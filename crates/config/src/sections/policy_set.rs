@@ -13,7 +13,7 @@ use crate::context::{Context, Issue};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::git::InnerFolder;
+use crate::git::Subdirectory;
 use crate::model::{GitSource, PolicySetConfig, PolicySource};
 use crate::schema::{POLICY_SET, POLICY_SOURCE};
 use crate::suggest::quoted;
@@ -38,7 +38,7 @@ pub(crate) fn policy_set(
     let source = source(&fields, connections, context);
     let policies_path = match fields.node("policies_path") {
         None => Some(String::new()),
-        Some(_) => fields.optional("policies_path", context).map(|InnerFolder(path)| path),
+        Some(_) => fields.optional("policies_path", context).map(|Subdirectory(path)| path),
     };
     let workspaces = match fields.node("workspaces") {
         None => vec![Pattern::any()],
@@ -110,7 +110,7 @@ fn source(set: &Fields<'_>, connections: &Connections, context: &mut Context<'_>
         return None;
     }
     let fields = Fields::read(&block.body, "this source".into(), &span, &POLICY_SOURCE, context);
-    let path = fields.optional("path", context).map(|InnerFolder(path)| path).unwrap_or_default();
+    let path = fields.optional("path", context).map(|Subdirectory(path)| path).unwrap_or_default();
     let git = repository(&fields, context)?;
     let forge = forge_link(&git.url, &fields, &span, connections, context);
     Some(PolicySource::Git { repository: GitSource { forge, ..git }, path })

@@ -14,11 +14,11 @@ use crate::context::{Context, Issue, Names, Span};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::git::{InnerFolder, Reference};
+use crate::git::{Reference, Subdirectory};
 use crate::model::{GitSource, ModuleConfig};
 use crate::schema::{MODULE, MODULE_SOURCE};
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 use crate::values::HttpHost;
 
 /// All `module` blocks. As in other registries, their names ignore case.
@@ -52,7 +52,7 @@ fn module(
     let allow_untrusted_plans = fields.optional("allow_untrusted_plans", context).unwrap_or(false);
     let exclude = texts(&fields, "exclude", context);
     let (source, span) = git_source(&fields, &header, context)?;
-    let path = source.optional("path", context).map(|InnerFolder(path)| path);
+    let path = source.optional("path", context).map(|Subdirectory(path)| path);
     let url = repository_url(&source, context)?;
     let forge = forge_link(&url, &source, &span, connections, context);
     Some(ModuleConfig {
@@ -92,9 +92,10 @@ pub(super) fn hostname_aliases(server: &Fields<'_>, context: &mut Context<'_>) -
 struct TagPrefix(String);
 
 impl FromText for TagPrefix {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         let help = "write the text before the version, such as \"vpc/\" for the tag vpc/v1.2.0";
-        Reference::from_text(&format!("{text}1.0.0"), base).map_err(|fault| Fault::new(fault.what, help))?;
+        Reference::from_text(&format!("{text}1.0.0"), base)
+            .map_err(|fault| ValueError::new(fault.problem, help))?;
         Ok(Self(text.to_owned()))
     }
 }
@@ -102,16 +103,16 @@ impl FromText for TagPrefix {
 struct ExactVersion(Version);
 
 impl FromText for ExactVersion {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let version = Version::parse(text).ok().filter(|version| version.build.is_empty());
-        version.map(Self).ok_or_else(|| Fault::new("not a version", "write it like \"1.2.0\""))
+        version.map(Self).ok_or_else(|| ValueError::new("not a version", "write it like \"1.2.0\""))
     }
 }
 
 struct Alias(String);
 
 impl FromText for Alias {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         let is_label = |label: &str| {
             !label.is_empty()
                 && label.trim_matches('-') == label
@@ -119,11 +120,13 @@ impl FromText for Alias {
         };
         let name = text.split(':').next().unwrap_or_default().to_ascii_lowercase();
         if ["registry.terraform.io", "registry.opentofu.org"].contains(&name.as_str()) {
-            return Err(Fault::new("runs could no longer install public providers", "remove it"));
+            return Err(ValueError::new("runs could no longer install public providers", "remove it"));
         }
         match HttpHost::from_text(text, base) {
             Ok(host) if name.split('.').all(is_label) => Ok(Self(host.as_str().to_owned())),
-            _ => Err(Fault::new("not a hostname", "write it like \"app.terraform.io\", without https://")),
+            _ => {
+                Err(ValueError::new("not a hostname", "write it like \"app.terraform.io\", without https://"))
+            }
         }
     }
 }

@@ -50,9 +50,9 @@ pub(super) fn remote_state_consumers(fields: &Fields<'_>, context: &mut Context<
 }
 
 /// Maps a trigger to a `(from, to)` edge, which sets the direction of a traversal.
-type Ends = fn(&Trigger) -> (&str, &str);
+type EdgeFn = fn(&Trigger) -> (&str, &str);
 
-fn successors<'t>(triggers: &[&'t Trigger], ends: Ends) -> HashMap<&'t str, Vec<&'t str>> {
+fn successors<'t>(triggers: &[&'t Trigger], ends: EdgeFn) -> HashMap<&'t str, Vec<&'t str>> {
     let mut successors: HashMap<&str, Vec<&str>> = HashMap::new();
     for (from, to) in triggers.iter().map(|trigger| ends(trigger)) {
         successors.entry(from).or_default().push(to);
@@ -61,7 +61,7 @@ fn successors<'t>(triggers: &[&'t Trigger], ends: Ends) -> HashMap<&'t str, Vec<
 }
 
 /// Keeps the triggers that can be reached from a cycle, in linear time.
-fn after_cycles(mut triggers: Vec<&Trigger>, ends: Ends) -> Vec<&Trigger> {
+fn reachable_from_cycles(mut triggers: Vec<&Trigger>, ends: EdgeFn) -> Vec<&Trigger> {
     let mut successors = successors(&triggers, ends);
     let mut incoming: HashMap<&str, usize> = HashMap::new();
     successors.values().flatten().for_each(|to| *incoming.entry(to).or_default() += 1);
@@ -79,10 +79,10 @@ fn after_cycles(mut triggers: Vec<&Trigger>, ends: Ends) -> Vec<&Trigger> {
 }
 
 /// Reports an error if a workspace would trigger or depend on itself.
-pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
-    let forward: Ends = |trigger| (&trigger.source, &trigger.target);
-    let backward: Ends = |trigger| (&trigger.target, &trigger.source);
-    let suspects = after_cycles(after_cycles(triggers.iter().collect(), forward), backward);
+pub(super) fn reject_cycles(triggers: &[Trigger], context: &mut Context<'_>) {
+    let forward: EdgeFn = |trigger| (&trigger.source, &trigger.target);
+    let backward: EdgeFn = |trigger| (&trigger.target, &trigger.source);
+    let suspects = reachable_from_cycles(reachable_from_cycles(triggers.iter().collect(), forward), backward);
     let successors = successors(&suspects, forward);
     let only_triggers = suspects.iter().all(|trigger| trigger.attribute == "run_triggers");
     for trigger in suspects {

@@ -18,7 +18,7 @@ use crate::fields::Fields;
 use crate::objects::{AttachedTask, RunTaskConfig};
 use crate::schema::{ATTACHED_TASK, RUN_TASK};
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText, Line};
+use crate::text::{FromText, Line, ValueError};
 
 pub(crate) type RunTasks = IndexMap<String, RunTaskConfig>;
 
@@ -74,17 +74,17 @@ fn terms(fields: &Fields<'_>, defaults: TaskTerms, context: &mut Context<'_>) ->
 }
 
 impl FromText for TaskStage {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        task_stage(text).map_err(|why| Fault::new(format!("it {why}"), "write one of these"))
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
+        task_stage(text).map_err(|why| ValueError::new(format!("it {why}"), "write one of these"))
     }
 }
 
 struct IsMandatory(bool);
 
 impl FromText for IsMandatory {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         is_mandatory(text)
             .map(Self)
-            .map_err(|why| Fault::new(format!("it {why}"), "only \"mandatory\" stops a run"))
+            .map_err(|why| ValueError::new(format!("it {why}"), "only \"mandatory\" stops a run"))
     }
 }

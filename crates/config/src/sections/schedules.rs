@@ -10,7 +10,7 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::schedule::{self, Schedule};
 use crate::schema::{DRIFT_DETECTION, SCHEDULE};
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 pub(super) fn schedules(workspace: &Fields<'_>, context: &mut Context<'_>) -> Vec<ScheduleConfig> {
     let mut names = Names::new();
@@ -55,13 +55,13 @@ fn schedule(cron: &str, fields: &Fields<'_>, context: &mut Context<'_>) -> Optio
 }
 
 impl FromText for ScheduledRun {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         match text {
             "plan-and-apply" => Ok(Self::PlanAndApply),
             "plan-only" => Ok(Self::PlanOnly),
             "refresh-only" => Ok(Self::RefreshOnly),
             "destroy" => Ok(Self::Destroy),
-            _ => Err(Fault::new(
+            _ => Err(ValueError::new(
                 "not a run type",
                 "write \"plan-and-apply\", \"plan-only\", \"refresh-only\" or \"destroy\"",
             )),

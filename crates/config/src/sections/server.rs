@@ -24,10 +24,10 @@ use crate::isolation::IsolationMode;
 use crate::model::{EngineChoice, OidcConfig, ServerConfig, TlsConfig};
 use crate::schema::{OIDC, SERVER, TLS};
 use crate::sensitive::Sensitive;
-use crate::text::{Fault, FromText, LocalPath, Size};
+use crate::text::{FromText, LocalPath, Size, ValueError};
 
 /// The minimum `cancel_grace`. With less, Terraform cannot stop gracefully and write its state.
-const SHORTEST_GRACE: Duration = Duration::from_millis(100);
+const MIN_CANCEL_GRACE: Duration = Duration::from_millis(100);
 
 /// Reads the optional `server` block, using defaults for unset attributes.
 pub(crate) fn server<'a>(
@@ -99,7 +99,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
         ("max_concurrent_policy_checks", &mut settings.max_concurrent_policy_checks),
         ("max_concurrent_drift_checks", &mut settings.max_concurrent_drift_checks),
     ] {
-        set(limit, fields.whole(name, 1..=1000, context).and_then(|number| usize::try_from(number).ok()));
+        set(limit, fields.integer(name, 1..=1000, context).and_then(|number| usize::try_from(number).ok()));
     }
     for (name, limit) in [
         ("plan_time_limit", &mut settings.plan_time_limit),
@@ -119,16 +119,16 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     }
     set(
         &mut settings.max_configuration_files,
-        fields.whole("max_configuration_files", 1..=10_000_000, context),
+        fields.integer("max_configuration_files", 1..=10_000_000, context),
     );
     set(&mut settings.vcs_poll_interval, poll_interval(&fields, "vcs_poll_interval", context));
     set(&mut settings.provider_cache, fields.optional("provider_cache", context));
-    let connections = fields.whole("max_connections_per_address", 1..=100_000, context);
+    let connections = fields.integer("max_connections_per_address", 1..=100_000, context);
     set(
         &mut settings.max_connections_per_address,
         connections.and_then(|number| usize::try_from(number).ok()),
     );
-    let requests = fields.whole("max_requests_per_second", 1..=1_000_000, context);
+    let requests = fields.integer("max_requests_per_second", 1..=1_000_000, context);
     set(&mut settings.max_requests_per_second, requests.and_then(|number| u32::try_from(number).ok()));
     settings.retention = retention(&fields, settings.retention, context);
     settings.database_url = database_url(&fields, context);
@@ -153,7 +153,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
 
     if let Some(grace) = fields.optional::<Duration>("cancel_grace", context) {
         settings.cancel_grace = grace;
-        if let (true, Some(node)) = (grace < SHORTEST_GRACE, fields.node("cancel_grace")) {
+        if let (true, Some(node)) = (grace < MIN_CANCEL_GRACE, fields.node("cancel_grace")) {
             let message = "invalid `cancel_grace`: too short for terraform to stop and write its state";
             let issue = Issue::error(Code::InvalidValue, &node.span, message);
             context.report(issue.help("write at least \"100ms\"; a few minutes are typical"));
@@ -180,14 +180,14 @@ fn tls(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<TlsC
 struct Issuer(String);
 
 impl FromText for Issuer {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let url = url::Url::parse(text).ok();
         let is_here = |url: &url::Url| matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
         match url {
             Some(url) if url.scheme() == "https" || url.scheme() == "http" && is_here(&url) => {
                 Ok(Self(text.to_owned()))
             }
-            _ => Err(Fault::new(
+            _ => Err(ValueError::new(
                 "it must begin with https://",
                 "use the `issuer` from the provider's `/.well-known/openid-configuration`",
             )),

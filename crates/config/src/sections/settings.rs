@@ -54,8 +54,10 @@ pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'
     }
     for attribute in block.body.attributes.iter().filter(sensitive) {
         match &attribute.value.kind {
-            Kind::Map(entries) => entries.iter().for_each(|entry| hide_unless_read(&entry.value, context)),
-            _ => hide_unless_read(&attribute.value, context),
+            Kind::Map(entries) => {
+                entries.iter().for_each(|entry| hide_unless_host_call(&entry.value, context))
+            }
+            _ => hide_unless_host_call(&attribute.value, context),
         }
     }
 }
@@ -72,7 +74,7 @@ fn is_sensitive(block: &str, attribute: &str) -> bool {
 }
 
 /// Redacts a secret value. Calls of `env` and `file` stay visible, because they only name the secret's location.
-pub(super) fn hide_unless_read(value: &Expression<'_>, context: &mut Context<'_>) {
+pub(super) fn hide_unless_host_call(value: &Expression<'_>, context: &mut Context<'_>) {
     if !matches!(&value.kind, Kind::Call(call) if matches!(call.name.as_str(), "env" | "file")) {
         context.hide(&value.span);
     }
@@ -110,7 +112,7 @@ fn values(
             .collect()
     };
     let (seen, unseen) = (read(plain), read(sensitive));
-    report_shared(kind, plain, &seen, &unseen, context);
+    report_duplicate_keys(kind, plain, &seen, &unseen, context);
     let unseen = collect(unseen).into_iter().map(|(name, value)| (name, Sensitive::new(value)));
     (collect(seen), unseen.collect())
 }
@@ -131,7 +133,7 @@ pub(crate) fn environment(
         usable
     };
     let (plain, sensitive) = (read("environment"), read("sensitive_environment"));
-    report_shared("environment variable", "environment", &plain, &sensitive, context);
+    report_duplicate_keys("environment variable", "environment", &plain, &sensitive, context);
     (
         collect(plain),
         collect(sensitive).into_iter().map(|(name, value)| (name, Sensitive::new(value))).collect(),
@@ -150,7 +152,7 @@ fn collect<T>(entries: Vec<(String, Span, T)>) -> IndexMap<String, T> {
     entries.into_iter().map(|(name, _, value)| (name, value)).collect()
 }
 
-fn report_shared<T>(
+fn report_duplicate_keys<T>(
     kind: &str,
     attribute: &str,
     plain: &[(String, Span, T)],

@@ -8,7 +8,7 @@ use ::text::nearest;
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::git::{InnerFolder, Reference, RepositoryUrl};
+use crate::git::{Reference, RepositoryUrl, Subdirectory};
 use crate::model::{GitSource, Source};
 use crate::schema::{DIRECTORY_SOURCE, GIT_SOURCE};
 use crate::suggest::quoted;
@@ -25,7 +25,7 @@ pub(crate) fn source(
     fields: &Fields<'_>,
     context: &mut Context<'_>,
 ) -> Option<(Option<Source>, String)> {
-    let own = fields.optional("working_directory", context).map(|InnerFolder(path)| path);
+    let own = fields.optional("working_directory", context).map(|Subdirectory(path)| path);
     let own_span = fields.node("working_directory").map(|node| node.span.clone());
     let mut first: Option<Span> = None;
     let mut result = None;
@@ -88,7 +88,7 @@ fn git(
 ) -> Option<(Source, Option<String>)> {
     let fields = Fields::read(&block.body, "this source".into(), span, &GIT_SOURCE, context);
     let source = repository(&fields, context);
-    let path = fields.optional("path", context).map(|InnerFolder(path)| path);
+    let path = fields.optional("path", context).map(|Subdirectory(path)| path);
     if let (Some(node), Some(first)) = (fields.node("path"), working_directory) {
         let issue = Issue::error(Code::Duplicate, &node.span, "the working directory is set twice");
         let issue = issue.label("again here").related(first, "first here");
@@ -110,7 +110,7 @@ pub(super) fn repository(fields: &Fields<'_>, context: &mut Context<'_>) -> Opti
 pub(super) fn repository_url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<String> {
     let url = fields.required::<RepositoryUrl>("url", context);
     if let (Some(url), Some(node)) = (&url, fields.node("url"))
-        && url.holds_password()
+        && url.has_password()
         && node.literal
     {
         // The password is passed to git privately and never logged, so only the config file exposes it.

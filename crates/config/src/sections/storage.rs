@@ -11,7 +11,7 @@ use crate::fields::Fields;
 use crate::schema::BUCKET;
 use crate::sensitive::Sensitive;
 use crate::storage::BucketConfig;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// Supported URL parameters. The driver would ignore any other, and log its value.
 const PARAMETERS: [&str; 13] = [
@@ -36,7 +36,7 @@ const SSL_MODES: [&str; 6] = ["disable", "allow", "prefer", "require", "verify-c
 struct DatabaseUrl(String);
 
 impl FromText for DatabaseUrl {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         const HELP: &str =
             "write \"postgres://USER:PASSWORD@HOST/DATABASE\", with special characters percent-encoded";
         let text = text.trim();
@@ -46,31 +46,40 @@ impl FromText for DatabaseUrl {
                 && url.fragment().is_none()
         });
         let url = url.filter(|url| !text.contains(char::is_control) && !url.path().contains('@'));
-        let url = url.ok_or_else(|| Fault::new("not a PostgreSQL URL", HELP))?;
+        let url = url.ok_or_else(|| ValueError::new("not a PostgreSQL URL", HELP))?;
         for (name, value) in url.query_pairs() {
             if !PARAMETERS.contains(&&*name) {
-                return Err(Fault::new(
+                return Err(ValueError::new(
                     "it has an unsupported parameter",
                     format!("use only {}", PARAMETERS.join(", ")),
                 ));
             }
             if name == "sslmode" && !SSL_MODES.contains(&&*value) {
-                return Err(Fault::new("unknown sslmode", format!("use one of {}", SSL_MODES.join(", "))));
+                return Err(ValueError::new(
+                    "unknown sslmode",
+                    format!("use one of {}", SSL_MODES.join(", ")),
+                ));
             }
             if name == "connect_timeout"
                 && !value.parse().is_ok_and(|seconds: u8| (1..=60).contains(&seconds))
             {
-                return Err(Fault::new("invalid connect_timeout", "use 1 to 60 seconds"));
+                return Err(ValueError::new("invalid connect_timeout", "use 1 to 60 seconds"));
             }
             if name == "target_session_attrs" && !matches!(&*value, "primary" | "read-write") {
-                return Err(Fault::new("Signalbox needs the primary", "use target_session_attrs=primary"));
+                return Err(ValueError::new(
+                    "Signalbox needs the primary",
+                    "use target_session_attrs=primary",
+                ));
             }
             if name == "sslrootcert" && value == "system" {
                 if url.query_pairs().any(|(name, mode)| name == "sslmode" && mode != "verify-full") {
-                    return Err(Fault::new("sslmode is too weak for sslrootcert=system", "use verify-full"));
+                    return Err(ValueError::new(
+                        "sslmode is too weak for sslrootcert=system",
+                        "use verify-full",
+                    ));
                 }
             } else if matches!(&*name, "sslcert" | "sslkey" | "sslrootcert") && !value.starts_with('/') {
-                return Err(Fault::new(format!("{name} is a relative path"), "write an absolute path"));
+                return Err(ValueError::new(format!("{name} is a relative path"), "write an absolute path"));
             }
         }
         Ok(Self(text.to_owned()))
@@ -88,10 +97,10 @@ struct BucketUrl {
 }
 
 impl FromText for BucketUrl {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let path = text.strip_prefix("s3://").map(|path| path.strip_suffix('/').unwrap_or(path));
         let path = path.filter(|path| path.len() <= 512 && path.split('/').all(is_plain)).ok_or_else(|| {
-            Fault::new("not an S3 URL", "write \"s3://BUCKET\" or \"s3://BUCKET/PREFIX\", with only letters, digits, `-`, `_` and `.`")
+            ValueError::new("not an S3 URL", "write \"s3://BUCKET\" or \"s3://BUCKET/PREFIX\", with only letters, digits, `-`, `_` and `.`")
         })?;
         let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
         Ok(Self { name: name.to_owned(), prefix: prefix.to_owned() })
@@ -102,21 +111,21 @@ impl FromText for BucketUrl {
 struct Region(String);
 
 impl FromText for Region {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let region = Some(text).filter(|text| is_plain(text) && !text.contains('.'));
         region
             .map(|text| Self(text.to_owned()))
-            .ok_or_else(|| Fault::new("not a region", "write it as \"eu-central-1\""))
+            .ok_or_else(|| ValueError::new("not a region", "write it as \"eu-central-1\""))
     }
 }
 
 struct Endpoint(String);
 
 impl FromText for Endpoint {
-    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, base: &Path) -> Result<Self, ValueError> {
         match Url::from_text(text, base) {
             Ok(url) => Ok(Self(url.as_str().trim_end_matches('/').to_owned())),
-            Err(_) => Err(Fault::new(
+            Err(_) => Err(ValueError::new(
                 "not the URL of a server",
                 "write only scheme, host and port: \"https://s3.example.com\"",
             )),
@@ -127,10 +136,10 @@ impl FromText for Endpoint {
 struct Encryption(String);
 
 impl FromText for Encryption {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         match text {
             "AES256" | "aws:kms" | "aws:kms:dsse" => Ok(Self(text.to_owned())),
-            _ => Err(Fault::new("unknown encryption", "use AES256, aws:kms or aws:kms:dsse")),
+            _ => Err(ValueError::new("unknown encryption", "use AES256, aws:kms or aws:kms:dsse")),
         }
     }
 }
@@ -139,11 +148,11 @@ impl FromText for Encryption {
 struct AccessKey(String);
 
 impl FromText for AccessKey {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         let key = Some(text.trim())
             .filter(|key| !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()));
         key.map(|key| Self(key.to_owned()))
-            .ok_or_else(|| Fault::new("not a key", "give one line of ASCII, without spaces"))
+            .ok_or_else(|| ValueError::new("not a key", "give one line of ASCII, without spaces"))
     }
 }
 

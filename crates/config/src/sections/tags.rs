@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use lifecycle::names::{LONGEST_TAG, is_tag_key, is_tag_value};
+use lifecycle::names::{MAX_TAG_BYTES, is_tag_key, is_tag_value};
 
 use super::settings::entries;
 use crate::context::{Context, Issue};
@@ -11,13 +11,13 @@ use crate::decode::{Decode as _, List};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// `tags`: keys with values.
 pub(super) fn tags(fields: &Fields<'_>, context: &mut Context<'_>) -> BTreeMap<String, String> {
     let mut tags = BTreeMap::new();
     for entry in entries(fields, "tags", context) {
-        if let Err(Fault { what, help }) = Key::from_text(&entry.key, context.base) {
+        if let Err(ValueError { problem: what, help }) = Key::from_text(&entry.key, context.base) {
             let message = format!("invalid key {} in `tags`: {what}", quoted(&entry.key));
             context.report(Issue::error(Code::InvalidValue, &entry.key_span, message).help(help));
         } else if let Some(Value(value)) =
@@ -38,14 +38,14 @@ pub(super) fn tag_names(fields: &Fields<'_>, context: &mut Context<'_>) -> BTree
 struct Key(String);
 
 impl FromText for Key {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         // The API trims a key, so no request could name an untrimmed one.
         if is_tag_key(text) && text.trim() == text {
             return Ok(Self(text.to_owned()));
         }
-        Err(Fault::new(
+        Err(ValueError::new(
             "not a tag",
-            format!("use 1 to {LONGEST_TAG} bytes, without commas or surrounding spaces"),
+            format!("use 1 to {MAX_TAG_BYTES} bytes, without commas or surrounding spaces"),
         ))
     }
 }
@@ -53,10 +53,10 @@ impl FromText for Key {
 struct Value(String);
 
 impl FromText for Value {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         if is_tag_value(text) {
             return Ok(Self(text.to_owned()));
         }
-        Err(Fault::new("too long", format!("a tag's value has at most {LONGEST_TAG} bytes")))
+        Err(ValueError::new("too long", format!("a tag's value has at most {MAX_TAG_BYTES} bytes")))
     }
 }

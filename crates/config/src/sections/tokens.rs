@@ -62,7 +62,7 @@ impl Tokens {
 }
 
 /// Redacts values that are not valid digests, because they may be raw tokens.
-pub(super) fn hide_what_is_no_digest(block: &Block<'_>, context: &mut Context<'_>) {
+pub(super) fn redact_non_digests(block: &Block<'_>, context: &mut Context<'_>) {
     let mut values: Vec<&Expression<'_>> = block
         .body
         .attributes

@@ -5,14 +5,14 @@ use std::collections::HashMap;
 use hcl_reader::Block;
 use lifecycle::access::DAEMON;
 
-use super::tokens::{Holder, Tokens, hide_what_is_no_digest};
+use super::tokens::{Holder, Tokens, redact_non_digests};
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::UserConfig;
 use crate::schema::USER;
 use crate::suggest::quoted;
-use crate::text::{Fault, FromText};
+use crate::text::{FromText, ValueError};
 
 /// The tokens and email addresses seen so far, with their owners and spans, for detecting duplicates.
 #[derive(Default)]
@@ -25,7 +25,7 @@ pub(crate) struct Identities {
 struct Email(String);
 
 impl FromText for Email {
-    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &std::path::Path) -> Result<Self, ValueError> {
         let (name, host) = text.split_once('@').unwrap_or_default();
         let fits = |part: &str| {
             !part.is_empty() && !part.contains(['@', '<', '>', ',']) && !part.contains(char::is_whitespace)
@@ -33,7 +33,7 @@ impl FromText for Email {
         if fits(name) && fits(host) {
             Ok(Self(text.to_lowercase()))
         } else {
-            Err(Fault::new(
+            Err(ValueError::new(
                 "this is not an email address",
                 "it looks like `ada@example.com`, with nothing around it",
             ))
@@ -54,7 +54,7 @@ pub(crate) fn user(
         let help = "signalbox uses this name for its own workspace locks; choose another one";
         context.report(Issue::error(Code::InvalidValue, &span, message).help(help));
     }
-    hide_what_is_no_digest(block, context);
+    redact_non_digests(block, context);
     let fields = Fields::read(&block.body, format!("the user {}", quoted(name)), &span, &USER, context);
     // A user with an email address can sign in through OIDC, and needs no token.
     let has_account = fields.node("token_sha256").is_none() && fields.node("email").is_some();

@@ -14,7 +14,7 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::model::Source;
 use crate::schema::{PULL_REQUESTS, VCS};
-use crate::text::{Fault, FromText, Line};
+use crate::text::{FromText, Line, ValueError};
 
 /// Reads the block, and links the source to its forge.
 pub(super) fn vcs(
@@ -135,11 +135,11 @@ struct Forks {
 }
 
 impl FromText for Forks {
-    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+    fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         match text {
             "approve" => Ok(Self { approve: true }),
             "skip" => Ok(Self { approve: false }),
-            _ => Err(Fault::new("not a policy for forks", "write \"approve\" or \"skip\"")),
+            _ => Err(ValueError::new("not a policy for forks", "write \"approve\" or \"skip\"")),
         }
     }
 }

@@ -16,7 +16,7 @@ use super::for_each::{Instance, expand};
 use super::hook::hooks;
 use super::notification::notifications;
 use super::project::selected_project;
-use super::relations::{Trigger, refuse_circles, remote_state_consumers, upstream};
+use super::relations::{Trigger, reject_cycles, remote_state_consumers, upstream};
 use super::retention::retention;
 use super::run_task::{RunTasks, attached_tasks};
 use super::schedules::{drift_detection, schedules};
@@ -99,7 +99,7 @@ impl<'a> Workspaces<'a> {
             }
         }
         context.scope = Scope::default();
-        refuse_circles(&triggers, context);
+        reject_cycles(&triggers, context);
         all
     }
 }

@@ -129,7 +129,7 @@ fn damaged() -> impl Strategy<Value = String> {
     })
 }
 
-fn answers(text: &str) -> Result<(), TestCaseError> {
+fn check_diagnostics(text: &str) -> Result<(), TestCaseError> {
     let found = match Config::parse(text, Path::new("/etc/signalbox/f"), &FakeHost::new()) {
         Ok(loaded) => {
             prop_assert_eq!(loaded.warnings.count(Severity::Error), 0);
@@ -174,27 +174,27 @@ proptest! {
 
     #[test]
     fn arbitrary_text_never_panics(text in "\\PC*") {
-        answers(&text)?;
+        check_diagnostics(&text)?;
     }
 
     #[test]
     fn arbitrary_characters_never_panic(text in prop::collection::vec(any::<char>(), 0..60)) {
-        answers(&text.into_iter().collect::<String>())?;
+        check_diagnostics(&text.into_iter().collect::<String>())?;
     }
 
     #[test]
     fn arbitrary_token_sequence_never_panics(text in pieces()) {
-        answers(&text)?;
+        check_diagnostics(&text)?;
     }
 
     #[test]
     fn arbitrary_expression_never_panics(text in workspaces_with_values()) {
-        answers(&text)?;
+        check_diagnostics(&text)?;
     }
 
     #[test]
     fn mutated_config_never_panics(text in damaged()) {
-        answers(&text)?;
+        check_diagnostics(&text)?;
     }
 }
 
@@ -220,9 +220,9 @@ fn deep_nesting_never_panics() {
                 "organization = \"a\"\nworkspace \"w\" {{\n  source \"directory\" {{ path = \"x\" }}\n  variables = \
                  {{ v = {value} }}\n}}\n"
             );
-            answers(&text).unwrap_or_else(|error| panic!("{open} {depth}: {error}"));
+            check_diagnostics(&text).unwrap_or_else(|error| panic!("{open} {depth}: {error}"));
         }
-        answers(&"server {\n".repeat(depth)).unwrap();
-        answers(&["server {\n".repeat(depth), "}\n".repeat(depth)].concat()).unwrap();
+        check_diagnostics(&"server {\n".repeat(depth)).unwrap();
+        check_diagnostics(&["server {\n".repeat(depth), "}\n".repeat(depth)].concat()).unwrap();
     }
 }

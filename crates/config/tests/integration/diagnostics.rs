@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::common::FakeHost;
 use config::{Code, Config, Diagnostics, Severity, SystemHost};
 
-fn mistakes(text: &str) -> Diagnostics {
+fn diagnose(text: &str) -> Diagnostics {
     match Config::parse(text, Path::new("signalbox.hcl"), &FakeHost::new()) {
         Ok(loaded) => loaded.warnings,
         Err(diagnostics) => diagnostics,
@@ -38,7 +38,7 @@ workspace "net work" {
 
 #[test]
 fn each_error_is_reported_once() {
-    let found = mistakes(FIFTEEN);
+    let found = diagnose(FIFTEEN);
     let places: Vec<_> = found
         .iter()
         .map(|finding| {
@@ -75,13 +75,13 @@ fn each_error_is_reported_once() {
 fn renders_rustc_style_snippets() {
     let text = "organization = \"acme\"\nserver {\n  lisen = \"127.0.0.1:8080\"\n}\nteam \"owners\" { members = [\"é\"] }\n\
                 team \"owners\" { members = [] }\n";
-    insta::assert_snapshot!(mistakes(text).render(false));
+    insta::assert_snapshot!(diagnose(text).render(false));
 }
 
 #[test]
 fn missing_owner_warns_once() {
     let user = format!("organization = \"acme\"\nuser \"u\" {{ token_sha256 = \"{}\" }}\n", "1".repeat(64));
-    let warnings = |rest: &str| mistakes(&format!("{user}{rest}")).to_string();
+    let warnings = |rest: &str| diagnose(&format!("{user}{rest}")).to_string();
     let warning = "warning[no-owner]: there is no owner, so failed policies can't be overridden; \
                    add `team \"owners\" { members = [\"name\"] }`";
     assert_eq!(warnings(""), format!("signalbox.hcl:1:1: {warning}"));
@@ -95,14 +95,14 @@ fn missing_owner_warns_once() {
 
 #[test]
 fn colour_is_opt_in() {
-    let found = mistakes("organization = 1");
+    let found = diagnose("organization = 1");
     assert!(found.render(true).contains("\u{1b}["));
     assert!(!found.render(false).contains('\u{1b}'));
 }
 
 #[test]
 fn rendered_column_matches_location() {
-    let found = mistakes("organization = \"acme\"\nteam \"é€🙂\" { mumbers = [] }\n");
+    let found = diagnose("organization = \"acme\"\nteam \"é€🙂\" { mumbers = [] }\n");
     let mumbers = found.iter().find(|finding| finding.code == Code::UnknownAttribute).unwrap();
     let place = mumbers.location.as_ref().unwrap();
     assert!(found.render(false).contains(&format!("signalbox.hcl:{}:{}", place.line, place.column)));
@@ -111,11 +111,11 @@ fn rendered_column_matches_location() {
 #[test]
 fn snippets_split_distant_spans_and_omit_long_lines() {
     let far = format!("organization = \"a\"\n{}organization = \"b\"\n", "# nothing\n".repeat(10_000));
-    let shown = mistakes(&far).render(false);
+    let shown = diagnose(&far).render(false);
     assert!(shown.contains("signalbox.hcl:10002:1\n") && shown.contains("signalbox.hcl:1:1\n"), "{shown}");
     assert!(shown.contains("again here") && shown.contains("first here"), "{shown}");
     let long = format!("organization = \"a\"\nserver {{\n  listen = [{}1]\n}}\n", "\"é\", ".repeat(10_000));
-    let shown = mistakes(&long).render(false);
+    let shown = diagnose(&long).render(false);
     assert!(shown.contains("signalbox.hcl:3:12\n") && shown.len() < 2_000, "{shown}");
 }
 
@@ -126,7 +126,7 @@ fn snippets_redact_secrets() {
                 sensitive_variables = { a = \"hunter2\", b = [\"hunter2\"], c = hunter2 }\n  \
                 sensitive_environment = { A = \"hunter2${x}\" }\n}\n\
                 server {\n  public_url = \"https://me:hunter2@example.com\"\n}\n";
-    let found = mistakes(text);
+    let found = diagnose(text);
     assert_eq!(found.count(Severity::Error), 4, "{found}");
     let shown =
         format!("{} {found} {found:?} {}", found.render(false), serde_json::to_string(&found).unwrap());
@@ -137,7 +137,7 @@ fn snippets_redact_secrets() {
 #[test]
 fn diagnostics_serialize_to_json() {
     let found =
-        mistakes("organization = \"acme\"\nserver {\n}\nserver {\n}\nteam \"owners\" { members = [5] }\n");
+        diagnose("organization = \"acme\"\nserver {\n}\nserver {\n}\nteam \"owners\" { members = [5] }\n");
     let json = serde_json::to_value(&found).unwrap();
     assert_eq!(
         json[0],
@@ -157,7 +157,7 @@ fn diagnostics_serialize_to_json() {
 
 #[test]
 fn serialized_names_match_as_str() {
-    let found = mistakes(FIFTEEN);
+    let found = diagnose(FIFTEEN);
     for finding in &found {
         assert_eq!(serde_json::to_value(finding.code).unwrap(), finding.code.as_str());
         assert_eq!(serde_json::to_value(finding.severity).unwrap(), finding.severity.as_str());
@@ -232,7 +232,7 @@ fn misplaced_secrets_are_redacted() {
         (workspace(&format!("sensitive_variables = {{ a = \"{secret}\n }}")), ""),
         (workspace(&format!("sensitive_variables = {{ a = <<END\n{secret}\nEND\n b }}")), ""),
     ] {
-        let found = mistakes(&text);
+        let found = diagnose(&text);
         for shown in [found.render(false), found.render(true), format!("{found:?}"), json(&found)] {
             assert!(!shown.contains(secret) && !shown.contains(TOKEN), "{text}:\n{shown}");
         }

@@ -8,7 +8,7 @@ use config::{Code, Config, Severity};
 /// A quadratic algorithm would take minutes here. To measure, run `cargo run --release -p config --example load`.
 #[test]
 fn loads_and_validates_10000_workspaces() {
-    let text = many::many(10_000);
+    let text = many::large_config(10_000);
     let loaded = Config::parse(&text, Path::new("/etc/signalbox/f"), &FakeHost::new()).unwrap();
     assert!(loaded.warnings.is_empty(), "{}", loaded.warnings);
     assert_eq!(loaded.config.workspaces.len(), 10_000);

@@ -12,7 +12,7 @@ use crate::workspace::Workspace;
 /// Options whose value may be the next argument.
 const WITH_VALUE: &str = "var var-file backend-config parallelism lock-timeout out target replace state";
 /// Options that only affect prompts, output or a reused working directory.
-const NEEDLESS: &str = "input no-color out auto-approve reconfigure detailed-exitcode compact-warnings non-interactive \
+const IGNORED_OPTIONS: &str = "input no-color out auto-approve reconfigure detailed-exitcode compact-warnings non-interactive \
     terragrunt-non-interactive terragrunt-no-color tf-forward-stdout terragrunt-forward-tf-stdout";
 /// A placeholder for the paths of the saved plan and its JSON form.
 pub(super) const PLAN_FILE: &str = "\0plan";
@@ -52,7 +52,7 @@ impl Settings<'_> {
     fn option(&mut self, name: &str, value: &str) -> Result<(), String> {
         let options = &mut self.workspace.options;
         match (name, value) {
-            _ if is_among(name, NEEDLESS) => {}
+            _ if is_among(name, IGNORED_OPTIONS) => {}
             ("lock" | "refresh" | "backend" | "get", "true") | ("upgrade", "false") | ("", _) => {}
             ("upgrade", "true") => self.init_option("-upgrade"),
             ("lockfile", "readonly") => self.init_option("-lockfile=readonly"),

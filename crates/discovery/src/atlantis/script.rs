@@ -72,7 +72,7 @@ fn is_message(words: &[String]) -> bool {
 }
 
 /// Whether a command is redundant in a Signalbox run.
-pub(super) fn is_needless(words: &[String]) -> bool {
+pub(super) fn is_redundant(words: &[String]) -> bool {
     let Some((name, arguments)) = words.split_first() else { return true };
     let is_cache = |word: &str| is_among(word.trim_end_matches('/'), ".terraform .terragrunt-cache");
     match (program(name), arguments) {

@@ -3,7 +3,7 @@
 use versions::Engine;
 
 use super::arguments::{Settings, program};
-use super::script::{Call, hides_calls, is_needless, is_part_of_a_run, manages_state, taken_branch};
+use super::script::{Call, hides_calls, is_part_of_a_run, is_redundant, manages_state, taken_branch};
 use super::yaml::{Fields, Node, Result};
 use super::{hook, keys, shell};
 use crate::notes::Notes;
@@ -169,7 +169,7 @@ impl Run<'_, '_> {
 
     fn script(&mut self, script: &str, can_be_hook: bool) -> std::result::Result<(), String> {
         let commands = shell::commands(script, &self.settings.variables).ok_or("a quote is not closed")?;
-        if commands.iter().all(|words| is_needless(words)) {
+        if commands.iter().all(|words| is_redundant(words)) {
             return Ok(());
         }
         if !manages_state(script, &commands) {
@@ -192,7 +192,7 @@ impl Run<'_, '_> {
                 self.call(&call);
             } else if words[0] == "export" {
                 self.export(&words[1..]);
-            } else if !is_needless(words) && !is_part_of_a_run(words) {
+            } else if !is_redundant(words) && !is_part_of_a_run(words) {
                 let name = program(&words[usize::from(words[0] == "|" && words.len() > 1)]);
                 let name = name.replace(shell::UNKNOWN, "");
                 self.settings

@@ -16,52 +16,52 @@ use crate::follow_up::FollowUp;
 pub(crate) struct Root;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Only;
+pub(crate) struct WorkspacesKey;
 
 /// The child key of the follow-up actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct OnlyFollowUp;
+pub(crate) struct FollowUpKey;
 
 /// The child key of the automation actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct OnlyAutomation;
+pub(crate) struct AutomationKey;
 
 pub(crate) enum RootMessage {
-    Automation(Restart<OnlyAutomation>),
-    Workspaces(Restart<Only>),
-    FollowUp(Restart<OnlyFollowUp>),
+    Automation(Restart<AutomationKey>),
+    Workspaces(Restart<WorkspacesKey>),
+    FollowUp(Restart<FollowUpKey>),
 }
 
-impl From<Restart<Only>> for RootMessage {
-    fn from(restart: Restart<Only>) -> Self {
+impl From<Restart<WorkspacesKey>> for RootMessage {
+    fn from(restart: Restart<WorkspacesKey>) -> Self {
         Self::Workspaces(restart)
     }
 }
 
-impl From<Restart<OnlyFollowUp>> for RootMessage {
-    fn from(restart: Restart<OnlyFollowUp>) -> Self {
+impl From<Restart<FollowUpKey>> for RootMessage {
+    fn from(restart: Restart<FollowUpKey>) -> Self {
         Self::FollowUp(restart)
     }
 }
 
-impl From<Restart<OnlyAutomation>> for RootMessage {
-    fn from(restart: Restart<OnlyAutomation>) -> Self {
+impl From<Restart<AutomationKey>> for RootMessage {
+    fn from(restart: Restart<AutomationKey>) -> Self {
         Self::Automation(restart)
     }
 }
 
 /// The root's children.
 pub(crate) struct RootState {
-    workspaces: Children<Only, Workspaces>,
-    follow_up: Children<OnlyFollowUp, FollowUp>,
-    automation: Children<OnlyAutomation, Automation>,
+    workspaces: Children<WorkspacesKey, Workspaces>,
+    follow_up: Children<FollowUpKey, FollowUp>,
+    automation: Children<AutomationKey, Automation>,
 }
 
 const POLICY: Policy = Policy {
-    most: 5,
+    max_restarts: 5,
     window: Duration::from_secs(60),
-    first_pause: Duration::from_millis(100),
-    longest_pause: Duration::from_secs(10),
+    initial_backoff: Duration::from_millis(100),
+    max_backoff: Duration::from_secs(10),
     exhausted: Exhausted::Escalate,
 };
 
@@ -95,9 +95,9 @@ impl Actor for Root {
         myself: ActorRef<Self::Msg>,
         children: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        children.workspaces.ensure(&myself, &Only).await?;
-        children.automation.ensure(&myself, &OnlyAutomation).await?;
-        children.follow_up.ensure(&myself, &OnlyFollowUp).await.map(drop)
+        children.workspaces.ensure(&myself, &WorkspacesKey).await?;
+        children.automation.ensure(&myself, &AutomationKey).await?;
+        children.follow_up.ensure(&myself, &FollowUpKey).await.map(drop)
     }
 
     async fn handle(

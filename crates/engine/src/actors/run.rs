@@ -55,7 +55,7 @@ impl Actor for Run {
         match message {
             RunMessage::Reconcile => state.wake.notify_one(),
             RunMessage::Ended(Ok(())) => myself.stop(None),
-            RunMessage::Ended(Err(failed)) => return Err(words(failed).into()),
+            RunMessage::Ended(Err(failed)) => return Err(panic_message(failed).into()),
         }
         Ok(())
     }
@@ -68,7 +68,7 @@ impl Drop for RunState {
     }
 }
 
-fn words(failed: JoinError) -> String {
+fn panic_message(failed: JoinError) -> String {
     match failed.try_into_panic() {
         Ok(panic) => {
             let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());

@@ -15,13 +15,13 @@ use tokio::time::Instant;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Policy {
     /// The maximum number of restarts within [`Policy::window`].
-    pub(crate) most: usize,
+    pub(crate) max_restarts: usize,
     /// How far back failures count.
     pub(crate) window: Duration,
     /// The pause before the first restart; it doubles with each failure in the window.
-    pub(crate) first_pause: Duration,
+    pub(crate) initial_backoff: Duration,
     /// The upper bound of the backoff.
-    pub(crate) longest_pause: Duration,
+    pub(crate) max_backoff: Duration,
     /// The action once the restart limit is exceeded.
     pub(crate) exhausted: Exhausted,
 }
@@ -68,15 +68,15 @@ impl Intensity {
             self.failures.pop_front();
         }
         self.failures.push_back(now);
-        if self.failures.len() > policy.most {
+        if self.failures.len() > policy.max_restarts {
             match policy.exhausted {
                 Exhausted::Escalate => return Decision::Escalate,
                 Exhausted::GiveUp => return Decision::GiveUp,
-                Exhausted::KeepTrying => return Decision::Restart { after: policy.longest_pause },
+                Exhausted::KeepTrying => return Decision::Restart { after: policy.max_backoff },
             }
         }
         let doublings = u32::try_from(self.failures.len() - 1).unwrap_or(u32::MAX).min(16);
-        let pause = policy.first_pause.saturating_mul(1 << doublings).min(policy.longest_pause);
+        let pause = policy.initial_backoff.saturating_mul(1 << doublings).min(policy.max_backoff);
         Decision::Restart { after: pause.mul_f64(1.0 - jitter.clamp(0.0, 1.0) / 2.0) }
     }
 }
@@ -117,14 +117,14 @@ impl<M> Default for Child<M> {
 }
 
 /// Builds a child actor and its arguments. The string is the reason for last-resort mode, if any.
-type Make<K, A> = Box<dyn Fn(&K, Option<&str>) -> (A, <A as Actor>::Arguments) + Send + Sync>;
+type ChildFactory<K, A> = Box<dyn Fn(&K, Option<&str>) -> (A, <A as Actor>::Arguments) + Send + Sync>;
 
 /// The children of a supervisor, which are all of one kind: starts them, and restarts those that fail.
 pub(crate) struct Children<K, A: Actor> {
     /// The actor kind for log messages, such as "run actor".
     name: &'static str,
     policy: Policy,
-    make: Make<K, A>,
+    make: ChildFactory<K, A>,
     by_key: HashMap<K, Child<A::Msg>>,
     by_actor: HashMap<ActorId, K>,
 }
@@ -239,7 +239,7 @@ where
             tracing::error!(?key, %reason, "{} failed repeatedly, and is not restarted", self.name);
             child.given_up = Some(reason.to_owned());
             child.intensity = Intensity::default();
-            decision = Decision::Restart { after: policy.first_pause };
+            decision = Decision::Restart { after: policy.initial_backoff };
         }
         match decision {
             Decision::Restart { after } => {
@@ -276,10 +276,10 @@ mod tests {
 
     fn policy(exhausted: Exhausted) -> Policy {
         Policy {
-            most: 3,
+            max_restarts: 3,
             window: Duration::from_secs(60),
-            first_pause: Duration::from_millis(100),
-            longest_pause: Duration::from_secs(30),
+            initial_backoff: Duration::from_millis(100),
+            max_backoff: Duration::from_secs(30),
             exhausted,
         }
     }

@@ -52,10 +52,10 @@ impl From<Restart<RunId>> for WorkspaceMessage {
 }
 
 const POLICY: Policy = Policy {
-    most: 5,
+    max_restarts: 5,
     window: Duration::from_secs(120),
-    first_pause: Duration::from_millis(100),
-    longest_pause: Duration::from_secs(30),
+    initial_backoff: Duration::from_millis(100),
+    max_backoff: Duration::from_secs(30),
     // A run that keeps crashing its actor ends as errored, and the queue continues.
     exhausted: Exhausted::GiveUp,
 };
@@ -75,7 +75,7 @@ impl Actor for Workspace {
         let of_runs = context.clone();
         let runs = Children::new("run actor", POLICY, move |run: &RunId, given_up: Option<&str>| {
             let last_resort = |reason: &str| Mode::LastResort { reason: reason.to_owned() };
-            (Run, (of_runs.clone(), *run, given_up.map_or(Mode::Ordinary, last_resort)))
+            (Run, (of_runs.clone(), *run, given_up.map_or(Mode::Normal, last_resort)))
         });
         Ok(WorkspaceState { context, workspace, supervisor, runs })
     }
@@ -88,7 +88,7 @@ impl Actor for Workspace {
     ) -> Result<(), ActorProcessingErr> {
         match message {
             WorkspaceMessage::Reconcile => state.reconcile(&myself).await,
-            WorkspaceMessage::Granted(runs) => state.go(&myself, &runs).await,
+            WorkspaceMessage::Granted(runs) => state.start_granted(&myself, &runs).await,
             WorkspaceMessage::Restart(restart) => state.runs.restart(&myself, restart).await,
         }
     }
@@ -164,7 +164,7 @@ impl WorkspaceState {
 
     /// Starts runs that were granted a slot (T1), and launches their queued stage.
     #[tracing::instrument(name = "workspace", parent = None, skip_all, fields(workspace = %self.workspace))]
-    async fn go(
+    async fn start_granted(
         &mut self,
         myself: &ActorRef<WorkspaceMessage>,
         runs: &[RunId],
@@ -195,7 +195,7 @@ impl WorkspaceState {
             run = match self.context.record(&run, event, by, None, RunUpdate::default()).await {
                 Ok(run) => run,
                 // The run is held, or no longer first in the queue.
-                Err(RecordError::NotItsTurn(_) | RecordError::Held(_)) => return Ok(false),
+                Err(RecordError::NotNextInQueue(_) | RecordError::Held(_)) => return Ok(false),
                 Err(RecordError::Illegal(moved)) => return Ok(moved.state.is_final()),
                 Err(error) => return Err(error),
             };

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use authz::Directory;
+use authz::Authorizer;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
 use lifecycle::slots::{self, Slots};
@@ -22,7 +22,7 @@ use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
 use crate::actors::supervise::{Children, Exhausted, Policy};
 use crate::context::{Context, slot_limits};
 use crate::fault;
-use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
+use crate::upkeep::leftovers::{clean_up_after_final_runs, retry_cleanups};
 use crate::upkeep::retention::sweep;
 use crate::upkeep::search_index;
 use crate::workspaces::sync::{revisit, sync};
@@ -36,7 +36,7 @@ pub(crate) struct WorkspacesState {
     context: Arc<Context>,
     children: Children<WorkspaceId, Workspace>,
     /// Workspaces with a reconciliation in flight, and whether another must follow.
-    asked: HashMap<WorkspaceId, bool>,
+    reconciling: HashMap<WorkspaceId, bool>,
     /// Whether a configuration change has yet to be synced to the store.
     sync_due: bool,
     /// When failed cleanups were last retried.
@@ -49,10 +49,10 @@ pub(crate) struct WorkspacesState {
 }
 
 const POLICY: Policy = Policy {
-    most: 5,
+    max_restarts: 5,
     window: Duration::from_secs(60),
-    first_pause: Duration::from_millis(100),
-    longest_pause: Duration::from_secs(30),
+    initial_backoff: Duration::from_millis(100),
+    max_backoff: Duration::from_secs(30),
     // One failing workspace must not take down the others.
     exhausted: Exhausted::KeepTrying,
 };
@@ -95,7 +95,7 @@ impl Actor for Workspaces {
         Ok(WorkspacesState {
             context,
             children,
-            asked,
+            reconciling: asked,
             sync_due: true,
             cleaned_up_at: now,
             started_at: now,
@@ -143,7 +143,7 @@ impl Actor for Workspaces {
                 // Repeat the grant in case the workspace missed it.
                 granted.insert(workspace);
                 state.grant(granted);
-                if state.asked.remove(&workspace) == Some(true) {
+                if state.reconciling.remove(&workspace) == Some(true) {
                     state.request(workspace);
                 }
                 Ok(())
@@ -163,7 +163,7 @@ impl Actor for Workspaces {
         state: &mut WorkspacesState,
     ) -> Result<(), ActorProcessingErr> {
         let Some(idle) = state.children.ended(&myself, &event)? else { return Ok(()) };
-        state.asked.remove(&idle);
+        state.reconciling.remove(&idle);
         // Messages that raced with the actor's exit were lost.
         match state.context.store.queue(idle).await {
             Ok(entries) if entries.is_empty() => Ok(()),
@@ -197,7 +197,7 @@ impl WorkspacesState {
             self.sync().await;
         }
         revisit(&self.context).await;
-        self.context.look_at_space();
+        self.context.check_disk_space();
         self.wake_all(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
@@ -205,8 +205,8 @@ impl WorkspacesState {
                 let context = self.context.clone();
                 tokio::spawn(async move { search_index::update(&context).await });
             }
-            if !self.context.unclean.is_empty() {
-                tokio::spawn(clean_up_again(self.context.clone()));
+            if !self.context.pending_cleanup.is_empty() {
+                tokio::spawn(retry_cleanups(self.context.clone()));
             }
         }
         if self.context.sweeps
@@ -283,7 +283,7 @@ impl WorkspacesState {
     /// Sends `Reconcile` to the workspace's actor, if any. Requests made while one is in flight are coalesced.
     fn request(&mut self, workspace: WorkspaceId) {
         let Some(actor) = self.children.get(&workspace) else { return };
-        match self.asked.entry(workspace) {
+        match self.reconciling.entry(workspace) {
             hash_map::Entry::Occupied(mut again) => *again.get_mut() = true,
             hash_map::Entry::Vacant(asked) => {
                 asked.insert(false);
@@ -359,7 +359,7 @@ async fn listen(mut changes: broadcast::Receiver<Change>, supervisor: ActorRef<W
 }
 
 async fn watch_configuration(
-    mut directory: watch::Receiver<Arc<Directory>>,
+    mut directory: watch::Receiver<Arc<Authorizer>>,
     supervisor: ActorRef<WorkspacesMessage>,
 ) {
     // The first notification always counts as a change.

@@ -21,26 +21,26 @@ pub(super) struct Posted {
     pub(super) ticket: Ticket,
     pub(super) order: Order,
     pool: AgentPoolId,
-    taker: Taker,
+    assignee: Assignee,
     rank: (Urgency, i64),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Taker {
+enum Assignee {
     /// Any agent of the pool, optionally restricted to one site (platform and data directory).
     Any(Option<String>),
     Claimant(AgentId),
-    Nobody,
+    Unavailable,
 }
 
 impl Posted {
     fn is_offered_to(&self, pool: AgentPoolId, site: &str) -> bool {
         self.pool == pool
-            && matches!(&self.taker, Taker::Any(needed) if needed.as_deref().is_none_or(|needed| needed == site))
+            && matches!(&self.assignee, Assignee::Any(needed) if needed.as_deref().is_none_or(|needed| needed == site))
     }
 
     pub(super) fn is_claimed_by(&self, agent: AgentId) -> bool {
-        self.taker == Taker::Claimant(agent)
+        self.assignee == Assignee::Claimant(agent)
     }
 }
 
@@ -93,17 +93,19 @@ impl Board {
     pub(super) fn post(&self, run: &Run, record: &JobRecord, order: Order) {
         let (stage, epoch) = (record.job.stage, record.job.epoch);
         let taker = match record.job.state {
-            JobState::Offered if order == Order::Run => Taker::Any(required_site(record).map(str::to_owned)),
-            JobState::Claimed(agent, _) => Taker::Claimant(agent),
-            JobState::Offered | JobState::Started(..) => Taker::Nobody,
+            JobState::Offered if order == Order::Run => {
+                Assignee::Any(required_site(record).map(str::to_owned))
+            }
+            JobState::Claimed(agent, _) => Assignee::Claimant(agent),
+            JobState::Offered | JobState::Started(..) => Assignee::Unavailable,
             JobState::Ended(_) | JobState::Revoked | JobState::Lost(_) => return self.remove(run.id),
         };
-        let urgency = Urgency::of(stage, run.entry().beside, run.facts.priority);
+        let urgency = Urgency::of(stage, run.entry().bypasses_queue, run.facts.priority);
         let posted = Posted {
             ticket: Ticket { run: run.id, stage, epoch },
             order,
             pool: record.pool,
-            taker,
+            assignee: taker,
             rank: (urgency, run.seq),
         };
         self.jobs.send_if_modified(|jobs| {
@@ -125,7 +127,7 @@ impl Board {
         self.jobs.send_if_modified(|jobs| {
             let offers = jobs.values_mut().filter(|posted| posted.is_offered_to(pool, site));
             if let Some(first) = offers.min_by_key(|posted| posted.rank) {
-                first.taker = Taker::Nobody;
+                first.assignee = Assignee::Unavailable;
                 taken = Some(first.ticket);
             }
             false

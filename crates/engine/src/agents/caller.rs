@@ -53,9 +53,14 @@ impl Engine {
     ///
     /// # Errors
     /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for an unsupported protocol version or a missing key.
-    pub fn admit_agent(&self, token: &str, version: &str, key: &str) -> Result<AgentCaller, AgentError> {
+    pub fn authenticate_agent(
+        &self,
+        token: &str,
+        version: &str,
+        key: &str,
+    ) -> Result<AgentCaller, AgentError> {
         let digest = TokenDigest::of(token);
-        let of_pool = self.directory().pool_with(&digest, self.context.now());
+        let of_pool = self.authorizer().authenticate_pool(&digest, self.context.now());
         let of_job = || {
             let (pool, ticket) = job_token::verify(&self.context.signer.get()?.job_key, token)?;
             Some((pool, Credential::Job(ticket)))

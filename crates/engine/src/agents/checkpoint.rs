@@ -7,7 +7,7 @@ use std::path::Path;
 use lifecycle::job::JobState;
 use lifecycle::{Stage, StageError};
 use runner::protocol::Ticket;
-use runner::run_files::{blocking, open_needed};
+use runner::run_files::{blocking, open_required};
 use runner::transfer::Incoming;
 use store::{ReadStateError, StateMeta};
 
@@ -27,7 +27,7 @@ impl Engine {
         let context = &*self.context;
         let path = file.path().to_owned();
         let Some(serial) = blocking(move || serial_of(&path)).await? else { return Ok(()) };
-        let _alone = context.agents.lock(ticket.run).await;
+        let _guard = context.agents.lock(ticket.run).await;
         let (JobState::Started(..), Stage::Apply) =
             (caller.job(context, ticket).await?.job.state, ticket.stage)
         else {
@@ -48,7 +48,7 @@ impl Engine {
 
 /// `None` if the file is not a whole state.
 fn serial_of(path: &Path) -> Result<Option<u64>, StageError> {
-    match StateMeta::read(open_needed(path)?, path) {
+    match StateMeta::read(open_required(path)?, path) {
         Ok(meta) => Ok(Some(meta.serial)),
         Err(ReadStateError::Invalid(_)) => Ok(None),
         Err(ReadStateError::Store(error)) => Err(error.into()),

@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Event, Execution, Stage, StageError};
 use runner::protocol::{FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_TERRAGRUNT, Grant, Ticket};
-use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
+use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
 use store::{Blob, JobRecord, JobUpdate, Run, RunEvent, RunUpdate};
@@ -38,7 +38,7 @@ impl Engine {
 
     async fn grant_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
         let context = &*self.context;
-        let _alone = context.agents.lock(ticket.run).await;
+        let _guard = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;
         let run_dir = RunDir::new(&context.data_dir, ticket.run);
         match record.job.state {
@@ -57,7 +57,7 @@ impl Engine {
             context.store.change_job(run.id, ticket.stage, event, context.now(), update).await
         };
         let grant = match build(context, &run, &record, ticket, &name, caller.protocol_version).await {
-            Err(StageError::Impossible(why)) => {
+            Err(StageError::Permanent(why)) => {
                 let result = Some(result::encode(&JobResult::Refused(why))?);
                 change(JobEvent::End(claim), JobUpdate { result, ..JobUpdate::default() }).await?;
                 return Err(AgentError::Withdrawn);
@@ -70,7 +70,7 @@ impl Engine {
         let launch = RunEvent {
             run: run.id,
             event: Event::Launch,
-            creator: Decision::of(context, &run, run.plan.as_ref()).await?.rights(),
+            creator: Decision::of(context, &run, run.plan.as_ref()).await?.permissions(),
             by: store::Actor::System,
             why: Some(format!("on agent {name}")),
             at: context.now(),
@@ -105,7 +105,7 @@ impl Engine {
             return Err(AgentError::Rejected("an execution ID has 32 to 64 hexadecimal digits".to_owned()));
         }
         let context = &*self.context;
-        let _alone = context.agents.lock(ticket.run).await;
+        let _guard = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;
         let run = context.store.run(ticket.run).await?;
         if !matches!(record.job.state, JobState::Started(..))
@@ -116,7 +116,7 @@ impl Engine {
         let (mut event, mut result) = (JobEvent::Renew(caller.claim(ticket)), None);
         if ticket.stage == Stage::Apply && record.execution.is_none_or(|granted| granted == execution) {
             match job::check_still_valid(context, &run).await {
-                Err(StageError::Impossible(why)) => {
+                Err(StageError::Permanent(why)) => {
                     (event, result) = (
                         JobEvent::End(caller.claim(ticket)),
                         Some(result::encode(&JobResult::Refused(why))?),
@@ -151,12 +151,12 @@ impl Engine {
         {
             return Err(AgentError::Withdrawn);
         }
-        if let Some(file) = open_own(&id.path(&RunDir::new(&context.data_dir, ticket.run)))? {
+        if let Some(file) = open_optional(&id.path(&RunDir::new(&context.data_dir, ticket.run)))? {
             return Ok(JobInput::File(file));
         }
         let digest = id.as_str().parse().map_err(|_| AgentError::Withdrawn)?;
         match context.store.blobs().open_verified(digest).await {
-            Err(error) if !error.can_pass() => {
+            Err(error) if !error.is_transient() => {
                 tracing::error!(%error, run = %ticket.run, "cannot read an input of a job");
                 Err(AgentError::Withdrawn)
             }
@@ -168,7 +168,7 @@ impl Engine {
 fn stored(context: &Context, ticket: Ticket) -> Result<Option<Grant>, StageError> {
     let path = RunDir::new(&context.data_dir, ticket.run).job(ticket.stage);
     match read_sealed::<Grant>(&context.cipher(), &path) {
-        Err(StageError::Impossible(error)) => {
+        Err(StageError::Permanent(error)) => {
             tracing::error!(%error, "cannot read a job");
             Ok(None)
         }
@@ -192,7 +192,7 @@ async fn build(
     if let Some((feature, ..)) =
         features.iter().find(|(_, is_used, since)| *is_used && protocol_version < *since)
     {
-        return Err(StageError::Impossible(format!(
+        return Err(StageError::Permanent(format!(
             "the agent {agent:?} cannot run {feature}; upgrade every agent of the pool to the daemon's release"
         )));
     }

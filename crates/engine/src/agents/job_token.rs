@@ -3,7 +3,7 @@
 //! A token is its scope and an HMAC of that scope, so nothing is stored, and a restarted daemon derives the same token. The
 //! job's record decides what the token can still do.
 
-use authz::pool_of_file;
+use authz::config_pool_id;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64_URL;
 use config::TOKEN_PREFIX;
@@ -17,7 +17,7 @@ pub struct JobSigner(pub(super) hmac::Key);
 impl JobSigner {
     /// The token for a job of this pool of the config file.
     pub fn token(&self, pool: &str, ticket: Ticket) -> String {
-        let scope = format!("{TOKEN_PREFIX}job.{}.{ticket}", pool_of_file(pool));
+        let scope = format!("{TOKEN_PREFIX}job.{}.{ticket}", config_pool_id(pool));
         format!("{scope}.{}", BASE64_URL.encode(hmac::sign(&self.0, scope.as_bytes())))
     }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use authz::{Directory, pool_of_file};
+use authz::{Authorizer, config_pool_id};
 use lifecycle::id::RunId;
 use lifecycle::job::{JobEvent, JobState};
 use runner::protocol::Ticket;
@@ -29,7 +29,7 @@ pub struct PoolJob {
 }
 
 /// Signals that jobs or the configuration may have changed.
-pub struct JobChanges(watch::Receiver<Jobs>, watch::Receiver<Arc<Directory>>);
+pub struct JobChanges(watch::Receiver<Jobs>, watch::Receiver<Arc<Authorizer>>);
 
 impl JobChanges {
     /// Waits for a change since the last call.
@@ -64,7 +64,7 @@ impl Engine {
 
     /// Returns the open jobs of a config file pool, most urgent first.
     pub async fn jobs_of_pool(&self, pool: &str) -> Result<Vec<PoolJob>, store::Error> {
-        let (pool, mut records) = (pool_of_file(pool), self.context.store.open_jobs().await?);
+        let (pool, mut records) = (config_pool_id(pool), self.context.store.open_jobs().await?);
         records.retain(|record| record.pool == pool);
         records.sort_by_cached_key(|record| {
             let rank = self.context.agents.rank(record.run);
@@ -93,7 +93,7 @@ impl Engine {
 
     /// Replaces the wait reasons of a pool's runs. Each completes the sentence "it waits for …".
     pub fn explain_jobs(&self, pool: &str, notes: HashMap<RunId, String>) {
-        self.context.agents.notes().insert(pool_of_file(pool), notes);
+        self.context.agents.notes().insert(config_pool_id(pool), notes);
     }
 
     /// Returns the wait reason that the pool's launcher reported for the run.

@@ -3,7 +3,7 @@
 use jiff::SignedDuration;
 use lifecycle::Stage;
 use lifecycle::job::{Availability, JobEvent, JobState};
-use runner::protocol::{MAX_SLOTS, News, Order, Poll, Ticket};
+use runner::protocol::{MAX_SLOTS, Order, Poll, PollResponse, Ticket};
 use store::{Agent, AgentDescription, JobUpdate};
 
 use super::board::required_site;
@@ -18,7 +18,7 @@ const RECORD_EVERY: SignedDuration = SignedDuration::from_secs(50);
 
 impl Engine {
     /// Handles an agent's long poll. Cancel-safe.
-    pub async fn poll_for_agent(&self, caller: AgentCaller, poll: Poll) -> Result<News, AgentError> {
+    pub async fn poll_for_agent(&self, caller: AgentCaller, poll: Poll) -> Result<PollResponse, AgentError> {
         let context = &*self.context;
         let description = describe(&poll).map_err(AgentError::Rejected)?;
         let site = description.site();
@@ -37,11 +37,11 @@ impl Engine {
         record(context, caller, description).await?;
         context.agents.health().record_disk(caller.id, caller.pool, &poll, context.now());
         if let (Credential::Job(ticket), []) = (caller.credential, poll.jobs.as_slice()) {
-            return Ok(News { claimed: Some(ticket), ..News::default() });
+            return Ok(PollResponse { claimed: Some(ticket), ..PollResponse::default() });
         }
         let mut board = context.agents.watch();
         let mut tokens = context.authz.subscribe();
-        let mut news = News { warning, ..News::default() };
+        let mut news = PollResponse { warning, ..PollResponse::default() };
         let mut used_slots = 0;
         for (ticket, seen) in &poll.jobs {
             let state = match caller.job(context, *ticket).await {
@@ -68,11 +68,11 @@ impl Engine {
             && is_available
             && used_slots < poll.slots
             && poll.jobs.len() < MAX_SLOTS as usize;
-        let deadline = tokio::time::sleep(poll.longest_wait());
+        let deadline = tokio::time::sleep(poll.max_wait());
         tokio::pin!(deadline);
         loop {
             if let Credential::Pool(token) = caller.credential
-                && tokens.borrow_and_update().pool_with(&token, context.now()) != Some(caller.pool)
+                && tokens.borrow_and_update().authenticate_pool(&token, context.now()) != Some(caller.pool)
             {
                 return Err(AgentError::Unauthorized);
             }

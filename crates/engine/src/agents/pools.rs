@@ -1,6 +1,6 @@
 //! Which agent pools exist, and which workspaces may use them.
 
-use authz::pool_of_file;
+use authz::config_pool_id;
 use lifecycle::id::{AgentPoolId, OrganizationId, ProjectId, WorkspaceId};
 use store::{AgentPool, ChosenPool, Link, Object, Workspace};
 
@@ -13,7 +13,7 @@ impl Context {
         match (self.is_clustered(), &self.config().server.cluster) {
             (false, _) => Ok(None),
             (true, Some(cluster)) => Ok(Some(ChosenPool {
-                id: pool_of_file(&cluster.agent_pool),
+                id: config_pool_id(&cluster.agent_pool),
                 name: cluster.agent_pool.clone(),
             })),
             (true, None) => Err(Refusal::Conflict(
@@ -38,7 +38,7 @@ impl Context {
                 .stored_pool_for(workspace.organization, workspace.project, Some(workspace.id), id)
                 .await;
         }
-        let name = self.config().agent_pools.keys().find(|name| pool_of_file(name) == id).cloned();
+        let name = self.config().agent_pools.keys().find(|name| config_pool_id(name) == id).cloned();
         let gone = || {
             Refusal::Conflict(
                 "the run's agent pool is no longer in the config file; start a new run".to_owned(),

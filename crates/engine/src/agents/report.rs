@@ -27,7 +27,7 @@ impl Engine {
         chunk: Vec<u8>,
     ) -> Result<u64, AgentError> {
         let context = &*self.context;
-        let _alone = context.agents.lock(ticket.run).await;
+        let _guard = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;
         let (JobState::Started(..), Some(start)) = (record.job.state, record.log_start) else {
             return Err(AgentError::Withdrawn);
@@ -71,7 +71,7 @@ impl Engine {
         report: Report,
     ) -> Result<Receipt, AgentError> {
         let context = &*self.context;
-        let _alone = context.agents.lock(ticket.run).await;
+        let _guard = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;
         let run_dir = RunDir::new(&context.data_dir, ticket.run);
         let mut paths = Vec::from_iter(report.result.files().iter().map(|file| file.path(&run_dir)));
@@ -115,7 +115,7 @@ fn stored_result(record: &JobRecord) -> JobResult {
 fn facts(context: &Context, record: &JobRecord, report: &Report) -> ReportFacts {
     let stored = stored_result(record);
     let (stored_files, files) = (stored.files(), report.result.files());
-    let last_running = context.agents.health().last_running(record.run).unwrap_or(context.hears_since);
+    let last_running = context.agents.health().last_running(record.run).unwrap_or(context.listening_since);
     ReportFacts {
         evidence: report.result.evidence(),
         launched_by_another: record.execution.is_some() && record.execution != report.execution,
@@ -136,13 +136,13 @@ async fn store_late(context: &Context, run: &Run, executed: Box<Executed>) -> Re
         // Before unpacking, because the run's own cleanup may still be in progress.
         let run_dir = context.runner.run_dir(run.id);
         runner::run_files::create_directory(run_dir.root())?;
-        run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
+        run_dir.retain_workdir().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
         let ended = result::unpack(context, run.id, Stage::Apply, executed).await?;
         stage::conclude_late(context, run, &ended).await
     };
     match stored.await {
         // The agent keeps its copy.
-        Err(StageError::Impossible(error)) => {
+        Err(StageError::Permanent(error)) => {
             tracing::error!(%error, run = %run.id, "cannot store the late state of an apply");
             Err(AgentError::Withdrawn)
         }

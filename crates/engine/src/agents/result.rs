@@ -13,12 +13,12 @@ use crate::runs::shared_files;
 
 pub(super) fn encode(result: &JobResult) -> Result<String, StageError> {
     serde_json::to_string(result)
-        .map_err(|error| StageError::Impossible(format!("cannot store the agent's result: {error}")))
+        .map_err(|error| StageError::Permanent(format!("cannot store the agent's result: {error}")))
 }
 
 pub(super) fn decode(record: &JobRecord) -> Result<JobResult, StageError> {
     serde_json::from_str(record.result.as_deref().unwrap_or_default())
-        .map_err(|error| StageError::Impossible(format!("the agent's result is damaged: {error}")))
+        .map_err(|error| StageError::Permanent(format!("the agent's result is damaged: {error}")))
 }
 
 /// Unpacks the result's files into the layout of a local execution.
@@ -28,7 +28,7 @@ pub(super) async fn unpack(
     stage: Stage,
     executed: Box<Executed>,
 ) -> Result<Ended, StageError> {
-    context.runner.leave_place(run).await;
+    context.runner.release_workdir(run).await;
     let run_dir = RunDir::new(&context.data_dir, run);
     shared_files::restore_transfers(context, &run_dir, executed.files().cloned().collect()).await?;
     blocking(move || executed.unpack(&run_dir, stage)).await
@@ -37,7 +37,7 @@ pub(super) async fn unpack(
 /// Unpacks the plan's result again, because only its transferred files survive a power cut. Returns its working directory.
 pub(super) async fn unpack_plan(context: &Context, run: RunId) -> Result<Snapshot, StageError> {
     let missing =
-        || StageError::Impossible("the plan's working directory is missing; start a new run".to_owned());
+        || StageError::Permanent("the plan's working directory is missing; start a new run".to_owned());
     let record = context.store.job(run, Stage::Plan).await?.ok_or_else(missing)?;
     let JobResult::Executed(executed) = decode(&record)? else { return Err(missing()) };
     let snapshot = executed.snapshot().ok_or_else(missing)?;

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use authz::pool_of_file;
+use authz::config_pool_id;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{AgentId, AgentPoolId, OrganizationId};
 use lifecycle::job::{AgentStatus, Availability, JobState};
@@ -11,7 +11,7 @@ use store::{Agent, AgentPool};
 use crate::Engine;
 
 /// An agent not seen for this long has missed several polls.
-const SILENCE: SignedDuration = SignedDuration::from_secs(120);
+const OFFLINE_AFTER: SignedDuration = SignedDuration::from_secs(120);
 
 /// A pool with its agents.
 #[derive(Debug, Clone)]
@@ -37,7 +37,7 @@ pub(super) fn is_online(agent: &Agent, now: Timestamp) -> bool {
 fn status(agent: &Agent, jobs: usize, now: Timestamp) -> AgentStatus {
     match agent.description.availability {
         Availability::Exited => AgentStatus::Exited,
-        _ if now.duration_since(agent.last_seen) > SILENCE => AgentStatus::Unknown,
+        _ if now.duration_since(agent.last_seen) > OFFLINE_AFTER => AgentStatus::Unknown,
         Availability::Draining => AgentStatus::Draining,
         Availability::Available if jobs > 0 => AgentStatus::Busy,
         Availability::Available => AgentStatus::Idle,
@@ -51,7 +51,7 @@ impl Engine {
         let of_file = config
             .agent_pools
             .keys()
-            .map(|name| (pool_of_file(name), OrganizationId::OF_FILE, name.clone(), true));
+            .map(|name| (config_pool_id(name), OrganizationId::CONFIG_FILE, name.clone(), true));
         let stored = store.readable_objects::<AgentPool>().await?;
         let stored = stored.iter().map(|pool| (pool.id, pool.organization, pool.name().to_owned(), false));
         let open = store.open_jobs().await?;
@@ -63,7 +63,7 @@ impl Engine {
         agents.sort_by(|a, b| a.description.name.cmp(&b.description.name));
         let mut by_pool = HashMap::<AgentPoolId, Vec<_>>::new();
         let on_kubernetes = config.agent_pools.values().filter(|pool| pool.kubernetes.is_some());
-        let on_kubernetes: Vec<_> = on_kubernetes.map(|pool| pool_of_file(&pool.name)).collect();
+        let on_kubernetes: Vec<_> = on_kubernetes.map(|pool| config_pool_id(&pool.name)).collect();
         for agent in agents {
             let jobs = jobs.get(&agent.id).copied().unwrap_or_default();
             // A pod ends with its job.

@@ -31,10 +31,10 @@ pub(crate) async fn turn(
     context: &Context,
     run: &Run,
     stage: Stage,
-    wish: Execution,
+    requested: Execution,
     may_start: bool,
 ) -> Result<Progress, StageError> {
-    let may_start = may_start && wish == Execution::Running;
+    let may_start = may_start && requested == Execution::Running;
     if run.state.execution().is_none()
         && context.store.workspace(run.workspace).await?.hold_reason().is_some()
     {
@@ -50,7 +50,7 @@ pub(crate) async fn turn(
         context.store.change_job(run.id, stage, event, context.now(), update).await.map(|_| Progress::Changed)
     };
     let is_unstarted = matches!(record.job.state, JobState::Offered | JobState::Claimed(..));
-    let due = record.job.due(wish, context.now(), context.hears_since);
+    let due = record.job.due(requested, context.now(), context.listening_since);
     if let Some(event) = due.or((is_unstarted && !may_start).then_some(JobEvent::Revoke)) {
         if matches!(event, JobEvent::Expire | JobEvent::Abandon) {
             tracing::warn!(%stage, "the agent has not renewed its lease");
@@ -61,14 +61,14 @@ pub(crate) async fn turn(
         let workspace = context.store.workspace(run.workspace).await?;
         if let Err(refusal) = context.pool_for(&workspace, record.pool).await {
             let why = match refusal.into() {
-                StageError::Impossible(why) => why,
+                StageError::Permanent(why) => why,
                 transient => return Err(transient),
             };
             let result = Some(result::encode(&JobResult::Refused(why))?);
             return Ok(change(JobEvent::Revoke, JobUpdate { result, ..JobUpdate::default() }).await?);
         }
     }
-    let order = match wish {
+    let order = match requested {
         Execution::Running => Order::Run,
         Execution::Canceling => Order::Interrupt,
         Execution::ForceCanceling => Order::Kill,
@@ -86,7 +86,7 @@ pub(crate) async fn turn(
         }
         JobState::Revoked if record.result.is_none() => Ok(never_started()),
         JobState::Revoked | JobState::Ended(_) => match unpacked().await {
-            Err(StageError::Impossible(why)) => Ok(Progress::Ended(Ended::Unknown(why))),
+            Err(StageError::Permanent(why)) => Ok(Progress::Ended(Ended::Unknown(why))),
             progress => progress,
         },
         JobState::Lost(agent) => {
@@ -104,7 +104,7 @@ async fn stall(context: &Context, run: &Run, record: &JobRecord) -> Result<Optio
         "it has stopped reporting on this apply. Restore the agent, or cancel and then force-cancel the run";
     let now = context.now();
     Ok(match record.job.agent() {
-        Some(agent) if record.job.has_expired(now, context.hears_since) => {
+        Some(agent) if record.job.has_expired(now, context.listening_since) => {
             Some(agent_stall(&name_of(context, agent).await?, SILENT))
         }
         Some(_) => context.agents.health().job_problem(run.id, record.job.epoch),

@@ -47,7 +47,7 @@ impl Actor for Automation {
     ) -> Result<Self::State, ActorProcessingErr> {
         let mut tasks = JoinSet::new();
         tasks.spawn(report_changes(context.clone()));
-        tasks.spawn(schedules::run_for_ever(context.clone()));
+        tasks.spawn(schedules::schedule_loop(context.clone()));
         myself.send_message(AutomationMessage::Tick)?;
         myself.send_interval(TICK, || AutomationMessage::Tick);
         myself.send_interval(SWEEP_EVERY, || AutomationMessage::Sweep);

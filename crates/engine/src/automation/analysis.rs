@@ -84,16 +84,16 @@ impl Context {
             .get(&pinned.repository)
             .and_then(|repository| PullRequests::of(self, repository));
         let of = of.ok_or_else(|| {
-            StageError::Impossible("the pull request's repository is no longer watched".to_owned())
+            StageError::Permanent("the pull request's repository is no longer watched".to_owned())
         })?;
         if of.repository.live.mirror.has_commit(&merge.commit).await.unwrap_or(false) {
             return Ok(merge.commit.clone());
         }
         Box::pin(of.merge(link.number, &merge.base, &pinned.sha))
             .await
-            .map_err(|error| StageError::NotNow(format!("cannot merge the pull request: {error}")))?
+            .map_err(|error| StageError::Transient(format!("cannot merge the pull request: {error}")))?
             .ok_or_else(|| {
-                StageError::Impossible("the pull request conflicts with its target branch".to_owned())
+                StageError::Permanent("the pull request conflicts with its target branch".to_owned())
             })
     }
 }

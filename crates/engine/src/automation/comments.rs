@@ -120,7 +120,7 @@ async fn failures(context: &Context, run: &Run) -> Result<Vec<Line>, store::Erro
     let report: PolicyReport =
         match context.read_plan(check.report, |json| serde_json::from_reader(json)).await {
             Ok(report) => report,
-            Err(error) if error.can_pass() => return Err(error),
+            Err(error) if error.is_transient() => return Err(error),
             Err(_) => return Ok(lines),
         };
     for set in report.sets {
@@ -153,7 +153,7 @@ async fn details(context: &Context, run: &Run) -> Result<Details, store::Error> 
         });
     }
     let review = match context.masked_review(run).await {
-        Err(error) if error.can_pass() => return Err(error),
+        Err(error) if error.is_transient() => return Err(error),
         review => review.ok().flatten().unwrap_or_default(),
     };
     let signature =

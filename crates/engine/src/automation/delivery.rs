@@ -21,9 +21,9 @@ use super::posting::{post_comment, post_status};
 use super::pull_requests::PullRequests;
 
 /// How long the record of a finished push is kept, for a forge that is slow to say which pull request it merged.
-const PUSH_KEPT: SignedDuration = SignedDuration::from_hours(1);
+const PUSH_RETENTION: SignedDuration = SignedDuration::from_hours(1);
 /// How long the statuses of finished pushes and outdated commits are retried while the forge refuses them.
-const REFUSED_KEPT: Duration = Duration::from_hours(24);
+const REFUSED_RETENTION: Duration = Duration::from_hours(24);
 /// A pass starts no further request after this long.
 const PASS: Duration = Duration::from_millis(500);
 /// The number of consecutive transient failures that counts as an outage.
@@ -65,7 +65,7 @@ impl Reporter {
         settled: &Settled,
     ) -> Result<Option<Instant>, Error> {
         let (context, key, summary) = (of.context, &of.repository.key, of.link.status_context());
-        let of_file = context.directory().organization_name(OrganizationId::OF_FILE).to_owned();
+        let of_file = context.authorizer().organization_name(OrganizationId::CONFIG_FILE).to_owned();
         let organization = of.link.tenant.as_ref().map_or(&of_file, |tenant| &tenant.organization);
         let home = format!("{}/app/{organization}/workspaces", context.address());
         let pages = |id: WorkspaceId, name: &str, run: Option<RunId>| {
@@ -119,7 +119,11 @@ impl Reporter {
         let mut writes: Vec<_> = changes.forget.iter().map(|status| status.removed(key)).collect();
         let mut needed = HashSet::new();
         for change in &changes.send {
-            if self.retries.refused_since(&change.report()).is_none_or(|since| now < since + REFUSED_KEPT) {
+            if self
+                .retries
+                .refused_since(&change.report())
+                .is_none_or(|since| now < since + REFUSED_RETENTION)
+            {
                 needed.insert(&change.status.commit);
             } else if change.kind == Kind::Obsolete {
                 writes.push(change.status.removed(key));
@@ -127,7 +131,7 @@ impl Reporter {
         }
         let is_old = |push: &Pushed| {
             push.followed.ended
-                && settled.listed.is_some_and(|(_, at)| at.duration_since(push.at) > PUSH_KEPT)
+                && settled.listed.is_some_and(|(_, at)| at.duration_since(push.at) > PUSH_RETENTION)
         };
         // All runs of one push go together, so that the same workspaces keep their statuses.
         needed.extend(settled.pushes.iter().filter(|push| !is_old(push)).map(|push| &push.tip.sha));
@@ -170,11 +174,12 @@ impl Reporter {
     fn quota_delay(&self, of: &PullRequests<'_>, write: &Write<'_>) -> Duration {
         match write {
             Write::Status(change) if !change.kind.is_essential() => of.forge.low_priority_delay(),
-            Write::Comment(record, _) if is_rationed(of, record) => match self.edits.get(&record.link.number)
-            {
-                Some((since, MAX_EDITS..)) => EDIT_PERIOD.saturating_sub(since.elapsed()),
-                _ => Duration::ZERO,
-            },
+            Write::Comment(record, _) if is_throttled(of, record) => {
+                match self.edits.get(&record.link.number) {
+                    Some((since, MAX_EDITS..)) => EDIT_PERIOD.saturating_sub(since.elapsed()),
+                    _ => Duration::ZERO,
+                }
+            }
             _ => Duration::ZERO,
         }
     }
@@ -200,7 +205,7 @@ impl Reporter {
             }
             Err(Error::Forge(error)) if !matches!(error, forge::Error::RateLimited(_)) => {
                 self.retries.failed(report, &error, Instant::now().into_std());
-                self.failures_in_a_row = if error.is_lasting() { 0 } else { self.failures_in_a_row + 1 };
+                self.failures_in_a_row = if error.is_permanent() { 0 } else { self.failures_in_a_row + 1 };
                 if self.failures_in_a_row < MAX_FAILURES { Ok(()) } else { Err(error.into()) }
             }
             Err(error) => Err(error),
@@ -216,7 +221,7 @@ impl Reporter {
     ) -> Result<(), Error> {
         let text = self.comments.render(of.context, of.repository, record, pages).await?;
         post_comment(of, record, known, &text).await?;
-        if is_rationed(of, record) {
+        if is_throttled(of, record) {
             self.edits.entry(record.link.number).or_insert((Instant::now(), 0)).1 += 1;
         } else {
             self.edits.remove(&record.link.number);
@@ -226,7 +231,7 @@ impl Reporter {
 }
 
 /// Whether the comment will change again, on a forge that allows few writes.
-fn is_rationed(of: &PullRequests<'_>, record: &PullRequest) -> bool {
+fn is_throttled(of: &PullRequests<'_>, record: &PullRequest) -> bool {
     of.link.connection.site.kind == ForgeKind::GitHub && !record.active_runs().is_empty()
 }
 

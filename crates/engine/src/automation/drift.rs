@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use jiff::SignedDuration;
 use lifecycle::baseline::Hazard;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::queue::is_applied;
+use lifecycle::queue::is_in_apply_phase;
 use lifecycle::{Stage, State};
 use review::Findings;
 use store::{DRIFT_CHECK, JournalEntry, PageRequest, Run, RunFilter, RunOptions, Tracked as _, Workspace};
@@ -18,7 +18,7 @@ pub(super) use self::applied::last_applied;
 use super::records::{Assessment, Basis, CheckRequested, CheckRunning, Gap};
 use super::watched::Registry;
 use crate::context::Context;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 /// How long a clean result remains valid while the next check waits for other runs or an agent.
@@ -27,7 +27,7 @@ const OVERDUE: SignedDuration = SignedDuration::from_mins(10);
 async fn basis(context: &Context, workspace: &Workspace) -> Result<Basis, store::Error> {
     let applies: Vec<State> = State::all()
         .into_iter()
-        .filter(|state| is_applied(*state) || state.stage() == Stage::Apply)
+        .filter(|state| is_in_apply_phase(*state) || state.stage() == Stage::Apply)
         .collect();
     let filter = RunFilter { workspace: Some(workspace.id), states: Some(applies), ..RunFilter::default() };
     let last_apply =
@@ -70,7 +70,7 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
             postpone(context, id, "the workspace is locked").await?;
             continue;
         }
-        if let Some(entry) = store.queue(id).await?.iter().find(|entry| !entry.beside) {
+        if let Some(entry) = store.queue(id).await?.iter().find(|entry| !entry.bypasses_queue) {
             if entry.state.waits_for_person() || is_overdue(request.at) {
                 postpone(context, id, &format!("{} has not finished", entry.run)).await?;
             }
@@ -79,7 +79,7 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
         match start(context, &workspace, &request).await {
             Ok(true) => room -= 1,
             Ok(false) => store.track(vec![request.removed(id)]).await?,
-            Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
+            Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => {
                 tracing::warn!(workspace = %workspace.name, %why, "cannot start a drift check");
                 let before = store.tracked(id).await?.pop();
@@ -148,7 +148,9 @@ async fn start(
     };
     let run = RunId::generate();
     let progress = vec![requested.removed(workspace.id), CheckRunning { run, basis }.saved(workspace.id)];
-    context.queue_with(workspace, settings, Asked { progress, ..Asked::by_daemon(run) }, &request).await?;
+    context
+        .queue_with(workspace, settings, Submission { progress, ..Submission::by_daemon(run) }, &request)
+        .await?;
     Ok(true)
 }
 
@@ -204,7 +206,7 @@ pub(super) async fn findings(context: &Context, run: &Run) -> Result<Result<Find
     match context.masked_review(run).await {
         Ok(Some(review)) => Ok(Ok(Findings::of(review, config.map_or(&[], |config| &config.ignore)))),
         Ok(None) => Ok(Err("the check has no plan".to_owned())),
-        Err(error) if error.can_pass() => Err(error),
+        Err(error) if error.is_transient() => Err(error),
         Err(error) => Ok(Err(error.to_string())),
     }
 }
@@ -241,7 +243,7 @@ impl Assessment {
     }
 
     /// Returns the notification triggers and titles for new findings.
-    pub(crate) fn news(&self) -> Vec<(&'static str, &'static str)> {
+    pub(crate) fn notification_triggers(&self) -> Vec<(&'static str, &'static str)> {
         let before = self.known_before.clone().unwrap_or_default();
         let Ok(now) = &self.result else {
             return (!self.failed_before)
@@ -281,7 +283,11 @@ mod tests {
         let mut last = None;
         for (index, (result, expected)) in checks.into_iter().enumerate() {
             let assessment = Assessment::after(last, RunId::generate(), jiff::Timestamp::UNIX_EPOCH, result);
-            assert_eq!(assessment.news().first().map(|(trigger, _)| *trigger), expected, "check {index}");
+            assert_eq!(
+                assessment.notification_triggers().first().map(|(trigger, _)| *trigger),
+                expected,
+                "check {index}"
+            );
             last = Some(assessment);
         }
     }

@@ -33,14 +33,14 @@ type Latest = Option<Result<Arc<Settled>, String>>;
 pub(super) async fn follow(context: Arc<Context>, key: String, live: Arc<Live>, permits: Arc<Semaphore>) {
     let (publish, latest) = watch::channel(None);
     tokio::select! {
-        () = fetch_for_ever(&context, &key, &live, &permits) => {}
-        () = Box::pin(publish_for_ever(&context, &key, &live)) => {}
-        () = reconcile_for_ever(&context, &key, &live, &publish) => {}
-        () = Box::pin(report_for_ever(&context, &key, &live, latest)) => {}
+        () = fetch_loop(&context, &key, &live, &permits) => {}
+        () = Box::pin(publish_loop(&context, &key, &live)) => {}
+        () = reconcile_loop(&context, &key, &live, &publish) => {}
+        () = Box::pin(report_loop(&context, &key, &live, latest)) => {}
     }
 }
 
-async fn fetch_for_ever(context: &Context, key: &str, live: &Live, permits: &Semaphore) {
+async fn fetch_loop(context: &Context, key: &str, live: &Live, permits: &Semaphore) {
     let mut failures = 0;
     loop {
         let (round, began, registry) = (live.fetches.begin(), Instant::now(), context.watched.latest());
@@ -96,7 +96,7 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
 }
 
 /// Publishes module versions in a separate loop, so that a long tag history does not delay runs.
-async fn publish_for_ever(context: &Context, key: &str, live: &Live) {
+async fn publish_loop(context: &Context, key: &str, live: &Live) {
     let mut reported = HashSet::new();
     loop {
         live.publications.requested().await;
@@ -110,7 +110,7 @@ async fn publish_for_ever(context: &Context, key: &str, live: &Live) {
     }
 }
 
-async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: &watch::Sender<Latest>) {
+async fn reconcile_loop(context: &Context, key: &str, live: &Live, publish: &watch::Sender<Latest>) {
     let (mut listed, mut failures, mut retry_at) = (None, 0, None);
     loop {
         tokio::select! {
@@ -161,7 +161,7 @@ async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: 
 }
 
 /// Sends reports in a separate loop, so that slow or rate-limited writes do not delay plans.
-async fn report_for_ever(context: &Context, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
+async fn report_loop(context: &Context, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
     let (mut reporter, mut outages, mut next_pass) = (Reporter::default(), 0, None);
     loop {
         tokio::select! {

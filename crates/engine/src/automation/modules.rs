@@ -8,7 +8,7 @@ use automation::Provenance;
 use automation::releases::Release;
 use config::ModuleConfig;
 use futures::future::BoxFuture;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{ModuleVersionId, OrganizationId};
 
 use super::publishing;
@@ -45,8 +45,8 @@ impl Engine {
     ) -> Result<RegistryModule, Refusal> {
         let not_found = || Refusal::not_found(format_args!("module {organization:.90}/{name:.130}"));
         let (config, registry) = (self.config(), self.context.registry().await?);
-        let rights = self.directory().organization_rights(caller, OrganizationId::OF_FILE);
-        if !rights.contains(OrganizationRights::SEE)
+        let permissions = self.authorizer().organization_permissions(caller, OrganizationId::CONFIG_FILE);
+        if !permissions.contains(OrganizationPermissionSet::SEE)
             || !config.organization.eq_ignore_ascii_case(organization)
         {
             return Err(not_found());

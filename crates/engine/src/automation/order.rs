@@ -62,7 +62,7 @@ impl Context {
             .queue(ancestor)
             .await?
             .iter()
-            .filter(|entry| !entry.beside)
+            .filter(|entry| !entry.bypasses_queue)
             .map(|entry| entry.run)
             .collect();
         let mut unfinished: Vec<_> = store.runs_with(&ids).await?.values().map(Run::ordered).collect();
@@ -74,7 +74,7 @@ impl Context {
             // An apply counts as unfinished until its run triggers have fired.
             (None, Some(run)) => {
                 let ended = store.journal(run).await?.last().map_or(0, |entry| entry.seq);
-                Ok((store.followed_up().await? < ended).then_some(Blocker::Unfinished(run)))
+                Ok((store.follow_up_cursor().await? < ended).then_some(Blocker::Unfinished(run)))
             }
             (blocker, _) => Ok(blocker),
         }

@@ -14,7 +14,7 @@ use vcs::{Movement, Position};
 
 use super::watched::{Repository, Watch};
 use crate::context::Context;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 /// How long a run waits for the fetch that pins its commit.
@@ -26,7 +26,7 @@ struct Draft<'a> {
     workspace: &'a Workspace,
     watched: Option<(&'a Repository, &'a Watch)>,
     settings: Settings,
-    asked: Asked<'a>,
+    asked: Submission<'a>,
     request: RunRequest,
 }
 
@@ -35,19 +35,25 @@ struct Draft<'a> {
 pub(crate) async fn queue_current(
     context: &Context,
     workspace: &Workspace,
-    asked: Asked<'_>,
+    submission: Submission<'_>,
     request: &RunRequest,
 ) -> Result<Run, Refusal> {
     let settings = context.settings_to_queue(workspace).await?;
     let registry = context.registry().await?;
     let watched =
         registry.watch_of(workspace.id).filter(|_| matches!(settings.source, Some(Source::Git { .. })));
-    let mut draft =
-        Box::new(Draft { context, workspace, watched, settings, asked, request: request.clone() });
-    let _alone;
+    let mut draft = Box::new(Draft {
+        context,
+        workspace,
+        watched,
+        settings,
+        asked: submission,
+        request: request.clone(),
+    });
+    let _guard;
     if let Some(version) = request.configuration_version {
         if let Some((repository, _)) = watched {
-            _alone = repository.live.cursors.lock().await;
+            _guard = repository.live.cursors.lock().await;
         }
         draft.inherit(version).await?;
         draft.join_change(version.sibling()).await?;
@@ -55,7 +61,7 @@ pub(crate) async fn queue_current(
         let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
         let fetched = repository.live.fetch_for(command, PIN_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
-            _alone = repository.live.cursors.lock().await;
+            _guard = repository.live.cursors.lock().await;
             draft.pin(repository, watch, fetched.err()).await?;
         }
     }
@@ -103,7 +109,7 @@ impl Draft<'_> {
                 if asked.by == Principal::DAEMON {
                     return Err(Refusal::Conflict(why));
                 }
-                if now.tip.is_some() && !self.request.plan_only && asked.rights.allows(Action::Apply) {
+                if now.tip.is_some() && !self.request.plan_only && asked.permissions.allows(Action::Apply) {
                     *cursor = Cursor::new(cursor.target.clone(), watch.url.clone(), now.clone());
                     cursor.decision = format!("{} accepted the new branch with {}", asked.by, asked.id);
                     asked.progress.push(cursor.saved(self.workspace.id));

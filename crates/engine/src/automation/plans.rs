@@ -12,7 +12,7 @@ use vcs::{GitName, Tip};
 use super::pinning::restrict;
 use super::pull_requests::PullRequests;
 use super::pushes::{QUEUED_AT_ONCE, SOURCE};
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 impl PullRequests<'_> {
@@ -65,7 +65,7 @@ impl PullRequests<'_> {
                     record,
                     workspace,
                     merge,
-                    Asked { by: Principal::parse(by), priority, ..Asked::by_daemon(*run) },
+                    Submission { by: Principal::parse(by), priority, ..Submission::by_daemon(*run) },
                 ))
                 .await
             }
@@ -76,7 +76,7 @@ impl PullRequests<'_> {
                 entry.progress = Progress::Started(Followed::planning(run.id));
                 entry.commit = run.options.commit.and_then(|commit| commit.merge).map(|merge| merge.commit);
             }
-            Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
+            Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => (entry.reason, entry.progress) = (why.to_string(), Progress::Held(Hold::Refused)),
         }
         Ok(())
@@ -87,7 +87,7 @@ impl PullRequests<'_> {
         record: &PullRequest,
         id: WorkspaceId,
         merge: PlannedMerge,
-        asked: Asked<'_>,
+        submission: Submission<'_>,
     ) -> Result<Run, Refusal> {
         let workspace = self.context.store.workspace(id).await?;
         let mut settings = self.context.settings_to_queue(&workspace).await?;
@@ -108,6 +108,6 @@ impl PullRequests<'_> {
         let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
         let request =
             RunRequest { options, source: SOURCE.to_owned(), plan_only: true, ..RunRequest::default() };
-        self.context.queue_with(&workspace, settings, asked, &request).await
+        self.context.queue_with(&workspace, settings, submission, &request).await
     }
 }

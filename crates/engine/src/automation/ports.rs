@@ -9,14 +9,19 @@ use async_trait::async_trait;
 use forge::{Forge, PullRequest, Status};
 use mirror::{Access, Mirror};
 use vcs::{Connection, Pipeline, Refs, Secret, Tree};
-use webhooks::Reach;
+use webhooks::EgressPolicy;
 
 /// Creates the clients of a watched repository.
 pub trait Connector: Send + Sync {
     /// See [`Mirror::new`].
     fn git(&self, path: PathBuf, search_path: String) -> Arc<dyn Git>;
     /// See [`Forge::new`].
-    fn forge(&self, connection: &Connection, identifier: &str, reach: Option<Reach>) -> Arc<dyn ForgeApi>;
+    fn forge(
+        &self,
+        connection: &Connection,
+        identifier: &str,
+        reach: Option<EgressPolicy>,
+    ) -> Arc<dyn ForgeApi>;
 }
 
 /// Uses the `git` program and HTTP.
@@ -28,7 +33,12 @@ impl Connector for NetworkConnector {
         Arc::new(Mirror::new(path, search_path))
     }
 
-    fn forge(&self, connection: &Connection, identifier: &str, reach: Option<Reach>) -> Arc<dyn ForgeApi> {
+    fn forge(
+        &self,
+        connection: &Connection,
+        identifier: &str,
+        reach: Option<EgressPolicy>,
+    ) -> Arc<dyn ForgeApi> {
         Arc::new(Forge::new(connection, identifier, reach))
     }
 }

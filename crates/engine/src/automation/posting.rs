@@ -24,7 +24,7 @@ pub(super) async fn post_status(of: &PullRequests<'_>, change: &Change<'_>) -> R
         // The commit or the pipeline is gone.
         Err(error) if is_obsolete && (error.has_status(404) || error.has_status(422)) => {}
         // The forge has no such status, so none will need to be superseded.
-        Err(error) if error.is_lasting() && change.before.is_none() => {
+        Err(error) if error.is_permanent() && change.before.is_none() => {
             store.track(vec![status.removed(key)]).await?;
             return Err(error.into());
         }

@@ -41,7 +41,7 @@ pub(super) async fn publish(
         (None, None) if context.low_space.borrow().is_some() => return Err(Error::LowSpace),
         (None, None) => {}
     }
-    let _alone = live.packing.lock().await;
+    let _guard = live.packing.lock().await;
     let packed = live.mirror.package(&release.commit, &module.path, &module.exclude).await;
     if let Err(mirror::Error::Unpublishable(why)) = &packed {
         let key = package_key(module, release);

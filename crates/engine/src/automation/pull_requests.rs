@@ -19,7 +19,7 @@ use crate::context::Context;
 /// How long a merged pull request is read again while the forge gives no time for the merge.
 const MERGE_TIME_AWAITED: SignedDuration = SignedDuration::from_mins(10);
 /// How long the record of a closed pull request is kept.
-const KEPT: SignedDuration = SignedDuration::from_hours(30 * 24);
+const CLOSED_RETENTION: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 /// The records of one repository on a forge.
 pub(super) struct PullRequests<'a> {
@@ -70,7 +70,7 @@ impl<'a> PullRequests<'a> {
         }
         for old in known.into_values() {
             match &old.closed {
-                Some(closed) if self.context.now().duration_since(closed.at) > KEPT => {
+                Some(closed) if self.context.now().duration_since(closed.at) > CLOSED_RETENTION => {
                     store.track(vec![old.removed(key)]).await?
                 }
                 Some(closed)
@@ -145,7 +145,7 @@ impl<'a> PullRequests<'a> {
         };
 
         let cancels = |id| self.repository.reviewer(id).is_none_or(|(_, config)| config.cancel_outdated);
-        self.change(listed.number, |old| Some(new.succeed(old, cancels))).await
+        self.change(listed.number, |old| Some(new.supersede(old, cancels))).await
     }
 
     fn refs(&self) -> Result<std::sync::Arc<Refs>, Error> {
@@ -165,7 +165,7 @@ impl<'a> PullRequests<'a> {
         number: u64,
         change: impl FnOnce(Option<PullRequest>) -> Option<PullRequest>,
     ) -> Result<(), Error> {
-        let _alone = self.repository.live.pull_requests.lock().await;
+        let _guard = self.repository.live.pull_requests.lock().await;
         let Some(record) = change(self.one(number).await?) else { return Ok(()) };
         self.context.store.track(vec![record.saved(&self.repository.key)]).await?;
         self.repository.live.report.notify_one();

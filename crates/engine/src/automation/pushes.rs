@@ -7,7 +7,7 @@ use automation::{Cursor, Followed, Impact, Push, Pushed};
 use futures::StreamExt as _;
 use lifecycle::State;
 use lifecycle::id::RunId;
-use lifecycle::queue::is_applied;
+use lifecycle::queue::is_in_apply_phase;
 use store::{Cause, Operation, PageRequest, PinnedCommit, RunFilter, RunOptions, Tracked as _, TrackedWrite};
 use vcs::{Movement, Position, Refs, Tip};
 
@@ -15,7 +15,7 @@ use super::error::Error;
 use super::triggers::Diffs;
 use super::watched::{OnPush, Repository, Watch};
 use crate::context::Context;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 /// The source of runs of pushes and pull requests, as in Terraform Enterprise.
@@ -92,7 +92,7 @@ impl Repository {
 
 /// Handles everything that was pushed since the cursors.
 pub(super) async fn follow(context: &Context, repository: &Repository, refs: Arc<Refs>) -> Result<(), Error> {
-    let _alone = repository.live.cursors.lock().await;
+    let _guard = repository.live.cursors.lock().await;
     repository.live.fetched.send_replace(Some((refs.clone(), context.now())));
     let refs = &*refs;
     let owners: Vec<String> = repository.watches.keys().map(ToString::to_string).collect();
@@ -187,7 +187,7 @@ impl Observer<'_> {
         };
         push.supersedes = self.context.store.queue(watch.workspace).await?.iter().any(|entry| {
             Some(entry.run) == old.run
-                && (entry.state == State::Pending || (watch.supersede && !is_applied(entry.state)))
+                && (entry.state == State::Pending || (watch.supersede && !is_in_apply_phase(entry.state)))
         });
         Ok(push)
     }
@@ -264,7 +264,7 @@ async fn queue_in_order(context: &Context, repository: &Repository, due: Vec<Due
         for (Due { watch, old, .. }, result) in level.iter().zip(results) {
             let why = match result {
                 Ok(()) => continue,
-                Err(Refusal::Failed(error)) if error.can_pass() => return Err(error.into()),
+                Err(Refusal::Failed(error)) if error.is_transient() => return Err(error.into()),
                 Err(why) => why.to_string(),
             };
             // The cursor stays, so the run is queued once the cause is fixed.
@@ -301,7 +301,7 @@ async fn queue_push(
     let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
     let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
     let workspace = context.store.workspace(watch.workspace).await?;
-    context.queue(&workspace, Asked { progress, ..Asked::by_daemon(id) }, &request).await?;
+    context.queue(&workspace, Submission { progress, ..Submission::by_daemon(id) }, &request).await?;
     if old.run.is_some()
         && let Ok(entries) = context.store.queue(workspace.id).await
     {

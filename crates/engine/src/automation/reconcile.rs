@@ -2,7 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use automation::{Dependencies, Failure, Merge, Observed, Progress, PullRequest, Pushed, Retried, Reviewer};
+use automation::{
+    Dependencies, Failure, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed, Retried,
+};
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Tracked as _, Waiver};
 use vcs::Refs;
@@ -110,7 +112,7 @@ impl PullRequests<'_> {
         refs: &Refs,
         dependencies: &Dependencies,
         pushes: &[Pushed],
-    ) -> Result<HashMap<WorkspaceId, Reviewer<'_>>, store::Error> {
+    ) -> Result<HashMap<WorkspaceId, PlanningWorkspace<'_>>, store::Error> {
         let with_parents = |id: WorkspaceId| dependencies.parents(id).iter().copied().chain([id]);
         let ids: HashSet<_> =
             self.repository.reviewers().flat_map(|(watch, _)| with_parents(watch.workspace)).collect();
@@ -126,7 +128,7 @@ impl PullRequests<'_> {
                 .filter_map(|id| rollouts.get(&id))
                 .map(|(state, rollout)| (state, rollout.last_apply))
                 .collect();
-            let reviewer = Reviewer {
+            let reviewer = PlanningWorkspace {
                 name: &watch.name,
                 branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
                 config,

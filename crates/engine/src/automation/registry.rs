@@ -158,7 +158,7 @@ impl Builder<'_> {
                         .or_insert_with(|| connection.clone());
                     clients.insert(client.id, (connection, client.data));
                 }
-                Err(error) if error.can_pass() => return Err(error),
+                Err(error) if error.is_transient() => return Err(error),
                 Err(error) => tracing::error!(%error, client = %client.id, "cannot read an OAuth client"),
             }
         }
@@ -190,8 +190,8 @@ impl Builder<'_> {
         let (connection, client) = clients.get(&repository.client)?;
         let url = client.clone_url(&repository.identifier);
         let watch = api_settings::watch(workspace, settings, repository, &url).ok()?;
-        let organization = self.context.directory().organization_name(workspace.organization).to_owned();
-        let tenant = Some(Tenant { organization, reach: self.context.reach });
+        let organization = self.context.authorizer().organization_name(workspace.organization).to_owned();
+        let tenant = Some(Tenant { organization, reach: self.context.egress_policy });
         let link =
             Some(Link { connection: connection.clone(), identifier: repository.identifier.clone(), tenant });
         self.add_watch(Remote { url, link, environment: [].into() }, watch);

@@ -14,7 +14,7 @@ use runner::HostEnvironment;
 use store::{Digest, ForgeLinks};
 use url::Url;
 use vcs::Connection;
-use webhooks::Reach;
+use webhooks::EgressPolicy;
 
 use super::error::Error;
 use super::ports::ForgeApi;
@@ -45,7 +45,7 @@ pub(crate) struct Link {
 #[derive(Clone, PartialEq)]
 pub(crate) struct Tenant {
     pub(crate) organization: String,
-    pub(crate) reach: Reach,
+    pub(crate) reach: EgressPolicy,
 }
 
 pub(crate) fn mirrors_directory(data_dir: &Path) -> PathBuf {

@@ -44,7 +44,7 @@ impl Engine {
     }
 
     /// Requests a fetch of the repositories named by a verified webhook.
-    pub fn take_hint(&self, connection: &Connection, hint: &Hint) {
+    pub fn handle_webhook_hint(&self, connection: &Connection, hint: &Hint) {
         for repository in self.context.watched.latest().repositories.values() {
             let is_meant = repository.remote.link.as_ref().is_some_and(|link| {
                 // Two connections of the config file can share a repository.
@@ -84,7 +84,7 @@ impl Engine {
                 repositories.insert(&repository.key, repository);
             }
         }
-        if organization == OrganizationId::OF_FILE {
+        if organization == OrganizationId::CONFIG_FILE {
             let with_modules = registry.repositories.values().filter(|one| !one.modules.is_empty());
             repositories.extend(with_modules.map(|one| (one.key.as_str(), one)));
         }

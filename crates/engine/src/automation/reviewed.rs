@@ -54,7 +54,7 @@ pub(crate) async fn compare(
         records.retain(|record| record.plans.contains_key(&run.workspace));
         let comparison =
             match Box::pin(compare_with(context, run, plan, merged(&records, &commits, run))).await {
-                Err(error) if !error.can_pass() => None,
+                Err(error) if !error.is_transient() => None,
                 compared => compared?,
             };
         // Git can show a merge before the forge's API does.

@@ -2,7 +2,7 @@
 
 use automation::Cursor;
 use lifecycle::id::WorkspaceId;
-use lifecycle::queue::{Entry, is_applied};
+use lifecycle::queue::{Entry, is_in_apply_phase};
 use lifecycle::revision::{Candidate, Objection};
 use lifecycle::rollout::Initiator;
 use lifecycle::{Event, State};
@@ -26,7 +26,7 @@ impl Context {
         let watch = registry.watch_of(run.workspace).map(|(_, watch)| watch);
         if watch.is_some_and(|watch| watch.supersede)
             && run.is_push()
-            && !is_applied(run.state)
+            && !is_in_apply_phase(run.state)
             && self.newer_commit(run).await?.is_some()
         {
             return Ok(Some(Objection::Superseded));
@@ -86,7 +86,7 @@ impl Context {
         workspace: WorkspaceId,
         entries: &[Entry],
     ) -> Result<(), store::Error> {
-        let queued = || entries.iter().filter(|entry| !entry.beside);
+        let queued = || entries.iter().filter(|entry| !entry.bypasses_queue);
         let is_alone = queued().count() < 2 && !queued().any(|entry| entry.state.waits_for_person());
         if is_alone || !queued().any(Entry::is_ordered) {
             return Ok(());

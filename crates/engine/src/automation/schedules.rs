@@ -18,7 +18,7 @@ use super::pushes::QUEUED_AT_ONCE;
 use super::records::{CheckRequested, Fired};
 use super::watched::Registry;
 use crate::context::Context;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 const SOURCE: &str = "schedule";
@@ -33,7 +33,7 @@ struct Job<'r> {
     run: Option<ScheduledRun>,
 }
 
-pub(super) async fn run_for_ever(context: Arc<Context>) {
+pub(super) async fn schedule_loop(context: Arc<Context>) {
     let (mut seen, mut next) = (Arc::default(), Timestamp::MIN);
     loop {
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -146,10 +146,16 @@ async fn queue(
     } else {
         let run = RunId::generate();
         let progress = vec![Fired { run: Some(run), ..fired.clone() }.saved(id)];
-        match queue_current(context, &workspace, Asked { progress, ..Asked::by_daemon(run) }, &request).await
+        match queue_current(
+            context,
+            &workspace,
+            Submission { progress, ..Submission::by_daemon(run) },
+            &request,
+        )
+        .await
         {
             Ok(_) => return Ok(()),
-            Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
+            Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => why.to_string(),
         }
     };

@@ -30,7 +30,7 @@ pub(crate) async fn clone_url(
     match repository.remote.with_token(url, repository.forge.as_deref(), with_submodules).await {
         // Only submodules and large files would need it.
         Err(_) if pinned.is_some() => Ok(url.to_owned()),
-        with_token => with_token.map_err(|error| StageError::NotNow(error.to_string())),
+        with_token => with_token.map_err(|error| StageError::Transient(error.to_string())),
     }
 }
 
@@ -55,21 +55,25 @@ pub(crate) async fn policy_set(
     let cannot = |why: &dyn std::fmt::Display| format!("cannot read the policy set {name} from git: {why}");
     let registry = context.registry().await?;
     let repository = registry.policy_sets.get(name).and_then(|key| registry.repositories.get(key));
-    let live =
-        &repository.ok_or_else(|| StageError::NotNow(cannot(&"the configuration is being reloaded")))?.live;
-    live.fetches.complete(POLICY_FETCH_TIME_LIMIT).await.map_err(|why| StageError::NotNow(cannot(&why)))?;
+    let live = &repository
+        .ok_or_else(|| StageError::Transient(cannot(&"the configuration is being reloaded")))?
+        .live;
+    live.fetches
+        .complete(POLICY_FETCH_TIME_LIMIT)
+        .await
+        .map_err(|why| StageError::Transient(cannot(&why)))?;
     let is_commit =
         matches!(reference.len(), 40 | 64) && reference.bytes().all(|byte| byte.is_ascii_hexdigit());
     let commit = match live.refs().and_then(|refs| refs.resolve(reference)) {
         _ if is_commit => reference.to_owned(),
         Some(tip) => tip.sha,
         None => {
-            return Err(StageError::Impossible(cannot(&format_args!(
+            return Err(StageError::Permanent(cannot(&format_args!(
                 "it has no branch or tag for {reference}"
             ))));
         }
     };
     let archive =
-        live.mirror.export(&commit, path).await.map_err(|error| StageError::Impossible(cannot(&error)))?;
+        live.mirror.export(&commit, path).await.map_err(|error| StageError::Permanent(cannot(&error)))?;
     Ok((commit, archive))
 }

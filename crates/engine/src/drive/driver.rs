@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lifecycle::id::RunId;
-use lifecycle::{Due, Event, Execution, Stage, TaskStage, WorkspaceRights, due};
+use lifecycle::{Due, Event, Execution, Stage, TaskStage, WorkspacePermissionSet, due};
 use runner::Ended;
 use runner::supervisor::{Request, RetryState, Supervisor, Turn};
 use store::{RecordError, Run, RunUpdate};
@@ -32,7 +32,7 @@ use runner::RunDir;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Mode {
     /// Normal operation.
-    Ordinary,
+    Normal,
     /// Ends the run after repeated driver failures: launches nothing, kills a plan or policy check, and marks the run
     /// errored. A running apply is left to finish and determines the outcome, unless a user cancels it.
     LastResort {
@@ -62,14 +62,14 @@ enum Next {
     /// Wait for a user or for the queue.
     Wait,
     /// The run is finished and cleaned up.
-    Over,
+    Finished,
 }
 
 /// The minimum delay after a failed turn.
-const LEAST_PAUSE: Duration = Duration::from_millis(250);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The polling interval for run task results.
-const TASKS_PAUSE: Duration = Duration::from_secs(1);
+const TASK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Driver {
     pub(crate) fn new(context: Arc<Context>, run: RunId, mode: Mode, wake: Arc<Notify>) -> Self {
@@ -98,11 +98,11 @@ impl Driver {
                     retries = RetryState::default();
                     self.wake.notified().await;
                 }
-                Ok(Next::Over) => return,
+                Ok(Next::Finished) => return,
                 Err(error) => {
                     let retry = retries.failed(Instant::now(), error.is_transient(), self.requested);
                     self.stalls.driver_failed(&self.context, &error, retry.failing_for.max(began.elapsed()));
-                    if retry.give_up && self.mode == Mode::Ordinary {
+                    if retry.give_up && self.mode == Mode::Normal {
                         tracing::error!(%error, "the run can't continue, and is being ended");
                         self.mode = Mode::LastResort { reason: error.to_string() };
                         retries = RetryState::default();
@@ -112,9 +112,9 @@ impl Driver {
                     let pause = retry.pause;
                     tracing::error!(%error, ?pause, "can't continue the run; trying again");
                     // Ignore wakeups briefly, so that they cannot cause a busy loop.
-                    sleep(LEAST_PAUSE).await;
+                    sleep(MIN_RETRY_DELAY).await;
                     tokio::select! {
-                        () = sleep(pause.saturating_sub(LEAST_PAUSE)) => {}
+                        () = sleep(pause.saturating_sub(MIN_RETRY_DELAY)) => {}
                         () = self.wake.notified() => {}
                     }
                 }
@@ -127,20 +127,20 @@ impl Driver {
         self.context.authz.reload_if_stale().await?;
         let run = self.context.store.run(self.run).await?;
         self.stalls.publish(&self.context, &run).await;
-        if let (Some(words), Mode::Ordinary) = (&run.damaged, &self.mode) {
+        if let (Some(words), Mode::Normal) = (&run.damaged, &self.mode) {
             self.mode = Mode::LastResort { reason: words.clone() };
         }
         let facts = match self.mode {
-            Mode::Ordinary => self.context.facts_now(&run).await?,
+            Mode::Normal => self.context.facts_now(&run).await?,
             // Disables auto-apply.
-            Mode::LastResort { .. } => run.facts.held_by(WorkspaceRights::NONE),
+            Mode::LastResort { .. } => run.facts.with_creator_permissions(WorkspacePermissionSet::NONE),
         };
         match due(run.state, facts) {
-            Some(Due::Turn) if let Some(stage) = run.entry().awaits_agent() => {
+            Some(Due::WaitInQueue) if let Some(stage) = run.entry().awaits_agent() => {
                 self.delegate(&run, stage, Execution::Running).await
             }
             // The workspace actor starts queued runs.
-            None | Some(Due::Turn) => Ok(Next::Wait),
+            None | Some(Due::WaitInQueue) => Ok(Next::Wait),
             Some(Due::AutoApply) => {
                 let applied = self.record(&run, Event::AutoApply, None, RunUpdate::default()).await;
                 match applied {
@@ -149,8 +149,8 @@ impl Driver {
                     applied => applied,
                 }
             }
-            Some(Due::AskOthers(stage)) => self.ask_others(&run, stage).await,
-            Some(Due::Execute(stage, wish)) => self.execute(&run, stage, wish).await,
+            Some(Due::RunTasks(stage)) => self.await_run_tasks(&run, stage).await,
+            Some(Due::Execute(stage, requested)) => self.execute(&run, stage, requested).await,
             Some(Due::CleanUp) => {
                 if run.facts.on_agent
                     && let Err(error) = turn::withdraw(&self.context, &run).await
@@ -159,16 +159,16 @@ impl Driver {
                 }
                 let logs = run.logs.into_keys().collect();
                 self.context.clean_up(run.id, logs).await;
-                Ok(Next::Over)
+                Ok(Next::Finished)
             }
         }
     }
 
     /// Calls the stage's run tasks, and records the outcome once all have finished.
     #[tracing::instrument(name = "tasks", skip_all, fields(stage = stage.as_str()))]
-    async fn ask_others(&self, run: &Run, stage: TaskStage) -> Result<Next, DriverError> {
+    async fn await_run_tasks(&self, run: &Run, stage: TaskStage) -> Result<Next, DriverError> {
         let answer = match &self.mode {
-            Mode::Ordinary => {
+            Mode::Normal => {
                 match self.unless_changed(run, run_tasks::turn(&self.context, run, stage)).await? {
                     // The run changed, and may have been canceled.
                     None => return Ok(Next::Again),
@@ -181,17 +181,17 @@ impl Driver {
         };
         let Some(answer) = answer else {
             // Poll, because storing a task result does not wake the driver.
-            let _ = tokio::time::timeout(TASKS_PAUSE, self.wake.notified()).await;
+            let _ = tokio::time::timeout(TASK_POLL_INTERVAL, self.wake.notified()).await;
             return Ok(Next::Again);
         };
         let workspace = self.context.store.workspace(run.workspace).await?;
-        let policies = self.context.directory().has_policies(&workspace);
+        let policies = self.context.authorizer().has_policies(&workspace);
         let event = Event::TasksEnded { stage, passed: answer.is_ok(), policies };
         let why = answer.err();
         // A post-apply task cannot fail the run.
         let error = why.clone().filter(|_| stage != TaskStage::PostApply);
         let log = match &error {
-            Some(why) => run_tasks::log_of_objection(&self.context, stage, why).await?,
+            Some(why) => run_tasks::failure_log(&self.context, stage, why).await?,
             None => None,
         };
         self.record(run, event, why, RunUpdate { error, log, ..RunUpdate::default() }).await
@@ -199,13 +199,13 @@ impl Driver {
 
     /// Reconciles the stage's execution with the requested action, and concludes the stage once it ends.
     #[tracing::instrument(name = "stage", skip_all, fields(%stage))]
-    async fn execute(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
+    async fn execute(&mut self, run: &Run, stage: Stage, requested: Execution) -> Result<Next, DriverError> {
         let job = Job::of(run, stage);
         let run_dir = RunDir::new(&self.context.data_dir, run.id);
         let directory = job.directory(&run_dir);
-        let last_resort = self.mode != Mode::Ordinary;
+        let last_resort = self.mode != Mode::Normal;
         let grace = self.context.config().server.cancel_grace;
-        let request = Request { stage, action: wish, grace, has_given_up: last_resort };
+        let request = Request { stage, action: requested, grace, has_given_up: last_resort };
         self.requested = request.effective_action();
         // A damaged record may have lost its facts.
         if matches!(job, Job::Stage(Stage::Plan | Stage::Apply))
@@ -226,15 +226,15 @@ impl Driver {
     /// Ends a stage that cannot be executed.
     async fn refuse(&self, run: &Run, why: String) -> Result<Next, DriverError> {
         let stage = run.state.stage();
-        let so_far = log::keep(&self.context, run, stage).await.unwrap_or_default();
+        let so_far = log::persist(&self.context, run, stage).await.unwrap_or_default();
         let log = log::with_message(&self.context, stage, so_far, &format!("Error: {why}")).await;
         let Conclusion { event, why, update } = stage::failed(stage, why);
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
 
     /// Delegates the stage to an agent, and concludes it once it ends.
-    async fn delegate(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
-        match turn::turn(&self.context, run, stage, wish, self.mode == Mode::Ordinary).await? {
+    async fn delegate(&mut self, run: &Run, stage: Stage, requested: Execution) -> Result<Next, DriverError> {
+        match turn::turn(&self.context, run, stage, requested, self.mode == Mode::Normal).await? {
             Progress::Changed => Ok(Next::Again),
             Progress::Waiting(stall) => {
                 self.stalls.of_agent = stall;
@@ -284,7 +284,7 @@ impl Driver {
             match job {
                 // After a successful fetch, the plan continues the same log.
                 Job::Fetch => Ok(None),
-                Job::Stage(stage) => log::keep(context, run, stage).await,
+                Job::Stage(stage) => log::persist(context, run, stage).await,
             }
         };
         let (conclusion, log, settled) = tokio::join!(conclude, keep_log, settle);
@@ -296,13 +296,13 @@ impl Driver {
         // A stage that may have written state ends only once that state is stored.
         let Conclusion { event, why, update } = conclusion?;
         let log = if job == Job::Fetch && event != Event::Fetched {
-            log::keep(context, run, stage).await
+            log::persist(context, run, stage).await
         } else {
             log
         };
         let log = match log {
-            Err(StageError::NotNow(why)) if self.mode == Mode::Ordinary => {
-                return Err(StageError::NotNow(why).into());
+            Err(StageError::Transient(why)) if self.mode == Mode::Normal => {
+                return Err(StageError::Transient(why).into());
             }
             // The log stays in the run directory.
             Err(error) => {
@@ -331,10 +331,10 @@ impl Driver {
     ) -> Result<Next, DriverError> {
         let by = store::Actor::System;
         let recorded = match self.mode {
-            Mode::Ordinary => self.context.record(run, event, by, why, update).await,
+            Mode::Normal => self.context.record(run, event, by, why, update).await,
             // Skip the permission lookup, which may be the cause of the failures.
             Mode::LastResort { .. } => {
-                self.context.record_with(run, event, by, why, update, WorkspaceRights::NONE).await
+                self.context.record_with(run, event, by, why, update, WorkspacePermissionSet::NONE).await
             }
         };
         match recorded {

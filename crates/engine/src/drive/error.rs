@@ -17,8 +17,8 @@ pub(crate) enum DriverError {
 impl DriverError {
     pub(super) fn is_transient(&self) -> bool {
         match self {
-            Self::Store(error) => error.can_pass(),
-            Self::Record(error) => error.can_pass(),
+            Self::Store(error) => error.is_transient(),
+            Self::Record(error) => error.is_transient(),
             Self::Stage(error) => error.is_transient(),
         }
     }

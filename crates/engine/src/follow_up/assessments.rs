@@ -16,10 +16,10 @@ pub(super) async fn messages(
     assessment: &Assessment,
     workspace: &Workspace,
 ) -> Result<Vec<Delivery>, store::Error> {
-    let organization = context.directory().organization_name(workspace.organization).to_owned();
+    let organization = context.authorizer().organization_name(workspace.organization).to_owned();
     let page = format!("{}/app/{organization}/workspaces/{}", context.address(), workspace.name);
     let mut deliveries = Vec::new();
-    for (trigger, title) in assessment.news() {
+    for (trigger, title) in assessment.notification_triggers() {
         for notification in subscribed(context, workspace, trigger).await? {
             let body = match notification.data.destination {
                 Destination::Slack => {
@@ -48,7 +48,7 @@ pub(super) async fn messages(
                 body: body.to_string(),
                 attempts: 0,
                 due_at: Some(context.now()),
-                answer: None,
+                response: None,
             });
         }
     }

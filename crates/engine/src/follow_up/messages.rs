@@ -4,12 +4,12 @@ use lifecycle::wire::run_status;
 use lifecycle::{Facts, Rule, State};
 use serde_json::{Value, json};
 use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFilter, Run, Workspace};
-use webhooks::{Answer, NOTIFICATION_SIGNATURE};
+use webhooks::{DeliveryResult, NOTIFICATION_SIGNATURE};
 
 use crate::context::Context;
 
 /// Maps a journal entry to a notification trigger and title.
-fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
+fn trigger_for(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
     let is_new_state = entry.from.is_none_or(|from| from.name() != entry.to.name());
     match (entry.rule, entry.to) {
         (None, _) => Some(("run:created", "Run Created")),
@@ -30,7 +30,7 @@ fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static 
 }
 
 /// Builds the notification deliveries for a journal entry.
-pub(super) async fn of(
+pub(super) async fn deliveries_for(
     context: &Context,
     entry: &JournalEntry,
     run: &Run,
@@ -38,7 +38,7 @@ pub(super) async fn of(
 ) -> Result<Vec<Delivery>, store::Error> {
     // Plan-only runs send no notifications.
     let Some((trigger, words)) =
-        moment(entry, context.facts_now(run).await?).filter(|_| !run.facts.plan_only)
+        trigger_for(entry, context.facts_now(run).await?).filter(|_| !run.facts.plan_only)
     else {
         return Ok(Vec::new());
     };
@@ -48,11 +48,11 @@ pub(super) async fn of(
         None => None,
     };
     let message = |notification: Object<Notification>| {
-        let organization = context.directory().organization_name(workspace.organization).to_owned();
+        let organization = context.authorizer().organization_name(workspace.organization).to_owned();
         let message = Message {
             trigger,
-            words,
-            about: Some(About {
+            title: words,
+            about: Some(RunDetails {
                 entry,
                 run,
                 workspace,
@@ -67,7 +67,7 @@ pub(super) async fn of(
             body: message.body(notification.id, notification.data.destination),
             attempts: 0,
             due_at: Some(context.now()),
-            answer: None,
+            response: None,
         }
     };
     Ok(told.into_iter().map(message).collect())
@@ -89,12 +89,12 @@ pub(super) async fn subscribed(
 /// The content of a notification.
 pub(crate) struct Message<'a> {
     trigger: &'a str,
-    words: &'a str,
+    title: &'a str,
     /// `None` for a verification message.
-    about: Option<About<'a>>,
+    about: Option<RunDetails<'a>>,
 }
 
-struct About<'a> {
+struct RunDetails<'a> {
     entry: &'a JournalEntry,
     run: &'a Run,
     workspace: &'a Workspace,
@@ -104,7 +104,7 @@ struct About<'a> {
     address: &'a str,
 }
 
-impl About<'_> {
+impl RunDetails<'_> {
     /// The authors, and the plan's counts if the run had a plan at the time of the entry.
     fn details(&self) -> String {
         let commit = self.commit_author.map(|author| format!(", commit by {author}")).unwrap_or_default();
@@ -130,7 +130,7 @@ impl About<'_> {
 
 /// Returns the message that verifies a notification's URL.
 pub(crate) const fn verification() -> Message<'static> {
-    Message { trigger: "verification", words: "Verification of the notification", about: None }
+    Message { trigger: "verification", title: "Verification of the notification", about: None }
 }
 
 impl Message<'_> {
@@ -144,10 +144,10 @@ impl Message<'_> {
             Destination::Generic => self.payload(notification).to_string(),
             Destination::Slack => {
                 let text = match &self.about {
-                    None => self.words.to_owned(),
+                    None => self.title.to_owned(),
                     Some(about) => format!(
                         "*{}* in {}/{}: {}\n{}\n{}\n<{}|{}>",
-                        self.words,
+                        self.title,
                         escaped(about.organization),
                         escaped(&about.workspace.name),
                         about.entry.to.name(),
@@ -169,7 +169,7 @@ impl Message<'_> {
         json!({
             "payload_version": 1,
             "notification_configuration_id": notification,
-            "run_url": about.map(About::url),
+            "run_url": about.map(RunDetails::url),
             "run_id": run.map(|run| run.id),
             "run_message": run.map(|run| &run.options.message),
             "run_created_at": run.map(|run| run.created_at),
@@ -178,7 +178,7 @@ impl Message<'_> {
             "workspace_name": about.map(|about| &about.workspace.name),
             "organization_name": about.map(|about| about.organization),
             "notifications": [{
-                "message": self.words,
+                "message": self.title,
                 "trigger": self.trigger,
                 "run_status": about.map(|about| run_status(about.entry.to)),
                 "run_updated_at": about.map(|about| about.entry.at),
@@ -198,7 +198,7 @@ pub(crate) async fn send(
     context: &Context,
     notification: &Notification,
     body: &str,
-) -> Result<Answer, store::Error> {
+) -> Result<DeliveryResult, store::Error> {
     let url = context.store.blobs().read_secret(notification.url).await?;
     let token = match notification.token {
         Some(token) => context.store.blobs().read_secret(token).await?,
@@ -209,7 +209,7 @@ pub(crate) async fn send(
     Ok(match url.parse() {
         Ok(url) => context.webhooks.post(&url, body.to_owned(), signed, context.now()).await,
         // The URL was validated when it was stored.
-        Err(error) => Answer {
+        Err(error) => DeliveryResult {
             body: format!("this is not a URL: {error}"),
             code: None,
             headers: Default::default(),

@@ -23,7 +23,7 @@ use store::{Change, Delivery, JournalEntry};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::AbortHandle;
-use webhooks::Answer;
+use webhooks::DeliveryResult;
 
 use crate::automation::drift;
 use crate::context::Context;
@@ -31,20 +31,20 @@ use crate::context::Context;
 pub(crate) use messages::{send, verification};
 
 /// The number of journal entries per read.
-const ENTRIES: u32 = 100;
+const JOURNAL_BATCH_SIZE: u32 = 100;
 
 /// Deliveries run concurrently, so that an unresponsive endpoint does not block the others.
-const SENDING: usize = 16;
+const MAX_IN_FLIGHT: usize = 16;
 
 /// The maximum number of delivery attempts, with exponential backoff.
-const TRIES: u32 = 6;
+const MAX_ATTEMPTS: u32 = 6;
 const FIRST_PAUSE: SignedDuration = SignedDuration::from_secs(5);
 
 /// How long transient errors are retried for one journal entry.
-const PATIENCE: SignedDuration = SignedDuration::from_hours(1);
+const RETRY_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
 
 /// The polling interval, which drives retries while no run changes.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The actor that turns journal entries into triggered runs and notifications.
 pub(crate) struct FollowUp;
@@ -58,7 +58,7 @@ pub(crate) struct FollowUpState {
 
 pub(crate) enum FollowUpMessage {
     /// Check for new journal entries and due deliveries.
-    Look,
+    Poll,
     /// The attempt to send the delivery with this ID has ended.
     Sent(String),
 }
@@ -74,8 +74,8 @@ impl Actor for FollowUp {
         context: Self::Arguments,
     ) -> Result<FollowUpState, ActorProcessingErr> {
         let listener = tokio::spawn(listen(context.store.changes(), myself.clone())).abort_handle();
-        myself.send_message(FollowUpMessage::Look)?;
-        myself.send_interval(LOOK_EVERY, || FollowUpMessage::Look);
+        myself.send_message(FollowUpMessage::Poll)?;
+        myself.send_interval(POLL_INTERVAL, || FollowUpMessage::Poll);
         Ok(FollowUpState { context, sending: HashSet::new(), listener })
     }
 
@@ -115,7 +115,7 @@ async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<Follow
         };
         // Coalesce pending changes.
         while changes.try_recv().is_ok() {}
-        if is_run && actor.send_message(FollowUpMessage::Look).is_err() {
+        if is_run && actor.send_message(FollowUpMessage::Poll).is_err() {
             return;
         }
     }
@@ -124,15 +124,15 @@ async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<Follow
 impl FollowUpState {
     async fn read_journal(&self) -> Result<(), store::Error> {
         let store = &self.context.store;
-        let mut read = store.followed_up().await?;
+        let mut read = store.follow_up_cursor().await?;
         loop {
-            let entries = store.journal_after(read, ENTRIES).await?;
+            let entries = store.journal_after(read, JOURNAL_BATCH_SIZE).await?;
             let Some(last) = entries.last() else { return Ok(()) };
             let mut messages = Vec::new();
             for entry in &entries {
                 match self.follow(entry).await {
                     Ok(follows) => messages.extend(follows),
-                    Err(error) if error.can_pass() && !self.has_waited(entry) => return Err(error),
+                    Err(error) if error.is_transient() && !self.has_timed_out(entry) => return Err(error),
                     // One unreadable run must not block the rest of the journal.
                     Err(error) => {
                         tracing::error!(run = %entry.run, %error, "skipping the triggers and notifications of this run");
@@ -145,9 +145,9 @@ impl FollowUpState {
     }
 
     /// Whether the entry's retry period has elapsed. Daemon downtime does not count.
-    fn has_waited(&self, entry: &JournalEntry) -> bool {
-        let since = entry.at.max(self.context.hears_since);
-        self.context.now().duration_since(since) >= PATIENCE
+    fn has_timed_out(&self, entry: &JournalEntry) -> bool {
+        let since = entry.at.max(self.context.listening_since);
+        self.context.now().duration_since(since) >= RETRY_TIMEOUT
     }
 
     /// Fires an entry's run triggers, records drift results, and returns the notifications to deliver.
@@ -161,17 +161,17 @@ impl FollowUpState {
         triggers::fire(&self.context, entry, &run, &workspace).await?;
         match drift::follow(&self.context, entry, &run, &workspace).await? {
             Some(assessment) => assessments::messages(&self.context, &assessment, &workspace).await,
-            None => messages::of(&self.context, entry, &run, &workspace).await,
+            None => messages::deliveries_for(&self.context, entry, &run, &workspace).await,
         }
     }
 
     async fn send_due(&mut self, myself: &ActorRef<FollowUpMessage>) -> Result<(), store::Error> {
-        let room = SENDING.saturating_sub(self.sending.len());
+        let room = MAX_IN_FLIGHT.saturating_sub(self.sending.len());
         if room == 0 {
             return Ok(());
         }
-        let most = u32::try_from(SENDING + self.sending.len()).unwrap_or(u32::MAX);
-        let due = self.context.store.deliveries_due(self.context.now(), most).await?;
+        let max = u32::try_from(MAX_IN_FLIGHT + self.sending.len()).unwrap_or(u32::MAX);
+        let due = self.context.store.deliveries_due(self.context.now(), max).await?;
         let due: Vec<_> = due.into_iter().filter(|one| !self.sending.contains(&one.id)).take(room).collect();
         for delivery in due {
             self.sending.insert(delivery.id.clone());
@@ -193,20 +193,21 @@ async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Err
     let notification = match context.store.object::<store::Notification>(delivery.notification).await {
         // The notification configuration was deleted concurrently.
         Err(store::Error::NotFound(_)) => {
-            return context.store.delivered(Delivery { due_at: None, ..delivery }).await;
+            return context.store.record_delivery(Delivery { due_at: None, ..delivery }).await;
         }
         found => found?,
     };
     let recent = context.store.deliveries_of(notification.id).await?;
-    let answers = recent.into_iter().filter_map(|one| serde_json::from_value::<Answer>(one.answer?).ok());
+    let answers =
+        recent.into_iter().filter_map(|one| serde_json::from_value::<DeliveryResult>(one.response?).ok());
     // `Retry-After` applies to all messages for the receiver
     let paused_until = answers.filter_map(|answer| answer.retry_at()).max();
     if paused_until.is_some_and(|until| until > context.now()) {
-        return context.store.delivered(Delivery { due_at: paused_until, ..delivery }).await;
+        return context.store.record_delivery(Delivery { due_at: paused_until, ..delivery }).await;
     }
     let answer = messages::send(context, &notification.data, &delivery.body).await?;
     let attempts = delivery.attempts + 1;
-    let is_over = answer.successful || attempts >= TRIES || !notification.data.enabled;
+    let is_over = answer.successful || attempts >= MAX_ATTEMPTS || !notification.data.enabled;
     let pause = FIRST_PAUSE * (1 << attempts.min(16));
     if !answer.successful {
         let (why, code) = (&answer.body, answer.code);
@@ -215,5 +216,5 @@ async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Err
     let due_at = (!is_over).then(|| context.now().checked_add(pause).unwrap_or(jiff::Timestamp::MAX));
     let due_at = due_at.map(|at| answer.retry_at().map_or(at, |asked| asked.max(at)));
     let answer = serde_json::to_value(answer).ok();
-    context.store.delivered(Delivery { attempts, due_at, answer, ..delivery }).await
+    context.store.record_delivery(Delivery { attempts, due_at, response: answer, ..delivery }).await
 }

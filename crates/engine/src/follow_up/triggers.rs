@@ -9,7 +9,7 @@ use store::{
 
 use crate::automation::pinning::queue_current;
 use crate::context::Context;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
 /// The `source` attribute of triggered runs.
@@ -28,7 +28,7 @@ pub(super) async fn fire(
     for target in targets(context, workspace).await? {
         match queue(context, run, workspace, &target).await {
             Ok(()) => {}
-            Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
+            Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => {
                 tracing::warn!(by = %run.id, workspace = %target.name, %why, "a run that was triggered can't be queued");
             }
@@ -81,7 +81,7 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         ..RunRequest::default()
     };
     // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
-    queue_current(context, target, Asked::by_daemon(id), &request).await.map(drop)
+    queue_current(context, target, Submission::by_daemon(id), &request).await.map(drop)
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.

@@ -18,7 +18,7 @@ use std::time::Duration;
 use config::ServerConfig;
 use lifecycle::StageError;
 use lifecycle::id::{OrganizationId, TokenId};
-use runner::identity::{Issued, Phase, Wanted, wanted};
+use runner::identity::{IssuedToken, Phase, TokenRequest, wanted};
 use serde_json::{Value, json};
 use store::{Object, Project, Run, SigningKey, Workspace};
 
@@ -27,7 +27,7 @@ use crate::context::Context;
 use signer::Signer;
 
 /// Google Cloud rejects tokens with a longer lifetime.
-const LONGEST: Duration = Duration::from_hours(24);
+const MAX_LIFETIME: Duration = Duration::from_hours(24);
 
 /// A token lasts as long as its stage may, because providers present it again when their credentials expire.
 fn lifetime(phase: Phase, server: &ServerConfig) -> Duration {
@@ -35,7 +35,7 @@ fn lifetime(phase: Phase, server: &ServerConfig) -> Duration {
         Phase::Plan => server.plan_time_limit,
         Phase::Apply => server.apply_time_limit,
     };
-    limit.min(LONGEST)
+    limit.min(MAX_LIFETIME)
 }
 
 /// Signs the tokens that the run's environment asks for.
@@ -45,16 +45,16 @@ pub(crate) async fn issue(
     workspace: &Workspace,
     phase: Phase,
     environment: &BTreeMap<String, String>,
-) -> Result<Vec<Issued>, StageError> {
-    let wanted = wanted(environment, phase).map_err(StageError::Impossible)?;
+) -> Result<Vec<IssuedToken>, StageError> {
+    let wanted = wanted(environment, phase).map_err(StageError::Permanent)?;
     if wanted.is_empty() {
         return Ok(Vec::new());
     }
-    let signer = signer(context).await.map_err(|refusal| StageError::NotNow(refusal.to_string()))?;
+    let signer = signer(context).await.map_err(|refusal| StageError::Transient(refusal.to_string()))?;
     let project: Object<Project> = context.store.object(workspace.project).await?;
-    let sign = |wanted: Wanted| {
+    let sign = |wanted: TokenRequest| {
         let token = signer.sign(&claims(context, run, workspace, &project, phase, &wanted.audience));
-        Ok(Issued { phase, wanted, token: token.map_err(StageError::NotNow)? })
+        Ok(IssuedToken { phase, wanted, token: token.map_err(StageError::Transient)? })
     };
     wanted.into_iter().map(sign).collect()
 }
@@ -68,8 +68,8 @@ fn claims(
     phase: Phase,
     audience: &str,
 ) -> Value {
-    let directory = context.directory();
-    let organization = directory.organization_name(workspace.organization);
+    let authorizer = context.authorizer();
+    let organization = authorizer.organization_name(workspace.organization);
     let full = format!("organization:{organization}:project:{}:workspace:{}", project.name(), workspace.name);
     let (now, time) = (context.now().as_second(), lifetime(phase, &context.config().server).as_secs());
     let phase = phase.as_str();
@@ -95,7 +95,7 @@ fn claims(
 
 /// Returns the daemon's signer, generating its key on first use.
 pub(crate) async fn signer(context: &Context) -> Result<&Signer, Refusal> {
-    context.signer.get_or_try_init(|| read_or_make(context)).await
+    context.signer.get_or_try_init(|| load_or_generate(context)).await
 }
 
 /// Loads the key if there is one, so that pods which outlived the last daemon are admitted from the first request on. A
@@ -114,16 +114,16 @@ pub(crate) async fn load_signer(context: &Context) -> Result<(), store::Error> {
     Ok(())
 }
 
-async fn read_or_make(context: &Context) -> Result<Signer, Refusal> {
+async fn load_or_generate(context: &Context) -> Result<Signer, Refusal> {
     let newest = async || context.store.all_objects::<SigningKey>().await.map(|mut keys| keys.pop());
     let known = newest().await?;
     let kept = match known {
         Some(kept) => kept,
         None => {
-            let made = tokio::task::spawn_blocking(Signer::generate).await;
-            let text = made.map_err(|error| error.to_string()).flatten();
+            let created = tokio::task::spawn_blocking(Signer::generate).await;
+            let text = created.map_err(|error| error.to_string()).flatten();
             let key = context.store.blobs().put_secret(&text.map_err(Refusal::Conflict)?).await?;
-            let organization = OrganizationId::OF_FILE;
+            let organization = OrganizationId::CONFIG_FILE;
             let new = Object::new(organization, organization, None, SigningKey { key }, context.now());
             context.store.create(new).await?
         }

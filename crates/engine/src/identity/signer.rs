@@ -67,8 +67,9 @@ impl Signer {
         let [header, claims] = [&header, claims].map(|part| BASE64_URL.encode(part.to_string()));
         let signed = format!("{header}.{claims}");
         let mut signature = vec![0; self.key.public().modulus_len()];
-        let made = self.key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), signed.as_bytes(), &mut signature);
-        made.map_err(|_| "cannot sign a workload identity token".to_owned())?;
+        let created =
+            self.key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), signed.as_bytes(), &mut signature);
+        created.map_err(|_| "cannot sign a workload identity token".to_owned())?;
         Ok(format!("{signed}.{}", BASE64_URL.encode(signature)))
     }
 }

@@ -12,9 +12,9 @@ use crate::context::Context;
 use crate::logs::secrets;
 
 #[derive(Debug)]
-struct InBlob(Blob);
+struct BlobLog(Blob);
 
-impl StoredLog for InBlob {
+impl StoredLog for BlobLog {
     fn size(&self) -> u64 {
         self.0.len()
     }
@@ -34,7 +34,7 @@ pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<O
 async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Context { store, data_dir, .. } = context;
     let blob = async |run: &Run| match run.logs.get(&stage) {
-        Some(digest) => Ok(Some(Log::stored(InBlob(store.blobs().open(*digest).await?)))),
+        Some(digest) => Ok(Some(Log::stored(BlobLog(store.blobs().open(*digest).await?)))),
         None => Ok(None),
     };
     if let Some(log) = blob(run).await? {
@@ -52,7 +52,7 @@ async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Opt
 
 /// Masks a finished stage's log and stores it as a blob, whose digest the caller must record. Idempotent. Returns
 /// `None` if the file is missing or was replaced, so run code cannot block the stage's end.
-pub(crate) async fn keep(
+pub(crate) async fn persist(
     context: &Context,
     run: &Run,
     stage: Stage,

@@ -57,7 +57,7 @@ async fn in_state(context: &Context, workspace: WorkspaceId) -> Result<BTreeSet<
     };
     match context.store.blobs().read_secret_json(blob).await {
         // Failing here would prevent any run from replacing the corrupt blob.
-        Err(error) if !error.can_pass() => {
+        Err(error) if !error.is_transient() => {
             tracing::error!(%error, %workspace, "cannot read the workspace's former secrets; they are no longer masked");
             Ok(BTreeSet::new())
         }
@@ -85,7 +85,7 @@ pub(crate) async fn remember(
         texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&json)));
         texts
     });
-    let texts = filtered.await.map_err(|error| StageError::broken_off(&error))?;
+    let texts = filtered.await.map_err(|error| StageError::from_join_error(&error))?;
     if texts != before {
         let blob =
             if texts.is_empty() { None } else { Some(context.store.blobs().put_secret_json(&texts).await?) };

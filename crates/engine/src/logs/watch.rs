@@ -25,7 +25,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 /// The fallback polling interval.
 const POLL: Duration = Duration::from_secs(1);
 /// The delay between event reads. It lets the kernel merge events, so followers do not wake for every line.
-const REST: Duration = Duration::from_millis(10);
+const DEBOUNCE: Duration = Duration::from_millis(10);
 
 /// Watches all followed logs.
 pub(crate) struct LogWatch {
@@ -39,7 +39,7 @@ struct Events {
     inotify: OwnedFd,
     /// Followers by watch descriptor. The kernel does not reuse descriptors.
     directories: Mutex<HashMap<i32, watch::Sender<()>>>,
-    complaint: Once,
+    warned: Once,
 }
 
 impl LogWatch {
@@ -58,7 +58,7 @@ impl LogWatch {
             reason = "its successor is unsafe for the sake of types that lie about their descriptor"
         )]
         let ready = AsyncFd::with_interest(inotify.try_clone()?, Interest::READABLE)?;
-        let events = Events { inotify, directories: Mutex::default(), complaint: Once::new() };
+        let events = Events { inotify, directories: Mutex::default(), warned: Once::new() };
         let events = Arc::new(events);
         let reader = tokio::spawn(read_events(ready, events.clone())).abort_handle();
         Ok(Self { events: Some(events), poll, reader: Some(reader) })
@@ -75,7 +75,7 @@ impl LogWatch {
         let directories = path.ancestors().skip(1).take_while(|directory| directory.starts_with(top));
         let directories = directories.map(Path::to_owned).collect();
         let mut tail = LogTail { events: self.events.clone(), directories, watched: None, poll };
-        tail.settle();
+        tail.update_watch();
         tail
     }
 }
@@ -98,7 +98,7 @@ async fn read_events(ready: AsyncFd<OwnedFd>, events: Arc<Events>) {
             },
             Err(error) => return tracing::warn!(%error, "can't wait for log change events"),
         }
-        tokio::time::sleep(REST).await;
+        tokio::time::sleep(DEBOUNCE).await;
     }
 }
 
@@ -122,7 +122,7 @@ impl Events {
             }
             Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => None,
             Err(error) => {
-                self.complaint.call_once(|| {
+                self.warned.call_once(|| {
                     let directory = directory.display();
                     tracing::warn!(
                         %directory, %error,
@@ -210,7 +210,7 @@ impl LogTail {
                     _ = self.poll.tick() => true,
                 },
             };
-            self.settle();
+            self.update_watch();
             // Ignore unrelated entries in an ancestor directory.
             let nothing = before == self.depth() && before.is_some_and(|depth| depth > 0);
             if polled || !nothing {
@@ -224,7 +224,7 @@ impl LogTail {
     }
 
     /// Watches the log's directory, or its innermost existing ancestor.
-    fn settle(&mut self) {
+    fn update_watch(&mut self) {
         if self.depth() == Some(0) {
             return;
         }

@@ -10,21 +10,21 @@
 //! startup. Each turn reads the results, sends pending requests, and times out silent tasks. If the daemon dies before
 //! recording a delivery, it sends the same request again.
 
-mod look;
-mod question;
+mod payload;
+mod progress;
 
 use authz::new_token;
 use lifecycle::{TaskStage, TaskStages};
 use store::{
-    AskedStage, Object, ObjectFilter, Run, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace,
+    Object, ObjectFilter, Run, RunTask, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Workspace,
     WorkspaceTask,
 };
 
 use crate::context::Context;
 use crate::drive::error::DriverError;
 use lifecycle::StageError;
-use look::{Due, TRIES};
-pub(crate) use question::{refusal, send, trial};
+pub(crate) use payload::{failure_message, send, verification_payload};
+use progress::{Due, MAX_ATTEMPTS};
 
 /// Returns the enabled tasks with their settings for the workspace. Workspace settings add to global ones, and never
 /// weaken them.
@@ -53,15 +53,19 @@ pub(crate) async fn stages(context: &Context, workspace: &Workspace) -> Result<T
 }
 
 /// Creates a new run's task stages and results, so that clients see them from the start.
-pub(crate) async fn settle(context: &Context, run: &Run, workspace: &Workspace) -> Result<(), DriverError> {
+pub(crate) async fn create_stages(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+) -> Result<(), DriverError> {
     for stage in TaskStage::ALL.into_iter().filter(|stage| run.facts.tasks.has(*stage)) {
-        settle_stage(context, run, workspace, stage).await?;
+        create_stage(context, run, workspace, stage).await?;
     }
     Ok(())
 }
 
 /// Creates the stage's record after its task results, so its presence implies that they all exist.
-async fn settle_stage(
+async fn create_stage(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
@@ -69,7 +73,7 @@ async fn settle_stage(
 ) -> Result<(), DriverError> {
     let name = stage.as_str().to_owned();
     let filter = ObjectFilter { names: Some(vec![name.clone()]), ..ObjectFilter::within(run.id) };
-    if !context.store.all_matching::<AskedStage>(&filter).await?.is_empty() {
+    if !context.store.all_matching::<TaskStageRecord>(&filter).await?.is_empty() {
         return Ok(());
     }
     // Some may exist from before a crash.
@@ -79,13 +83,13 @@ async fn settle_stage(
         if terms.is_empty() || known.iter().any(|result| result.data.task == task.id) {
             continue;
         }
-        let token = new_token().map_err(StageError::NotNow)?;
+        let token = new_token().map_err(StageError::Transient)?;
         let hidden = context
             .store
             .blobs()
             .put_secret(&token)
             .await
-            .map_err(|refusal| StageError::NotNow(refusal.to_string()))?;
+            .map_err(|refusal| StageError::Transient(refusal.to_string()))?;
         let data = TaskResult {
             stage,
             task: task.id,
@@ -104,17 +108,18 @@ async fn settle_stage(
         };
         let name = format!("{}/{}", stage.as_str(), task.id);
         let new = Object::new(workspace.organization, run.id, Some(name), data, context.now());
-        if let Some(result) = made(context.store.create(new).await)? {
-            context.run_tokens.give_task(&token, result.id, run, workspace);
+        if let Some(result) = ignore_duplicate(context.store.create(new).await)? {
+            context.run_tokens.register_task(&token, result.id, run, workspace);
         }
     }
-    let new = Object::new(workspace.organization, run.id, Some(name), AskedStage { stage }, context.now());
-    made(context.store.create(new).await)?;
+    let new =
+        Object::new(workspace.organization, run.id, Some(name), TaskStageRecord { stage }, context.now());
+    ignore_duplicate(context.store.create(new).await)?;
     Ok(())
 }
 
 /// Maps a duplicate to `None`, because the request that queues a run races with its driver.
-fn made<T>(created: Result<T, store::Error>) -> Result<Option<T>, store::Error> {
+fn ignore_duplicate<T>(created: Result<T, store::Error>) -> Result<Option<T>, store::Error> {
     match created {
         Ok(made) => Ok(Some(made)),
         Err(store::Error::Exists(_)) => Ok(None),
@@ -140,20 +145,21 @@ pub(crate) async fn turn(
     stage: TaskStage,
 ) -> Result<Option<Result<(), String>>, DriverError> {
     let workspace = context.store.workspace(run.workspace).await?;
-    settle_stage(context, run, &workspace, stage).await?;
+    create_stage(context, run, &workspace, stage).await?;
     let results = results(context, run, stage).await?;
     let now = context.now();
-    let asked = results.iter().map(async |result| match look::due(&result.data, context.hears_since, now) {
-        Due::Ask => ask(context, run, &workspace, result).await,
-        Due::GiveUp => give_up(context, result).await,
-        Due::Wait | Due::Nothing => Ok(()),
-    });
+    let asked =
+        results.iter().map(async |result| match progress::due(&result.data, context.listening_since, now) {
+            Due::Call => call_task(context, run, &workspace, result).await,
+            Due::GiveUp => give_up(context, result).await,
+            Due::Wait | Due::Nothing => Ok(()),
+        });
     futures::future::try_join_all(asked).await?;
-    Ok(look::answer(results.iter().map(|result| &result.data)))
+    Ok(progress::outcome(results.iter().map(|result| &result.data)))
 }
 
 /// Stores a log for a plan or apply that a task blocked. With `backend "remote"`, Terraform shows nothing else.
-pub(crate) async fn log_of_objection(
+pub(crate) async fn failure_log(
     context: &Context,
     stage: TaskStage,
     why: &str,
@@ -167,7 +173,7 @@ pub(crate) async fn log_of_objection(
     Ok(Some((kept_back, context.store.blobs().put_bytes(log).await?.digest)))
 }
 
-async fn ask(
+async fn call_task(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
@@ -181,10 +187,10 @@ async fn ask(
     let token = context.store.blobs().read_secret(result.data.token).await?;
     let folder =
         context.settings_of_run(run).await?.map(|settings| settings.working_directory).unwrap_or_default();
-    let question = question::question(context, run, workspace, result, &token, &folder);
+    let question = payload::run_payload(context, run, workspace, result, &token, &folder);
     let answer = send(context, &url, &key, &question).await;
     let now = context.now();
-    let why = (!answer.successful).then(|| refusal(&answer));
+    let why = (!answer.successful).then(|| failure_message(&answer));
     if let Some(why) = &why {
         tracing::warn!(task = %result.data.task_name, %why, "a run task did not accept the request");
     }
@@ -196,7 +202,7 @@ async fn ask(
             Some(why) => {
                 result.attempts += 1;
                 // The callback may have arrived despite the failed request.
-                if result.attempts >= TRIES && !result.status.is_final() {
+                if result.attempts >= MAX_ATTEMPTS && !result.status.is_final() {
                     (result.status, result.message) = (TaskStatus::Errored, why);
                 }
             }
@@ -211,7 +217,7 @@ async fn give_up(context: &Context, result: &Object<TaskResult>) -> Result<(), s
     let now = context.now();
     let change = |object: &mut Object<TaskResult>| {
         if !object.data.status.is_final() {
-            let words = format!("it sent no result for {} minutes", look::PATIENCE.as_mins());
+            let words = format!("it sent no result for {} minutes", progress::IDLE_TIMEOUT.as_mins());
             (object.data.status, object.data.message) = (TaskStatus::Errored, words);
         }
         Ok::<_, store::Error>(())

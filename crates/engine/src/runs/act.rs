@@ -7,11 +7,11 @@ use authz::Principal;
 use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Priority, WorkspaceRights, step};
+use lifecycle::{Event, Priority, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
 use crate::automation::pinning::queue_current;
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal, RunRequest};
 
@@ -45,7 +45,7 @@ impl RunAction {
 
 impl Engine {
     /// Returns the user's permissions in the workspace.
-    pub fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspaceRights {
+    pub fn access(&self, caller: Principal<'_>, workspace: &Workspace) -> WorkspacePermissionSet {
         self.context.access(caller, workspace)
     }
 
@@ -60,7 +60,7 @@ impl Engine {
         action: Action,
     ) -> Result<Workspace, Refusal> {
         let not_found = || Refusal::not_found(id.described());
-        let workspace = self.context.store.workspace(id).await.map_err(unless_absent(not_found))?;
+        let workspace = self.context.store.workspace(id).await.map_err(map_not_found(not_found))?;
         self.authorize(caller, &workspace, action, not_found)?;
         Ok(workspace)
     }
@@ -82,10 +82,10 @@ impl Engine {
             Err(store::Error::Damaged { .. }) if action == Action::ForceCancel => {
                 let workspace = store.workspace(store.workspace_of_run(id).await?).await?;
                 self.authorize(caller, &workspace, action, not_found)?;
-                store.mend_run(id, self.context.now()).await?;
+                store.repair_run(id, self.context.now()).await?;
                 store.run(id).await?
             }
-            found => found.map_err(unless_absent(not_found))?,
+            found => found.map_err(map_not_found(not_found))?,
         };
         let workspace = store.workspace(run.workspace).await?;
         self.authorize_on(caller, &run, &workspace, action)?;
@@ -136,17 +136,17 @@ impl Engine {
         if request.options.force_unlock.is_some() {
             self.workspace_for(caller, workspace.id, Action::ForceUnlock).await?;
         }
-        let mut asked = Asked::by_user(RunId::generate(), caller, self.access(caller, &workspace));
+        let mut submission = Submission::by_user(RunId::generate(), caller, self.access(caller, &workspace));
         // A command's runs follow the dependencies, as a push's do. That order would be wrong for a destroy.
         if request.options.change.is_some() && !request.destroy {
-            asked.priority = Priority::Automatic;
+            submission.priority = Priority::Automatic;
         }
         if workspace.orphaned.is_some() {
             self.workspace_for(caller, workspace.id, Action::Delete).await?;
             let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;
-            return self.context.queue_with(&workspace, settings, asked, &request).await;
+            return self.context.queue_with(&workspace, settings, submission, &request).await;
         }
-        queue_current(&self.context, &workspace, asked, request).await
+        queue_current(&self.context, &workspace, submission, request).await
     }
 
     /// Performs `action`, and returns the updated run. `comment` is recorded in the journal.
@@ -204,7 +204,7 @@ impl Engine {
         let by = Actor::User(caller.name());
         match self.context.record_decision(&current, event, by, comment, update).await {
             Ok(run) => Ok(Some(run)),
-            Err(RecordError::GoneOn(_)) => Ok(None),
+            Err(RecordError::StateChanged(_)) => Ok(None),
             // The repaired run has already finished.
             Err(RecordError::Illegal(illegal)) if current.damaged.is_some() && illegal.state.is_final() => {
                 Ok(Some(self.context.store.run(run).await?))
@@ -257,9 +257,9 @@ impl Engine {
     ) -> Result<Workspace, Refusal> {
         let current = self.workspace_for(caller, workspace, Action::Lock).await?;
         let of_daemon = current.lock.is_some_and(|lock| lock.by == Lock::DAEMON);
-        let whose = if of_daemon { Lock::DAEMON } else { &caller.name() };
+        let owner = if of_daemon { Lock::DAEMON } else { &caller.name() };
         let now = self.context.now();
-        self.context.store.unlock_workspace(workspace, whose, now).await.map_err(lock_refusal)
+        self.context.store.unlock_workspace(workspace, owner, now).await.map_err(lock_refusal)
     }
 
     /// Releases the workspace's lock, regardless of its holder.
@@ -279,7 +279,7 @@ impl Engine {
 
 /// Checks a permission. Callers who cannot read the workspace get "not found".
 fn allowed(
-    access: WorkspaceRights,
+    access: WorkspacePermissionSet,
     workspace: &Workspace,
     action: Action,
     not_found: impl Fn() -> Refusal,
@@ -294,7 +294,7 @@ fn allowed(
 }
 
 /// Maps the store's not-found error to `not_found`, and others to [`Refusal::Failed`].
-fn unless_absent(not_found: impl Fn() -> Refusal) -> impl Fn(store::Error) -> Refusal {
+fn map_not_found(not_found: impl Fn() -> Refusal) -> impl Fn(store::Error) -> Refusal {
     move |error| match error {
         store::Error::NotFound(_) => not_found(),
         other => Refusal::Failed(other),

@@ -2,8 +2,8 @@
 
 use authz::Principal;
 use lifecycle::access::Action;
-use lifecycle::consent::{AutoApplySettings, Circumstances, ConfigurationOrigin, Withheld};
-use lifecycle::{Consent, Event, Rule, State, WorkspaceRights, step};
+use lifecycle::consent::{AutoApplySettings, ConfigurationOrigin, ConsentContext, Withheld};
+use lifecycle::{Consent, Event, Rule, State, WorkspacePermissionSet, step};
 use store::{PlanSummary, Run, Verdict, Workspace};
 
 use crate::context::Context;
@@ -32,7 +32,7 @@ impl Decision {
         let needs_review = settings.as_ref().is_some_and(|settings| settings.auto_apply_reviewed);
         let reviewed = plan.and_then(|plan| plan.reviewed.as_ref()).filter(|reviewed| reviewed.matches());
         let matched = reviewed.map(|reviewed| reviewed.pull_request.number);
-        let circumstances = Circumstances {
+        let circumstances = ConsentContext {
             matches_review: (needs_review && run.is_push()).then_some(matched.is_some()),
             creator_may_apply: facts.queued_with_apply_right
                 && may_apply(context, Principal::parse(&run.created_by), &workspace),
@@ -52,13 +52,14 @@ impl Decision {
     }
 
     /// The permissions under which the run continues without a confirmation.
-    pub(crate) const fn rights(self) -> WorkspaceRights {
-        if self.allowed.is_ok() { WorkspaceRights::WRITE } else { WorkspaceRights::NONE }
+    pub(crate) const fn permissions(self) -> WorkspacePermissionSet {
+        if self.allowed.is_ok() { WorkspacePermissionSet::WRITE } else { WorkspacePermissionSet::NONE }
     }
 
     /// For the run's timeline: who authorized the apply that `event` starts, or why the run waits in spite of its consent.
     pub(crate) fn note(self, run: &Run, event: Event) -> Option<String> {
-        let transition = step(run.state, run.facts.held_by(self.rights()), event).ok()?;
+        let transition =
+            step(run.state, run.facts.with_creator_permissions(self.permissions()), event).ok()?;
         match (self.allowed, transition.rule, transition.to) {
             _ if run.facts.consent == Consent::None => None,
             (Ok(()), Rule::T7 | Rule::T16, _) => {

@@ -2,7 +2,7 @@
 
 pub(crate) mod act;
 pub(crate) mod consent;
-pub(crate) mod make_way;
+pub(crate) mod force_execute;
 pub(crate) mod queue;
 mod record;
 pub(crate) mod request;

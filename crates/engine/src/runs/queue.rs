@@ -5,10 +5,10 @@ use futures::future::BoxFuture;
 use lifecycle::access::Action;
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
-use lifecycle::{Consent, Facts, Priority, TaskStage, TaskStages, WorkspaceRights};
+use lifecycle::{Consent, Facts, Priority, TaskStage, TaskStages, WorkspacePermissionSet};
 use runner::RunDir;
 use store::{
-    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateKeeper,
+    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateStorage,
     TrackedWrite, Workspace,
 };
 use versions::Engine;
@@ -20,19 +20,19 @@ use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
 
 /// A new run's ID, creator, permissions and priority.
-pub(crate) struct Asked<'a> {
+pub(crate) struct Submission<'a> {
     /// The new run's ID, which must not exist yet.
     pub(crate) id: RunId,
     pub(crate) by: Principal<'a>,
-    pub(crate) rights: WorkspaceRights,
+    pub(crate) permissions: WorkspacePermissionSet,
     pub(crate) priority: Priority,
     /// Written in the same transaction as the run.
     pub(crate) progress: Vec<TrackedWrite>,
 }
 
-impl<'a> Asked<'a> {
-    pub(crate) const fn by_user(id: RunId, by: Principal<'a>, rights: WorkspaceRights) -> Self {
-        Self { id, by, rights, priority: Priority::Interactive, progress: Vec::new() }
+impl<'a> Submission<'a> {
+    pub(crate) const fn by_user(id: RunId, by: Principal<'a>, permissions: WorkspacePermissionSet) -> Self {
+        Self { id, by, permissions, priority: Priority::Interactive, progress: Vec::new() }
     }
 
     /// For a run that the workspace's settings call for.
@@ -40,7 +40,7 @@ impl<'a> Asked<'a> {
         Self {
             id,
             by: Principal::DAEMON,
-            rights: WorkspaceRights::WRITE,
+            permissions: WorkspacePermissionSet::WRITE,
             priority: Priority::Automatic,
             progress: Vec::new(),
         }
@@ -56,10 +56,10 @@ impl Context {
     pub(crate) async fn queue(
         &self,
         workspace: &Workspace,
-        asked: Asked<'_>,
+        submission: Submission<'_>,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
-        self.queue_with(workspace, self.settings_to_queue(workspace).await?, asked, request).await
+        self.queue_with(workspace, self.settings_to_queue(workspace).await?, submission, request).await
     }
 
     pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
@@ -80,13 +80,13 @@ impl Context {
         &'a self,
         workspace: &'a Workspace,
         mut settings: Settings,
-        asked: Asked<'a>,
+        asked: Submission<'a>,
         request: &'a RunRequest,
     ) -> BoxFuture<'a, Result<Run, Refusal>> {
         Box::pin(async move {
             self.can_run(workspace, &settings, request)?;
             request.validate()?;
-            self.is_no_other_name(workspace, &settings, request).await?;
+            self.check_undeclared_rename(workspace, &settings, request).await?;
             if request.options.force_unlock.is_some() {
                 self.check_force_unlock(workspace).await?;
             }
@@ -137,7 +137,7 @@ impl Context {
                 store::Error::Refused(reason) => Refusal::Conflict(reason),
                 other => Refusal::Failed(other),
             })?;
-            if let Err(error) = run_tasks::settle(self, &run, workspace).await {
+            if let Err(error) = run_tasks::create_stages(self, &run, workspace).await {
                 tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
             }
             if let Some(settings) = last_settings
@@ -153,13 +153,13 @@ impl Context {
     /// Refuses to release a backend lock that one of the workspace's own runs may be holding. A later run has a new lock ID.
     async fn check_force_unlock(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let name = &workspace.name;
-        if workspace.state_keeper == Some(StateKeeper::Daemon) {
+        if workspace.state_storage == Some(StateStorage::Daemon) {
             return Err(Refusal::Conflict(format!(
                 "{name} has no backend lock, because Signalbox stores its state; use `signalbox workspace unlock {name}`"
             )));
         }
         let queue = self.store.queue(workspace.id).await?;
-        match queue.iter().find(|entry| !entry.beside && entry.state.execution().is_some()) {
+        match queue.iter().find(|entry| !entry.bypasses_queue && entry.state.execution().is_some()) {
             Some(entry) => Err(Refusal::Conflict(format!(
                 "{} is in progress and may hold the lock; wait for it, or cancel it",
                 entry.run
@@ -200,7 +200,7 @@ impl Context {
 
     /// Rejects a run in a new workspace that has the source of a removed one. That is probably an undeclared rename,
     /// and would duplicate its resources.
-    async fn is_no_other_name(
+    async fn check_undeclared_rename(
         &self,
         workspace: &Workspace,
         settings: &Settings,
@@ -208,7 +208,7 @@ impl Context {
     ) -> Result<(), Refusal> {
         let (Origin::ConfigFile, Some(source)) = (workspace.origin, &settings.source) else { return Ok(()) };
         let source = serde_json::to_vec(&(source, &settings.working_directory)).unwrap_or_default();
-        let before = self.store.made_of(workspace.id, Digest::of(&source)).await?;
+        let before = self.store.record_source(workspace.id, Digest::of(&source)).await?;
         let is_new = workspace.current_state_version.is_none() && !request.options.allow_new_state;
         let Some(before) = before.filter(|_| is_new) else { return Ok(()) };
         if let Some(reason) = workspace.hold_reason() {
@@ -264,12 +264,12 @@ impl Context {
 /// Computes the facts that are fixed when a run is queued.
 fn facts(
     request: &RunRequest,
-    asked: &Asked<'_>,
+    submission: &Submission<'_>,
     settings: &Settings,
     tasks: TaskStages,
     on_agent: bool,
 ) -> Facts {
-    let requester = match asked.by {
+    let requester = match submission.by {
         Principal::DAEMON if request.options.triggered_by.is_some() => Requester::System,
         _ => Requester::User { auto_apply: request.auto_apply },
     };
@@ -283,7 +283,7 @@ fn facts(
         plan_only: request.plan_only,
         destroy: request.destroy,
         consent: if request.plan_only { Consent::None } else { Consent::of(requester, auto_apply) },
-        queued_with_apply_right: asked.rights.allows(Action::Apply),
+        queued_with_apply_right: submission.permissions.allows(Action::Apply),
         allow_empty_apply: request.allow_empty_apply,
         fetches: names_none
             && match settings.source {
@@ -296,6 +296,6 @@ fn facts(
         save_plan: request.save_plan,
         tasks,
         on_agent,
-        priority: asked.priority,
+        priority: submission.priority,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, Stage, State, WorkspaceRights};
+use lifecycle::{Event, Facts, Stage, State, WorkspacePermissionSet};
 use runner::RunDir;
 use store::{RecordError, Run, RunEvent, RunUpdate};
 
@@ -16,7 +16,9 @@ impl Context {
     /// Returns the run's facts with auto-apply re-evaluated. Its creator needs apply permission both when queueing and
     /// now.
     pub(crate) async fn facts_now(&self, run: &Run) -> Result<Facts, store::Error> {
-        Ok(run.facts.held_by(Decision::of(self, run, run.plan.as_ref()).await?.rights()))
+        Ok(run
+            .facts
+            .with_creator_permissions(Decision::of(self, run, run.plan.as_ref()).await?.permissions()))
     }
 
     /// Records a run event, evaluating auto-apply consent first.
@@ -30,7 +32,7 @@ impl Context {
     ) -> Result<Run, RecordError> {
         let decision = Decision::of(self, run, update.plan.as_ref().or(run.plan.as_ref())).await?;
         let why = why.or_else(|| decision.note(run, event));
-        self.record_with(run, event, by, why, update, decision.rights()).await
+        self.record_with(run, event, by, why, update, decision.permissions()).await
     }
 
     /// Records a decision only if the run is still in the state for which it was authorized.
@@ -42,9 +44,9 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
-        let creator = Decision::of(self, run, run.plan.as_ref()).await?.rights();
+        let creator = Decision::of(self, run, run.plan.as_ref()).await?.permissions();
         let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
-        self.write_down(run.state, Some(run.state), happened).await
+        self.commit_event(run.state, Some(run.state), happened).await
     }
 
     /// Cancels a run on the daemon's behalf, unless it has ended.
@@ -67,13 +69,13 @@ impl Context {
         by: store::Actor,
         why: Option<String>,
         update: RunUpdate,
-        creator: WorkspaceRights,
+        creator: WorkspacePermissionSet,
     ) -> Result<Run, RecordError> {
         let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
-        self.write_down(run.state, None, happened).await
+        self.commit_event(run.state, None, happened).await
     }
 
-    async fn write_down(
+    async fn commit_event(
         &self,
         seen: State,
         decided_in: Option<State>,
@@ -97,7 +99,7 @@ impl Context {
         happened: RunEvent,
     ) -> Result<Run, RecordError> {
         let (store, run_dir) = (self.store.clone(), RunDir::new(&self.data_dir, happened.run));
-        let unclean = self.unclean.clone();
+        let unclean = self.pending_cleanup.clone();
         let recording = tokio::spawn(store::with_current_audit(async move {
             let run = store.record_in(decided_in, happened).await?;
             if run.state.is_final() && run.state.stage() == Stage::Pending {

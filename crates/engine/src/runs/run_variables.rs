@@ -4,7 +4,7 @@
 //! neither sensitive nor ephemeral, those go into a blob for display. The database has only their names.
 
 use lifecycle::RunVariable;
-use source::TakeReport;
+use source::FetchReport;
 use store::{Digest, Run, RunOptions, Settings};
 
 use crate::context::Context;
@@ -33,7 +33,7 @@ pub(crate) async fn store_plain(
         return Ok(None);
     }
     let snapshot = settings::of_run(context.store.blobs(), run_dir)?;
-    let report: Option<TakeReport> = read_json(&run_dir.take_report())?;
+    let report: Option<FetchReport> = read_json(&run_dir.fetch_report())?;
     let (Some(mut snapshot), Some(report)) = (snapshot, report) else { return Ok(None) };
     snapshot.run_variables.retain(|RunVariable { key, .. }| {
         report.variables.get(key).is_some_and(|declared| !declared.is_secret)

@@ -14,7 +14,7 @@ use crate::{Engine, Refusal};
 
 /// A waiting plan's warnings, and a token that detects later changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct ReviewStatus {
     /// Identifies the run's record and these warnings. Empty unless the run waits for a user.
     pub token: String,
     /// The reasons to select the plan explicitly.
@@ -26,7 +26,7 @@ pub struct Standing {
 pub struct Selected<'a> {
     /// The run to confirm.
     pub run: RunId,
-    /// The [`Standing::token`] that the user was shown.
+    /// The [`ReviewStatus::token`] that the user was shown.
     pub token: &'a str,
     /// Whether the user selected this plan individually, which destructive plans and warnings require.
     pub is_explicit: bool,
@@ -34,7 +34,10 @@ pub struct Selected<'a> {
 
 impl Engine {
     /// Returns the warnings and review token of each run.
-    pub async fn standings(&self, runs: &[(&Run, &Workspace)]) -> Result<Vec<Standing>, store::Error> {
+    pub async fn review_statuses(
+        &self,
+        runs: &[(&Run, &Workspace)],
+    ) -> Result<Vec<ReviewStatus>, store::Error> {
         let waiting = runs.iter().filter(|(run, _)| run.state.waits_for_person());
         let owners: Vec<_> = waiting.map(|(run, _)| run.workspace.to_string()).collect();
         let cursors = self.context.store.tracked_of::<Cursor>(Some(&owners)).await?;
@@ -43,7 +46,7 @@ impl Engine {
         let mut standings = Vec::new();
         for (run, workspace) in runs {
             if !run.state.waits_for_person() {
-                standings.push(Standing::default());
+                standings.push(ReviewStatus::default());
                 continue;
             }
             // These conditions save queries for the usual case, which is the run of the latest push.
@@ -59,7 +62,7 @@ impl Engine {
             } else {
                 Box::pin(self.context.objection(run, false)).await?
             };
-            standings.push(standing(run, workspace, newer, objection));
+            standings.push(review_status(run, workspace, newer, objection));
         }
         Ok(standings)
     }
@@ -82,8 +85,8 @@ impl Engine {
                 run.state.name()
             ));
         }
-        let Standing { token, warnings } =
-            self.standings(&[(&run, &workspace)]).await?.pop().unwrap_or_default();
+        let ReviewStatus { token, warnings } =
+            self.review_statuses(&[(&run, &workspace)]).await?.pop().unwrap_or_default();
         if token != selected.token {
             return refuse("the run or its commit has changed since it was shown; review it again");
         }
@@ -101,12 +104,12 @@ impl Engine {
     }
 }
 
-fn standing(
+fn review_status(
     run: &Run,
     workspace: &Workspace,
     newer_commit: Option<String>,
     objection: Option<Objection>,
-) -> Standing {
+) -> ReviewStatus {
     let reviewed = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
     let warnings = [
         newer_commit.map(|newer| format!("the newer commit {newer:.10} changes this workspace")),
@@ -119,5 +122,5 @@ fn standing(
     ];
     let warnings: Vec<_> = warnings.into_iter().flatten().collect();
     let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
-    Standing { token: text::hex(&digest.as_bytes()[..8]), warnings }
+    ReviewStatus { token: text::hex(&digest.as_bytes()[..8]), warnings }
 }

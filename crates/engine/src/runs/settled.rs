@@ -60,7 +60,7 @@ impl Engine {
             {
                 continue;
             }
-            if run.state != State::Pending || run.entry().beside {
+            if run.state != State::Pending || run.entry().bypasses_queue {
                 return Ok(false);
             }
             let workspace = self.context.store.workspace(run.workspace).await?;
@@ -68,7 +68,7 @@ impl Engine {
                 continue;
             }
             let queue = self.context.store.queue(run.workspace).await?;
-            match queue.iter().find(|entry| !entry.beside) {
+            match queue.iter().find(|entry| !entry.bypasses_queue) {
                 Some(first) if first.run != id => blocked.push(first.run),
                 _ if !run.entry().is_ordered() => return Ok(false),
                 _ => match Box::pin(self.context.upstream_blocker(run.workspace, id)).await? {
@@ -85,7 +85,7 @@ impl Engine {
         Ok(run.state == State::PolicyChecked
             && Box::pin(Decision::of(&self.context, run, run.plan.as_ref()))
                 .await?
-                .rights()
+                .permissions()
                 .allows(Action::Apply))
     }
 }

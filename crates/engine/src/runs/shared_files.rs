@@ -74,8 +74,8 @@ pub(crate) async fn restore_transfers(
 ) -> Result<(), StageError> {
     for id in ids.iter().filter(|id| context.is_clustered() && !id.path(run_dir).exists()) {
         let digest =
-            id.as_str().parse().map_err(|_| StageError::Impossible(format!("{id:?} is not a digest")))?;
-        context.store.blobs().in_clear(digest, id.path(run_dir)).await?;
+            id.as_str().parse().map_err(|_| StageError::Permanent(format!("{id:?} is not a digest")))?;
+        context.store.blobs().plaintext_file(digest, id.path(run_dir)).await?;
     }
     Ok(())
 }
@@ -94,7 +94,7 @@ pub(crate) async fn restore_all(context: &Context) -> Result<(), store::Error> {
         let files = files.remove(&run.id).unwrap_or_default();
         async move {
             match restore(context, &run, &files).await {
-                Err(StageError::NotNow(why)) => {
+                Err(StageError::Transient(why)) => {
                     Err(store::Error::Refused(format!("cannot restore the files of {}: {why}", run.id)))
                 }
                 // The run ends with an error when it needs the file.
@@ -135,7 +135,7 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
         run_dir.log(Stage::Apply),
     ] {
         if let Some(digest) = files.get(&path) {
-            blobs.in_clear(*digest, path).await?;
+            blobs.plaintext_file(*digest, path).await?;
         }
     }
     if let Some(snapshot) = read_json::<Snapshot>(&run_dir.fetched())? {

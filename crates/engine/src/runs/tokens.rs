@@ -14,29 +14,29 @@ use store::{Run, Workspace};
 pub(crate) struct RunTokens(RwLock<HashMap<TokenDigest, (RunId, String)>>);
 
 impl RunTokens {
-    pub(crate) fn give(&self, token: &str, run: &Run, workspace: &Workspace) {
-        self.give_to(token, Principal::Run(acting(run, workspace)), run);
+    pub(crate) fn register(&self, token: &str, run: &Run, workspace: &Workspace) {
+        self.insert(token, Principal::Run(acting(run, workspace)), run);
     }
 
     /// Registers a run task's callback token.
-    pub(crate) fn give_task(&self, token: &str, result: TaskResultId, run: &Run, workspace: &Workspace) {
-        self.give_to(token, Principal::Task(result, acting(run, workspace)), run);
+    pub(crate) fn register_task(&self, token: &str, result: TaskResultId, run: &Run, workspace: &Workspace) {
+        self.insert(token, Principal::Task(result, acting(run, workspace)), run);
     }
 
-    fn give_to(&self, token: &str, who: Principal<'_>, run: &Run) {
-        let name = who.name();
+    fn insert(&self, token: &str, principal: Principal<'_>, run: &Run) {
+        let name = principal.name();
         let mut tokens = self.0.write().unwrap_or_else(PoisonError::into_inner);
         tokens.insert(TokenDigest::of(token), (run.id, name));
     }
 
     /// Returns the run or task principal that owns the token.
-    pub(crate) fn who_has(&self, token: &TokenDigest) -> Option<String> {
+    pub(crate) fn authenticate(&self, token: &TokenDigest) -> Option<String> {
         let tokens = self.0.read().unwrap_or_else(PoisonError::into_inner);
         tokens.get(token).map(|(_, name)| name.clone())
     }
 
     /// Revokes all tokens of a finished run.
-    pub(crate) fn take_back(&self, run: RunId) {
+    pub(crate) fn revoke(&self, run: RunId) {
         self.0.write().unwrap_or_else(PoisonError::into_inner).retain(|_, (of, _)| *of != run);
     }
 }

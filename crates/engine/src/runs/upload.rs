@@ -10,7 +10,7 @@ use store::{
     NewConfigurationVersion, RunOptions,
 };
 
-use crate::runs::queue::Asked;
+use crate::runs::queue::Submission;
 use crate::{Engine, Refusal, RunRequest};
 
 /// The source of runs that an upload queues.
@@ -22,7 +22,7 @@ impl Engine {
     /// # Errors
     /// [`Refusal`] if the workspace or permission is missing, or the workspace has a source and the version is not
     /// speculative.
-    pub async fn announce_configuration(
+    pub async fn begin_configuration_upload(
         &self,
         caller: Principal<'_>,
         workspace: WorkspaceId,
@@ -70,11 +70,11 @@ impl Engine {
         let missing = || Refusal::not_found(version.id.described());
         let user = version.created_by.as_deref().map(Principal::parse).ok_or_else(missing)?;
         self.workspace_for(user, version.workspace, Action::QueueRun).await?;
-        let archive = match self.examined(archive).await? {
+        let archive = match self.validate_archive(archive).await? {
             Ok(archive) => archive,
-            Err(mistake) => {
-                self.reject_configuration(version, mistake.to_string()).await?;
-                return Err(Refusal::Invalid { pointer: "", detail: mistake.to_string() });
+            Err(diagnostic) => {
+                self.reject_configuration(version, diagnostic.to_string()).await?;
+                return Err(Refusal::Invalid { pointer: "", detail: diagnostic.to_string() });
             }
         };
         let blob = store.blobs().put_blob(archive).await?;
@@ -111,8 +111,12 @@ impl Engine {
             found => return Ok(found.map(drop)?),
         }
         let workspace = self.workspace_for(user, version.workspace, Action::QueueRun).await?;
-        let rights = self.access(user, &workspace);
-        match self.context.queue(&workspace, Asked::by_user(id, user, rights), &run_of(version)).await {
+        let permissions = self.access(user, &workspace);
+        match self
+            .context
+            .queue(&workspace, Submission::by_user(id, user, permissions), &run_of(version))
+            .await
+        {
             // A concurrent upload may have queued the run.
             Ok(_) | Err(Refusal::Failed(store::Error::Exists(_))) => Ok(()),
             Err(refusal) => Err(refusal),
@@ -120,11 +124,11 @@ impl Engine {
     }
 
     /// Validates an archive, and returns it.
-    async fn examined(&self, archive: Blob) -> Result<Result<Blob, source::Error>, Refusal> {
+    async fn validate_archive(&self, archive: Blob) -> Result<Result<Blob, source::Error>, Refusal> {
         let limits = self.context.configuration_limits();
         let examine = move || {
             let packed = BufReader::with_capacity(64 * 1024, archive.reader());
-            source::examine(packed, limits).map(|()| archive)
+            source::validate_archive(packed, limits).map(|()| archive)
         };
         let examined = tokio::task::spawn_blocking(examine).await;
         examined.map_err(|error| {

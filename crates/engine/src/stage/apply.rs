@@ -5,38 +5,38 @@ use lifecycle::baseline::ApplyEffect;
 use lifecycle::{ApplyOutcome, Event, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
-use source::{StateKept, TakeReport};
+use source::{DetectedStorage, FetchReport};
 use store::{Lock, Run, RunUpdate};
 
-use super::conclusion::{Conclusion, explained};
+use super::conclusion::{Conclusion, detailed_reason};
 use super::verify;
 use crate::agents::result::undelivered;
 use crate::context::Context;
 use crate::state::check::{After, End};
-use crate::state::keeper::{self, Keeper, Kept};
+use crate::state::collect::{self, ApplyStorage, Collected};
 use crate::state::outputs;
 
 /// Concludes an apply from the executor's result and the state files it salvaged. Other files in the run directory
 /// cannot change the outcome.
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
     if let Ended::Unknown(why) = ended {
-        return Err(StageError::Impossible(why.clone()));
+        return Err(StageError::Permanent(why.clone()));
     }
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let report = match read_json::<TakeReport>(&run_dir.take_report()) {
+    let report = match read_json::<FetchReport>(&run_dir.fetch_report()) {
         Ok(report) => report,
         // The report is corrupt.
-        Err(StageError::Impossible(_)) => None,
+        Err(StageError::Permanent(_)) => None,
         Err(error) => return Err(error),
     };
-    let keeper = keeper(report.as_ref());
-    let kept = keeper::take_back(context, run, &keeper, ended.salvaged()).await?;
+    let storage = keeper(report.as_ref());
+    let kept = collect::collect(context, run, &storage, ended.salvaged()).await?;
     if ended.never_ran() {
         return Ok(conclusion(context, run, ended, None, None).await);
     }
     let checkpoint = match kept {
-        Kept::Nothing | Kept::Trouble(_) => keeper::store_checkpoint(context, run).await?,
-        Kept::Unchanged | Kept::Version(_) => None,
+        Collected::Nothing | Collected::NeedsRecovery(_) => collect::store_checkpoint(context, run).await?,
+        Collected::Unchanged | Collected::Version(_) => None,
     };
     let end = match ended.failure() {
         None => End::Succeeded,
@@ -46,31 +46,31 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let pulled = verify::pulled(&run_dir).await;
     if let Some(report) = report {
         let workspace = context.store.workspace(run.workspace).await?;
-        keeper::remember(context, &workspace, &report.state).await?;
+        collect::record_storage(context, &workspace, &report.state).await?;
         if pulled.is_some() {
             outputs::record(&context.store, run.workspace, &report.state, &run_dir.pulled_state()).await?;
         }
     }
-    let mut warning = (end == End::Killed && matches!(keeper, Keeper::Backend(_))).then_some(
+    let mut warning = (end == End::Killed && matches!(storage, ApplyStorage::Backend(_))).then_some(
         "terraform did not release the backend's state lock; if the next run reports it, use `signalbox state force-unlock`",
     );
-    let after = if kept.is_trouble() {
+    let after = if kept.needs_recovery() {
         After::Unreadable
     } else {
-        verify::state_after(context, run, &keeper, &kept, pulled).await?
+        verify::state_after(context, run, &storage, &kept, pulled).await?
     };
-    if end == End::Succeeded && !kept.is_trouble() && matches!(after, After::Unreadable) {
+    if end == End::Succeeded && !kept.needs_recovery() && matches!(after, After::Unreadable) {
         warning = Some("the apply succeeded, but its state could not be read back; run a plan to verify it");
     }
-    let state = verify::identity_after(context, run, &keeper, &after).await?;
+    let state = verify::identity_after(context, run, &storage, &after).await?;
     let findings = verify::apply(context, run, end, after).await?;
-    let is_rescued = matches!(kept, Kept::Version(_)) && run_dir.printed_state().exists();
+    let is_rescued = matches!(kept, Collected::Version(_)) && run_dir.printed_state().exists();
     if is_rescued {
         warning = Some("terraform could only print its state, which was stored from the log");
     }
-    let trouble = kept.trouble().map(|trouble| format!("{trouble} (on {})", context.machine())).or_else(|| {
+    let trouble = kept.into_recovery_message().map(|trouble| format!("{trouble} (on {})", context.machine())).or_else(|| {
     findings.discrepancy.map(|problem| {
-let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signalbox" };
+let push = if matches!(storage, ApplyStorage::Backend(_)) { "terraform" } else { "signalbox" };
             format!(
                 "{problem}: check which resources exist, import or remove them or repair the state with {push} state push, \
                  then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {}", run_dir.work().display(), context.machine()
@@ -79,7 +79,7 @@ let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signa
     let is_complete = end != End::Killed && trouble.is_none() && !is_rescued;
     let effect = ApplyEffect { state, created_resources: findings.created_resources, is_complete };
     if trouble.is_some() {
-        take_out_of_service(context, run, &run_dir).await?;
+        lock_for_recovery(context, run, &run_dir).await?;
     }
     let hook = ended
         .failed_after_apply()
@@ -103,7 +103,7 @@ pub(super) async fn give_up(
     why: &str,
 ) -> Result<Conclusion, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    take_out_of_service(context, run, &run_dir).await?;
+    lock_for_recovery(context, run, &run_dir).await?;
     let machine = context.machine();
     let mut notes = vec![match undelivered(context, run.id).await? {
         Some(directory) => format!(
@@ -124,7 +124,7 @@ pub(super) async fn give_up(
     }];
     if matches!(ended, Ended::Unknown(_)) {
         match fall_back_to_checkpoint(context, run).await {
-            Err(StageError::Impossible(why)) => {
+            Err(StageError::Permanent(why)) => {
                 notes.push(format!("its checkpoint and log could not be examined: {why}"))
             }
             found => notes.extend(found?),
@@ -135,9 +135,11 @@ pub(super) async fn give_up(
 
 /// Stores the last checkpoint, and describes what it may lack.
 async fn fall_back_to_checkpoint(context: &Context, run: &Run) -> Result<Vec<String>, StageError> {
-    let checkpoint = keeper::store_checkpoint(context, run).await?;
+    let checkpoint = collect::store_checkpoint(context, run).await?;
     let after = match checkpoint {
-        Some(_) => verify::state_after(context, run, &Keeper::Daemon, &Kept::Unchanged, None).await?,
+        Some(_) => {
+            verify::state_after(context, run, &ApplyStorage::Daemon, &Collected::Unchanged, None).await?
+        }
         None => After::Unreadable,
     };
     let findings = verify::apply(context, run, End::Unknown, after).await?;
@@ -161,8 +163,11 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
         at: context.now(),
     };
     context.store.record_late_apply(run.id, lock("")).await?;
-    let report = read_json::<TakeReport>(&run_dir.take_report())?;
-    match keeper::take_back(context, run, &keeper(report.as_ref()), ended.salvaged()).await?.trouble() {
+    let report = read_json::<FetchReport>(&run_dir.fetch_report())?;
+    match collect::collect(context, run, &keeper(report.as_ref()), ended.salvaged())
+        .await?
+        .into_recovery_message()
+    {
         Some(trouble) => {
             tracing::error!(run = %run.id, "a late state was not stored as a state version: {trouble}");
             context.store.record_late_apply(run.id, lock(&format!(", and {trouble}"))).await?;
@@ -176,19 +181,19 @@ async fn conclusion(
     context: &Context,
     run: &Run,
     ended: &Ended,
-    trouble: Option<String>,
+    problem: Option<String>,
     apply: Option<ApplyEffect>,
 ) -> Conclusion {
     let outcome = if ended.failure().is_none() { ApplyOutcome::Succeeded } else { ApplyOutcome::Failed };
-    let words: Vec<String> = explained(ended, context, run).await.into_iter().chain(trouble).collect();
+    let words: Vec<String> = detailed_reason(ended, context, run).await.into_iter().chain(problem).collect();
     let why = (!words.is_empty()).then(|| words.join("\n"));
     let update = RunUpdate { error: why.clone(), apply, ..RunUpdate::default() };
     Conclusion { event: Event::ApplyEnded(outcome), why, update }
 }
 
 /// Locks the workspace and preserves the working directory. Otherwise the next run could create duplicate resources.
-async fn take_out_of_service(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
-    run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
+async fn lock_for_recovery(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
+    run_dir.retain_workdir().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
     let reason = format!(
         "the state of {} was not stored, or lacks resources that it created; see the run's error",
         run.id
@@ -197,10 +202,10 @@ async fn take_out_of_service(context: &Context, run: &Run, run_dir: &RunDir) -> 
     Ok(context.store.lock_out(run.workspace, lock).await?)
 }
 
-fn keeper(report: Option<&TakeReport>) -> Keeper {
+fn keeper(report: Option<&FetchReport>) -> ApplyStorage {
     match report.map(|report| &report.state) {
-        Some(StateKept::ByDaemon) => Keeper::Daemon,
-        Some(StateKept::ByBackend { kind }) => Keeper::Backend(kind.clone()),
-        None => Keeper::Unknown,
+        Some(DetectedStorage::ByDaemon) => ApplyStorage::Daemon,
+        Some(DetectedStorage::ByBackend { kind }) => ApplyStorage::Backend(kind.clone()),
+        None => ApplyStorage::Unknown,
     }
 }

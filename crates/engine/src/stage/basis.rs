@@ -5,7 +5,7 @@ use std::path::Path;
 
 use lifecycle::baseline::{Basis, Fingerprints};
 use lifecycle::{Consent, StageError};
-use runner::run_files::{blocking, open_own};
+use runner::run_files::{blocking, open_optional};
 use store::{PlanSummary, Run, StateMeta};
 
 use super::job::settings_of;
@@ -54,7 +54,7 @@ pub(super) async fn of_plan(
 
 /// A plan file is a zip archive that contains its prior state. `None` if there was no state, or OpenTofu encrypted the plan.
 fn state_in_plan(path: &Path) -> Result<Option<StateMeta>, StageError> {
-    Ok(open_own(path)?.and_then(|file| {
+    Ok(open_optional(path)?.and_then(|file| {
         let mut archive = zip::ZipArchive::new(BufReader::new(file)).ok()?;
         StateMeta::read(archive.by_name("tfstate").ok()?, path).ok()
     }))

@@ -51,11 +51,11 @@ pub(super) fn reason(ended: &Ended, run: &Run) -> Option<String> {
 }
 
 /// Like [`reason`], with Terraform's first error appended if a step failed.
-pub(super) async fn explained(ended: &Ended, context: &Context, run: &Run) -> Option<String> {
+pub(super) async fn detailed_reason(ended: &Ended, context: &Context, run: &Run) -> Option<String> {
     let why = reason(ended, run)?;
     Some(match ended {
         Ended::Finished(result) if matches!(result.outcome, Outcome::Failed { .. }) => {
-            diagnostic::explained(context, run, run.state.stage(), why).await
+            diagnostic::append_diagnostic(context, run, run.state.stage(), why).await
         }
         _ => why,
     })

@@ -4,13 +4,13 @@ use executor::{ExecutionResult, Outcome};
 use lifecycle::StageError;
 use lifecycle::id::ConfigurationVersionId;
 use runner::RunDir;
-use runner::job::{Take, TakeSource};
-use runner::run_files::{open_own, read_json, write_private};
-use runner::steps::TAKE;
-use source::{GitRef, Invocation, Mirrored, StateKept, TakeReport, TakeRequest};
+use runner::job::{Checkout, CheckoutSource};
+use runner::run_files::{open_optional, read_json, write_private};
+use runner::steps::FETCH;
+use source::{DetectedStorage, FetchReport, FetchRequest, GitRef, Invocation, Mirrored};
 use store::{
     Commit, ConfigurationPurpose, ConfigurationResult, NewConfigurationVersion, Run, Settings, Source,
-    StateKeeper, Workspace,
+    StateStorage, Workspace,
 };
 use vcs::GitName;
 
@@ -20,17 +20,17 @@ use crate::context::Context;
 use crate::state::terraform_workspace;
 
 /// Builds the fetch request, and records the plan's prior state version in [`RunDir::planned_on`].
-pub(super) async fn take(
+pub(super) async fn fetch_request(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
     settings: &Settings,
-) -> Result<Take, StageError> {
+) -> Result<Checkout, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
     let dialect = context.runner.programs().expected(&settings.engine, context.runner.host()).await.dialect();
     let (options, secrets) = (&settings.command_options, &settings.sensitive_backend_config);
     let path = options.backend_config.get("path").or_else(|| secrets.get("path"));
-    let scratch = run_dir.copies().join("last-applied");
+    let scratch = run_dir.plaintext_copies().join("last-applied");
     let invocation = Invocation {
         dialect,
         terraform_workspace: terraform_workspace::choose(
@@ -61,37 +61,37 @@ pub(super) async fn take(
     };
     let state = context.store.current_state(workspace.id).await?;
     write_private(&run_dir.planned_on(), &state.as_ref().map(|version| version.id))?;
-    Ok(Take {
+    Ok(Checkout {
         source: source(context, run, settings).await?,
         working_directory: settings.working_directory.clone(),
         state: state.map(|version| version.digest.to_string()),
         workspace: workspace.name.clone(),
-        kept: workspace.state_keeper.as_ref().map(kept),
+        kept: workspace.state_storage.as_ref().map(state_location),
         allow_new_state: run.options.allow_new_state,
         limits: context.configuration_limits(),
         invocation,
     })
 }
 
-fn kept(keeper: &StateKeeper) -> StateKept {
-    match keeper {
-        StateKeeper::Daemon => StateKept::ByDaemon,
-        StateKeeper::Backend(kind) => StateKept::ByBackend { kind: kind.clone() },
+fn state_location(storage: &StateStorage) -> DetectedStorage {
+    match storage {
+        StateStorage::Daemon => DetectedStorage::ByDaemon,
+        StateStorage::Backend(kind) => DetectedStorage::ByBackend { kind: kind.clone() },
     }
 }
 
 /// Where the configuration comes from: an upload that the run was queued with, or else the workspace's source.
-async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<TakeSource, StageError> {
+async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<CheckoutSource, StageError> {
     if let Some(id) = run.configuration_version {
         let version = context.store.configuration_version(id).await?;
         let digest = version
             .digest()
-            .ok_or_else(|| StageError::Impossible(format!("configuration version {id} has no content")))?;
-        return Ok(TakeSource::Upload(digest.to_string()));
+            .ok_or_else(|| StageError::Permanent(format!("configuration version {id} has no content")))?;
+        return Ok(CheckoutSource::Upload(digest.to_string()));
     }
     match &settings.source {
         Some(Source::Directory { path }) => {
-            Ok(TakeSource::Workspace(source::Source::Directory { path: path.clone() }))
+            Ok(CheckoutSource::Workspace(source::Source::Directory { path: path.clone() }))
         }
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
@@ -100,16 +100,16 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Tak
                 None => reference.clone(),
             };
             let url = clone_url(context, run.workspace, url, &reference, pinned.map(Box::as_ref)).await?;
-            Ok(TakeSource::Workspace(source::Source::Git { url, reference }))
+            Ok(CheckoutSource::Workspace(source::Source::Git { url, reference }))
         }
-        None => Err(StageError::Impossible(
+        None => Err(StageError::Permanent(
             "the workspace has no source: queue the run with a configuration version".to_owned(),
         )),
     }
 }
 
 /// Stores the fetched configuration as a configuration version. Idempotent, because its ID derives from the run's.
-pub(super) async fn keep_configuration(
+pub(super) async fn store_configuration(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
@@ -119,12 +119,12 @@ pub(super) async fn keep_configuration(
     if run.configuration_version.is_some() {
         return Ok(None);
     }
-    let report: Option<TakeReport> = read_json(&run_dir.take_report())?;
+    let report: Option<FetchReport> = read_json(&run_dir.fetch_report())?;
     let id: ConfigurationVersionId = run.id.sibling();
     let result = match (&report, ended) {
-        (Some(report), _) if open_own(&run_dir.archive())?.is_some() => {
+        (Some(report), _) if open_optional(&run_dir.archive())?.is_some() => {
             let blob = context.store.blobs().adopt_file(run_dir.archive()).await?;
-            let request: Option<TakeRequest> = read_json(&run_dir.take_request())?;
+            let request: Option<FetchRequest> = read_json(&run_dir.fetch_request())?;
             ConfigurationResult::Uploaded {
                 digest: blob.digest,
                 size: blob.size,
@@ -132,7 +132,7 @@ pub(super) async fn keep_configuration(
             }
         }
         (None, Some(result)) => match &result.outcome {
-            Outcome::Failed { step, why } if step == TAKE => {
+            Outcome::Failed { step, why } if step == FETCH => {
                 ConfigurationResult::Errored { message: why.clone() }
             }
             _ => return Ok(None),
@@ -147,11 +147,11 @@ pub(super) async fn keep_configuration(
         created_at: context.now(),
         created_by: None,
     };
-    context.store.keep_configuration_version(new, result, context.now()).await?;
+    context.store.put_configuration_version(new, result, context.now()).await?;
     Ok(Some(id))
 }
 
-fn record_commit(commit: &source::Commit, run: &Run, request: Option<&TakeRequest>) -> Commit {
+fn record_commit(commit: &source::Commit, run: &Run, request: Option<&FetchRequest>) -> Commit {
     let (url, reference) = match (&run.options.commit, request.map(|request| &request.source)) {
         (Some(pinned), _) => (pinned.url.clone(), pinned.reference.as_str().to_owned()),
         (None, Some(source::Source::Git { url, reference, .. })) => (url.clone(), reference.clone()),

@@ -26,7 +26,7 @@ pub(super) struct Diagnostic {
     /// The summary, such as `No value for required variable`.
     pub(super) summary: String,
     /// The source location, such as `on main.tf line 1, in variable "x"`.
-    place: Option<String>,
+    location: Option<String>,
     /// The first paragraph of the detail.
     detail: Option<String>,
     /// The number of further errors.
@@ -34,12 +34,12 @@ pub(super) struct Diagnostic {
 }
 
 /// Appends Terraform's first error, if any, to a stage's failure message.
-pub(super) async fn explained(context: &Context, run: &Run, stage: Stage, why: String) -> String {
+pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage, why: String) -> String {
     match of_log(context, run, stage).await {
         Some(diagnostic) if diagnostic.summary == LOCKED => {
-            format!("{}\n{UNLOCK_HINT}", diagnostic.after(&why))
+            format!("{}\n{UNLOCK_HINT}", diagnostic.append_to(&why))
         }
-        Some(diagnostic) => diagnostic.after(&why),
+        Some(diagnostic) => diagnostic.append_to(&why),
         None => why,
     }
 }
@@ -57,8 +57,8 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
 
 impl Diagnostic {
     /// Appends the summary and location to `why`, with the detail on the next line.
-    fn after(&self, why: &str) -> String {
-        let Self { summary, place, detail, others } = self;
+    fn append_to(&self, why: &str) -> String {
+        let Self { summary, location: place, detail, others } = self;
         let mut text = format!("{why}: {summary}");
         // Writing into a string can't fail.
         if let Some(place) = place {
@@ -109,7 +109,7 @@ fn first(log: &str) -> Option<Diagnostic> {
         let _ = write!(detail, "{space}{words}");
     }
     let place = (!place.is_empty()).then(|| place.join(", "));
-    Some(Diagnostic { summary, place, detail: shortened(&detail), others })
+    Some(Diagnostic { summary, location: place, detail: shortened(&detail), others })
 }
 
 fn shortened(text: &str) -> Option<String> {
@@ -145,7 +145,7 @@ mod tests {
     fn reports_first_error_with_location_and_detail() {
         let found = first(MISSING).unwrap();
         assert_eq!(
-            found.after("terraform plan exited with 1"),
+            found.append_to("terraform plan exited with 1"),
             "terraform plan exited with 1: No value for required variable, on main.tf line 1\n\
              The root module input variable \"x\" is not set, and has no default value. Use a -var or -var-file command line \
              argument to provide a value for this variable."
@@ -161,7 +161,7 @@ mod tests {
             ╷\n│ Error: local-exec provisioner error\n│ \n│   with terraform_data.third,\n╵\n";
         let found = first(log).unwrap();
         assert_eq!(
-            found.after("terraform apply exited with 1"),
+            found.append_to("terraform apply exited with 1"),
             "terraform apply exited with 1: local-exec provisioner error, with terraform_data.second, on main.tf line 8, in \
              resource \"terraform_data\" \"second\" (and 1 more error in the log)\n\
              Error running command 'exit 3': exit status 3. Output: about to fail"
@@ -174,13 +174,13 @@ mod tests {
             │ with the configuration, described below.\n│ \n│ The Terraform configuration must be valid.\n╵\n\
             ╷\n│ Error: Unsupported argument\n│ with a long name\n│ \n│   on main.tf line 2:\n╵\n";
         let found = first(log).unwrap();
-        assert_eq!(found.after("x"), "x: Unsupported argument with a long name, on main.tf line 2");
+        assert_eq!(found.append_to("x"), "x: Unsupported argument with a long name, on main.tf line 2");
     }
 
     #[test]
     fn handles_unframed_missing_and_truncated_errors() {
         let found = first("Error: Failed to get existing workspaces\n\nconnection refused\n").unwrap();
-        assert_eq!((found.place, found.detail.as_deref()), (None, Some("connection refused")));
+        assert_eq!((found.location, found.detail.as_deref()), (None, Some("connection refused")));
         for log in ["", "No changes.\n", "│ Warning: Deprecated\n", "an Error: inside of a line\n"] {
             assert_eq!(first(log), None, "{log}");
         }

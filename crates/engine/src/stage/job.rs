@@ -3,7 +3,7 @@
 use authz::new_token;
 use lifecycle::StageError;
 use lifecycle::queue::Fetch;
-use runner::identity::{Issued, Phase};
+use runner::identity::{IssuedToken, Phase};
 use runner::job::{
     self, Apply, Configuration, Installation, JobSpec, Plan, Releases, Restore, Setup, TimeLimits, Work,
 };
@@ -11,11 +11,11 @@ use runner::run_files::{blocking, read_json};
 use runner::transfer::Snapshot;
 use runner::variables::Values;
 use runner::{RunDir, TERRAFORM_WORKSPACE};
-use source::{GitRef, TakeReport};
+use source::{FetchReport, GitRef};
 use store::{Object, Project, Run, Settings, Workspace};
 use versions::Engine;
 
-use super::configuration::take;
+use super::configuration::fetch_request;
 use super::verify;
 use crate::context::Context;
 use crate::identity;
@@ -37,7 +37,7 @@ pub(super) async fn fetch(
     workspace: &Workspace,
 ) -> Result<JobSpec, StageError> {
     let settings = settings_of(context, run)?;
-    let take = take(context, run, workspace, &settings).await?;
+    let take = fetch_request(context, run, workspace, &settings).await?;
     let fetch = job::Fetch { access: access(&settings), engine: settings.engine, take };
     Ok(spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))))
 }
@@ -67,11 +67,11 @@ pub(crate) async fn plan(
     } else {
         if run.source.starts_with("terraform") && context.address().starts_with("http://") {
             // Terraform always prints an HTTPS run URL, so add the correct one.
-            let organization = context.directory().organization_name(workspace.organization).to_owned();
+            let organization = context.authorizer().organization_name(workspace.organization).to_owned();
             let (address, name) = (context.address(), &workspace.name);
             notes = format!("This run: {address}/app/{organization}/workspaces/{name}/runs/{}\n", run.id);
         }
-        Configuration::Take(Box::new(take(context, run, workspace, &settings).await?))
+        Configuration::Take(Box::new(fetch_request(context, run, workspace, &settings).await?))
     };
     if let Target::Agent(name) = target {
         notes += &note(name);
@@ -104,7 +104,7 @@ pub(crate) async fn apply(
     agent: Option<(&str, Snapshot)>,
 ) -> Result<JobSpec, StageError> {
     let plan =
-        run.plan.as_ref().ok_or_else(|| StageError::Impossible("there is no plan to apply".to_owned()))?;
+        run.plan.as_ref().ok_or_else(|| StageError::Permanent("there is no plan to apply".to_owned()))?;
     check_still_valid(context, run).await?;
     let environment = verify::PlanContext::of(context, run)?.environment;
     let identity = identity::issue(context, run, workspace, Phase::Apply, &environment).await?;
@@ -115,9 +115,9 @@ pub(crate) async fn apply(
             Some(Box::new(Restore { setup, snapshot, notes: note(name) }))
         }
         // The backend's metadata is read from the working directory, so that must exist.
-        None => run_dir.place().map(|_| None)?,
+        None => run_dir.workdir().map(|_| None)?,
     };
-    if let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? {
+    if let Some(report) = read_json::<FetchReport>(&run_dir.fetch_report())? {
         verify::target(context, run, &report, &environment)
             .await?
             .bind(&context.store, run, workspace, true)
@@ -137,14 +137,14 @@ pub(crate) async fn apply(
 /// Repeats the gate's checks of the workspace, because time can pass between recording a launch and executing it.
 pub(crate) async fn check_still_valid(context: &Context, run: &Run) -> Result<(), StageError> {
     let denied = context.store.apply_denied(run).await?;
-    denied.map_or(Ok(()), |denied| Err(StageError::Impossible(format!("the plan was not applied: {denied}"))))
+    denied.map_or(Ok(()), |denied| Err(StageError::Permanent(format!("the plan was not applied: {denied}"))))
 }
 
 fn note(agent: &str) -> String {
     format!("Agent: {}\n", text::escaped(agent))
 }
 
-fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobSpec {
+fn spec(context: &Context, run: &Run, identity: Vec<IssuedToken>, work: Work) -> JobSpec {
     let config = context.config();
     let server = &config.server;
     let releases = |engine| {
@@ -154,7 +154,7 @@ fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobS
     JobSpec {
         run: run.id,
         workspace: run.workspace,
-        beside: run.entry().beside,
+        beside: run.entry().bypasses_queue,
         limits: TimeLimits {
             fetch: server.fetch_time_limit,
             plan: server.plan_time_limit,
@@ -173,7 +173,7 @@ fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobS
 
 pub(crate) fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
     settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?
-        .ok_or_else(|| StageError::Impossible("the run's settings are missing; queue it again".to_owned()))
+        .ok_or_else(|| StageError::Permanent("the run's settings are missing; queue it again".to_owned()))
 }
 
 /// Builds the job's setup, and creates the run's API token.
@@ -190,8 +190,8 @@ async fn setup(
         &settings.run_variables,
         &run.options.command_line_variables,
     );
-    let token = new_token().map_err(StageError::NotNow)?;
-    context.run_tokens.give(&token, run, workspace);
+    let token = new_token().map_err(StageError::Transient)?;
+    context.run_tokens.register(&token, run, workspace);
     Ok(Setup {
         engine: settings.engine.clone(),
         working_directory: settings.working_directory.clone(),
@@ -199,7 +199,7 @@ async fn setup(
         run_environment: run_variables(context, run, workspace).await?,
         command_options: settings.command_options.clone(),
         sensitive_backend_config: settings.sensitive_backend_config.clone(),
-        values: values.map_err(StageError::Impossible)?,
+        values: values.map_err(StageError::Permanent)?,
         address: context.address().to_owned(),
         hostname_aliases: context.config().server.hostname_aliases.clone(),
         token,
@@ -213,7 +213,7 @@ fn plan_arguments(run: &Run) -> Vec<String> {
     if run.facts.destroy {
         arguments.push("-destroy".to_owned());
     }
-    if run.entry().beside {
+    if run.entry().bypasses_queue {
         // The plan must not hold the state lock that a concurrent apply needs.
         arguments.push("-lock=false".to_owned());
     }
@@ -233,14 +233,14 @@ async fn run_variables(
         Some(id) => context.store.configuration_version(id).await?.commit,
         None => None,
     };
-    let report: Option<TakeReport> = read_json(&RunDir::new(&context.data_dir, run.id).take_report())?;
+    let report: Option<FetchReport> = read_json(&RunDir::new(&context.data_dir, run.id).fetch_report())?;
     let (branch, tag) = match report.and_then(|report| report.git_ref) {
         Some(GitRef::Branch(name)) => (name, String::new()),
         Some(GitRef::Tag(name)) => (String::new(), name),
         None => Default::default(),
     };
     let slug =
-        format!("{}/{}", context.directory().organization_name(workspace.organization), workspace.name);
+        format!("{}/{}", context.authorizer().organization_name(workspace.organization), workspace.name);
     let variables = [
         ("TFC_RUN_ID", run.id.to_string()),
         ("TFC_WORKSPACE_ID", workspace.id.to_string()),

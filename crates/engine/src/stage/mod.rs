@@ -91,7 +91,7 @@ pub(crate) async fn prepare(
         Job::Stage(Stage::Apply) => job::apply(context, run, workspace, None).await?,
         Job::Stage(Stage::PolicyCheck) => return policy_check::prepare(context, run, workspace).await,
         Job::Stage(Stage::Pending | Stage::Tasks) => {
-            return Err(StageError::Impossible("a pending run executes nothing".to_owned()));
+            return Err(StageError::Permanent("a pending run executes nothing".to_owned()));
         }
     };
     context.runner.prepare(&spec, &context.local()).await
@@ -113,15 +113,15 @@ pub(crate) async fn conclude(
         Job::Stage(Stage::PolicyCheck) => policy_check::conclude(context, run, ended).await,
         // An apply cannot end until its state is accounted for.
         Job::Stage(Stage::Apply) => match apply::conclude(context, run, ended).await {
-            Err(StageError::Impossible(why)) => return apply::give_up(context, run, ended, &why).await,
+            Err(StageError::Permanent(why)) => return apply::give_up(context, run, ended, &why).await,
             other => other,
         },
         Job::Stage(Stage::Pending | Stage::Tasks) => {
-            Err(StageError::Impossible("a pending run executes nothing".to_owned()))
+            Err(StageError::Permanent("a pending run executes nothing".to_owned()))
         }
     };
     match concluded {
-        Err(StageError::Impossible(why)) => Ok(failed(run.state.stage(), why)),
+        Err(StageError::Permanent(why)) => Ok(failed(run.state.stage(), why)),
         other => other,
     }
 }

@@ -4,13 +4,13 @@ use executor::{ExecutionResult, Outcome};
 use futures::future::try_join;
 use lifecycle::{Event, Execution, PlanOutcome, Stage, StageError};
 use review::Summary;
-use runner::run_files::open_own;
-use runner::steps::{INSPECT_UNIT, INSTALL, PLAN, PREPARE_UNIT, TAKE};
+use runner::run_files::open_optional;
+use runner::steps::{FETCH, INSPECT_UNIT, INSTALL, PLAN, PREPARE_UNIT};
 use runner::{Ended, Log, RunDir};
 use store::{Run, RunUpdate};
 
-use super::conclusion::{Conclusion, explained, reason};
-use super::configuration::keep_configuration;
+use super::conclusion::{Conclusion, detailed_reason, reason};
+use super::configuration::store_configuration;
 use super::plan_files::{make_durable, read_plan};
 use super::{basis, verify};
 use crate::automation::reviewed;
@@ -30,13 +30,13 @@ pub(super) async fn conclude_fetch(
         shared_files::share_fetched(context, &run_dir).await?;
     }
     let configuration_version =
-        keep_configuration(context, run, &workspace, &run_dir, ended.result()).await?;
+        store_configuration(context, run, &workspace, &run_dir, ended.result()).await?;
     let running = matches!(run.state.execution(), Some((_, Execution::Running)));
     if ended.failure().is_none() && running && configuration_version.is_some() {
         let update = RunUpdate { configuration_version, ..RunUpdate::default() };
         return Ok(Conclusion { event: Event::Fetched, why: None, update });
     }
-    let why = refusal(ended, &run_dir).or_else(|| reason(ended, run));
+    let why = setup_error(ended, &run_dir).or_else(|| reason(ended, run));
     let update = RunUpdate { configuration_version, error: why.clone(), ..RunUpdate::default() };
     let policies = false;
     Ok(Conclusion { event: Event::PlanEnded { outcome: PlanOutcome::Failed, policies }, why, update })
@@ -45,13 +45,13 @@ pub(super) async fn conclude_fetch(
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
     let workspace = &context.store.workspace(run.workspace).await?;
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let made = match ended {
+    let created = match ended {
         Ended::Finished(result) if result.outcome == Outcome::Succeeded => Some(result),
         _ => None,
     };
     // Run concurrently, so that the disk syncs overlap.
     let keep_plan = async {
-        if made.is_none() {
+        if created.is_none() {
             return Ok(None);
         }
         let (plan, ()) =
@@ -59,12 +59,12 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         Ok(Some(plan))
     };
     let (configuration_version, plan) =
-        try_join(keep_configuration(context, run, workspace, &run_dir, ended.result()), keep_plan).await?;
-    let (mut outcome, mut why) = match (made, &plan) {
+        try_join(store_configuration(context, run, workspace, &run_dir, ended.result()), keep_plan).await?;
+    let (mut outcome, mut why) = match (created, &plan) {
         (Some(result), Some(plan)) => outcome(result, &plan.file),
-        _ => match refusal(ended, &run_dir) {
+        _ => match setup_error(ended, &run_dir) {
             Some(refusal) => (PlanOutcome::Failed, Some(refusal)),
-            None => (PlanOutcome::Failed, explained(ended, context, run).await),
+            None => (PlanOutcome::Failed, detailed_reason(ended, context, run).await),
         },
     };
     if let Some(why) = &why {
@@ -73,7 +73,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let mut target = None;
     if outcome != PlanOutcome::Failed {
         match verify::plan(context, run, workspace, outcome).await {
-            Err(StageError::Impossible(refusal)) => (outcome, why) = (PlanOutcome::Failed, Some(refusal)),
+            Err(StageError::Permanent(refusal)) => (outcome, why) = (PlanOutcome::Failed, Some(refusal)),
             verified => target = verified?,
         }
     }
@@ -87,23 +87,23 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
         }
     }
-    if !run.entry().beside {
+    if !run.entry().bypasses_queue {
         secrets::remember(context, run, plan.as_ref()).await?;
     }
     let update = RunUpdate { configuration_version, plan, error: why.clone(), ..RunUpdate::default() };
-    let policies = !run.is_drift_check() && context.directory().has_policies(workspace);
+    let policies = !run.is_drift_check() && context.authorizer().has_policies(workspace);
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 
 /// Reads a failed setup step's error message from the end of the log. It is only displayed: the exit status decides the
 /// outcome.
-fn refusal(ended: &Ended, run_dir: &RunDir) -> Option<String> {
-    let steps = [TAKE, INSTALL, PREPARE_UNIT, INSPECT_UNIT];
-    let prefixes = [source::REFUSAL, toolchain::REFUSAL, runner::terragrunt::REFUSAL];
+fn setup_error(ended: &Ended, run_dir: &RunDir) -> Option<String> {
+    let steps = [FETCH, INSTALL, PREPARE_UNIT, INSPECT_UNIT];
+    let prefixes = [source::ERROR_PREFIX, toolchain::INSTALL_ERROR_PREFIX, runner::terragrunt::REFUSAL];
     match ended {
         Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if steps.contains(&step.as_str())) =>
         {
-            let log = Log::from(open_own(&run_dir.log(Stage::Plan)).ok()??);
+            let log = Log::from(open_optional(&run_dir.log(Stage::Plan)).ok()??);
             let tail = log.read(log.len(true).ok()?.saturating_sub(4096), 4096).ok()?;
             let tail = String::from_utf8_lossy(&tail);
             let words =

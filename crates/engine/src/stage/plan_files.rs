@@ -15,9 +15,9 @@ use super::provider_schemas;
 use crate::context::Context;
 use crate::logs::secrets;
 use lifecycle::StageError;
-use runner::Place;
 use runner::RunDir;
-use runner::run_files::{open_needed, open_own, read_json};
+use runner::Workdir;
+use runner::run_files::{open_optional, open_required, read_json};
 
 pub(super) struct Plan {
     pub(super) file: Summary,
@@ -59,13 +59,13 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let path = run_dir.plan_json();
     let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
-    open_needed(&run_dir.plan())?;
-    let mut file = open_needed(&path)?;
+    open_required(&run_dir.plan())?;
+    let mut file = open_required(&path)?;
     // A large plan has tens of megabytes.
     let read = tokio::task::spawn_blocking(move || {
         let mut json = Vec::new();
         file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
-        let plan = Summary::of(&json).map_err(|error| StageError::Impossible(error.to_string()))?;
+        let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         // Mask now, because the run's secrets are unavailable once it finishes.
         let masked = mask.is_some_and(|mask| mask.apply_to_json(&mut json)).then_some(json);
@@ -73,7 +73,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     });
     let (plan, json) =
         try_join(blobs.adopt_file(run_dir.plan()), blobs.adopt_file(run_dir.plan_json())).await?;
-    let (file, masked, schemas) = read.await.map_err(|error| StageError::broken_off(&error))??;
+    let (file, masked, schemas) = read.await.map_err(|error| StageError::from_join_error(&error))??;
     let keep = async |bytes: Option<Vec<u8>>| match bytes {
         Some(bytes) => blobs.put_bytes(bytes).await.map(|blob| Some(blob.digest)),
         None => Ok(None),
@@ -87,7 +87,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         plain_variables: crate::runs::run_variables::store_plain(context, run, run_dir).await?,
         state: read_json(&run_dir.planned_on())?.flatten(),
         generated_configuration: run.options.generate_configuration
-            && open_own(&run_dir.generated())?.is_some(),
+            && open_optional(&run_dir.generated())?.is_some(),
     })
 }
 
@@ -98,16 +98,17 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
         return Ok(());
     }
     let run_dir = run_dir.clone();
-    let claim = if run.entry().beside { Place::claim_of(&context.data_dir, &run_dir.work()) } else { None };
+    let claim =
+        if run.entry().bypasses_queue { Workdir::claim_of(&context.data_dir, &run_dir.work()) } else { None };
     let flush = move || {
         let runs = run_dir.root().parent().map(Path::to_owned);
         let cannot = |error: std::io::Error| StageError::file("make durable", run_dir.root(), &error);
         // Create the apply's directory now, so that its launch need not sync the run directory.
         let apply = run_dir.execution(Stage::Apply);
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(apply).map_err(cannot)?;
-        let own = [run_dir.stage_settings(), run_dir.variables(), run_dir.take_report()];
-        let mut files = own.iter().map(|path| open_needed(path)).collect::<Result<Vec<_>, _>>()?;
-        files.extend(open_own(&run_dir.run_variables())?);
+        let own = [run_dir.stage_settings(), run_dir.variables(), run_dir.fetch_report()];
+        let mut files = own.iter().map(|path| open_required(path)).collect::<Result<Vec<_>, _>>()?;
+        files.extend(open_optional(&run_dir.run_variables())?);
         // A saved plan must retain its claim on the working directory while other runs proceed.
         for path in claim.iter().flat_map(|claim| claim.ancestors().take(3)) {
             files.push(File::open(path).map_err(cannot)?);
@@ -120,5 +121,5 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
         }
         executor::sync_together(&files).map_err(cannot)
     };
-    tokio::task::spawn_blocking(flush).await.map_err(|error| StageError::broken_off(&error))?
+    tokio::task::spawn_blocking(flush).await.map_err(|error| StageError::from_join_error(&error))?
 }

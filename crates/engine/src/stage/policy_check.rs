@@ -17,7 +17,7 @@ use super::policy_sets;
 use crate::context::Context;
 use lifecycle::StageError;
 use runner::RunDir;
-use runner::run_files::{open_needed, write_private};
+use runner::run_files::{open_required, write_private};
 
 const STEP: &str = "policy-check";
 /// The limit for the whole check, in case a policy engine ignores its per-policy limit.
@@ -34,15 +34,16 @@ fn threads(processors: usize, checks: usize) -> NonZeroUsize {
 
 pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace) -> Result<Spec, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let directory = context.directory();
+    let authorizer = context.authorizer();
     let plan_json = run
         .plan
         .as_ref()
         .and_then(|plan| plan.plan_json)
-        .ok_or_else(|| StageError::Impossible("there is no plan to check".to_owned()))?;
-    let plan_json = context.store.blobs().in_clear(plan_json, run_dir.copies().join("plan.json")).await?;
+        .ok_or_else(|| StageError::Permanent("there is no plan to check".to_owned()))?;
+    let plan_json =
+        context.store.blobs().plaintext_file(plan_json, run_dir.plaintext_copies().join("plan.json")).await?;
     let (mut sets, mut preamble) = (Vec::new(), String::new());
-    for set in directory.policy_sets_of(workspace) {
+    for set in authorizer.policy_sets_of(workspace) {
         let path = match &set.source {
             PolicySource::Directory(path) => path.clone(),
             PolicySource::Git { repository, path } => {
@@ -55,8 +56,8 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
         let time_limit_ms = u64::try_from(set.time_limit.as_millis()).unwrap_or(u64::MAX);
         sets.push(SetRequest { name: set.name.clone(), path, time_limit_ms, settings: set_settings(set) });
     }
-    for set in directory.policy_sets_of_api(workspace) {
-        sets.extend(policy_sets::lay_out(context, &run_dir, set).await?);
+    for set in authorizer.policy_sets_of_api(workspace) {
+        sets.extend(policy_sets::materialize(context, &run_dir, set).await?);
     }
     let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let (under_way, _) = context.store.waiting().await?;
@@ -97,7 +98,7 @@ pub(crate) async fn run_document(
         None => None,
     };
     let settings = context.settings_of_run(run).await?;
-    let directory = context.directory();
+    let authorizer = context.authorizer();
     let (project, own) = (workspace.project.to_string(), workspace.id.to_string());
     let mut tags = context.store.tags([&project, &own]).await?;
     // A workspace's own value of a tag wins over that of its project.
@@ -110,8 +111,8 @@ pub(crate) async fn run_document(
                 .map(move |(key, value)| (key, (value, inherited)))
         })
         .collect();
-    let place = Place {
-        organization: directory.organization_name(workspace.organization),
+    let place = WorkspaceMetadata {
+        organization: authorizer.organization_name(workspace.organization),
         project: context.store.object(workspace.project).await?,
         tags: all,
     };
@@ -119,7 +120,7 @@ pub(crate) async fn run_document(
 }
 
 /// A workspace's organization, project and tags.
-struct Place<'a> {
+struct WorkspaceMetadata<'a> {
     organization: &'a str,
     project: Object<Project>,
     /// Each value, and whether it comes from the project.
@@ -149,7 +150,7 @@ pub fn set_settings(set: &PolicySetConfig) -> SetSettings {
 ///
 /// Omits `cost_estimate`, because cost estimation is not supported.
 fn run_input(
-    place: &Place<'_>,
+    place: &WorkspaceMetadata<'_>,
     settings: Option<&Settings>,
     run: &Run,
     workspace: &Workspace,
@@ -243,14 +244,14 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         Ok(report) => report,
         Err(error) => return Ok(failed(Stage::PolicyCheck, error.to_string())),
     };
-    open_needed(&path)?;
+    open_required(&path)?;
     let blob = context.store.blobs().adopt_file(path).await?;
     let outcome = match report.outcome {
         policy::PolicyOutcome::Passed => PolicyOutcome::Passed,
         policy::PolicyOutcome::SoftFailed => PolicyOutcome::SoftFailed,
         policy::PolicyOutcome::HardFailed => PolicyOutcome::HardFailed,
     };
-    let why = words(&report);
+    let why = failure_summary(&report);
     let update = RunUpdate {
         policy: Some(PolicyCheckRecord {
             outcome,
@@ -269,7 +270,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
 }
 
 /// Lists the failed policies for the journal, or returns `None` if all passed.
-fn words(report: &PolicyReport) -> Option<String> {
+fn failure_summary(report: &PolicyReport) -> Option<String> {
     let mut failed = Vec::new();
     for set in &report.sets {
         if let Some(error) = &set.error {

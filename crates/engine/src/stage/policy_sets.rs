@@ -22,7 +22,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// Writes an API-managed set to disk. Skips an empty set, which would otherwise fail every run between its creation and
 /// its upload.
-pub(super) async fn lay_out(
+pub(super) async fn materialize(
     context: &Context,
     run_dir: &RunDir,
     id: PolicySetId,
@@ -60,8 +60,11 @@ async fn unpack(
     content: Digest,
     folder: PathBuf,
 ) -> Result<(), StageError> {
-    let packed =
-        context.store.blobs().in_clear(content, run_dir.copies().join(format!("{content}.tar.gz"))).await?;
+    let packed = context
+        .store
+        .blobs()
+        .plaintext_file(content, run_dir.plaintext_copies().join(format!("{content}.tar.gz")))
+        .await?;
     let file = File::open(&packed).map_err(|error| StageError::file("read", &packed, &error))?;
     unpack_into(context, file, folder).await
 }
@@ -96,12 +99,12 @@ async fn unpack_into(
 ) -> Result<(), StageError> {
     let limits = context.configuration_limits();
     let work = move || {
-        source::unpack(packed, &folder, limits).map_err(|error| match error.can_pass() {
-            true => StageError::NotNow(error.to_string()),
-            false => StageError::Impossible(error.to_string()),
+        source::unpack(packed, &folder, limits).map_err(|error| match error.is_transient() {
+            true => StageError::Transient(error.to_string()),
+            false => StageError::Permanent(error.to_string()),
         })
     };
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
 }
 
 /// Writes the set's policies and their manifest. Returns whether there were any.
@@ -123,7 +126,7 @@ async fn write_policies(
             if policy.data.level == EnforcementLevel::Advisory.as_str() {
                 continue;
             }
-            return Err(StageError::Impossible(format!(
+            return Err(StageError::Permanent(format!(
                 "the mandatory policy {} of the policy set {} has no code; upload its code, or remove it from the set",
                 policy.name(),
                 set.name()

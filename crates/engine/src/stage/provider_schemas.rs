@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use lifecycle::StageError;
-use runner::run_files::open_needed;
+use runner::run_files::open_required;
 
 /// The resources in `terraform show -json` of a plan.
 #[derive(Deserialize)]
@@ -43,25 +43,26 @@ struct Schemas {
     provider_schemas: BTreeMap<String, Provider>,
 }
 
-type OfEach = BTreeMap<String, Box<RawValue>>;
+type SchemasByType = BTreeMap<String, Box<RawValue>>;
 
 #[derive(Serialize, Deserialize)]
 struct Provider {
     #[serde(default)]
-    resource_schemas: OfEach,
+    resource_schemas: SchemasByType,
     #[serde(default)]
-    data_source_schemas: OfEach,
-    #[serde(default, skip_serializing_if = "OfEach::is_empty")]
-    action_schemas: OfEach,
+    data_source_schemas: SchemasByType,
+    #[serde(default, skip_serializing_if = "SchemasByType::is_empty")]
+    action_schemas: SchemasByType,
 }
 
 /// Reads the `provider_schemas` object from `schemas`, retaining only the types in `plan`.
 pub(super) fn of_plan(plan: &[u8], schemas: &Path) -> Result<Vec<u8>, StageError> {
     let unreadable =
-        |error: serde_json::Error| StageError::Impossible(format!("{}: {error}", schemas.display()));
+        |error: serde_json::Error| StageError::Permanent(format!("{}: {error}", schemas.display()));
     let plan: Plan =
-        serde_json::from_slice(plan).map_err(|error| StageError::Impossible(error.to_string()))?;
-    let all: Schemas = serde_json::from_reader(BufReader::new(open_needed(schemas)?)).map_err(unreadable)?;
+        serde_json::from_slice(plan).map_err(|error| StageError::Permanent(error.to_string()))?;
+    let all: Schemas =
+        serde_json::from_reader(BufReader::new(open_required(schemas)?)).map_err(unreadable)?;
     serde_json::to_vec(&needed(&plan, all)).map_err(unreadable)
 }
 

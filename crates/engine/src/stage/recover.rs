@@ -14,13 +14,17 @@ pub(crate) async fn recover_tokens(context: &Context) -> Result<(), store::Error
         let stages = StageSettings::read(&context.cipher(), &RunDir::new(&context.data_dir, run.id));
         if let Ok(StageSettings { token: Some(token), .. }) = stages {
             let workspace = context.store.workspace(run.workspace).await?;
-            context.run_tokens.give(&token, &run, &workspace);
+            context.run_tokens.register(&token, &run, &workspace);
         }
         for stage in [Stage::Plan, Stage::Apply].into_iter().filter(|_| run.facts.on_agent) {
             let grant =
                 read_sealed::<Grant>(&context.cipher(), &RunDir::new(&context.data_dir, run.id).job(stage));
             if let Some(setup) = grant.ok().flatten().as_ref().and_then(|grant| grant.spec.setup()) {
-                context.run_tokens.give(&setup.token, &run, &context.store.workspace(run.workspace).await?);
+                context.run_tokens.register(
+                    &setup.token,
+                    &run,
+                    &context.store.workspace(run.workspace).await?,
+                );
             }
         }
         if run.facts.tasks == TaskStages::NONE {
@@ -31,7 +35,7 @@ pub(crate) async fn recover_tokens(context: &Context) -> Result<(), store::Error
             context.store.all_matching(&ObjectFilter::within(run.id)).await?;
         for result in asked {
             let token = context.store.blobs().read_secret(result.data.token).await?;
-            context.run_tokens.give_task(&token, result.id, &run, &workspace);
+            context.run_tokens.register_task(&token, result.id, &run, &workspace);
         }
     }
     Ok(())

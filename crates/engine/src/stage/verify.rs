@@ -6,20 +6,20 @@ use std::io::Read as _;
 use lifecycle::baseline::StateIdentity;
 use lifecycle::{PlanOutcome, Stage};
 use runner::run_files::blocking;
-use runner::{Place, StageSettings, TERRAFORM_WORKSPACE};
-use source::TakeReport;
+use runner::{StageSettings, TERRAFORM_WORKSPACE, Workdir};
+use source::FetchReport;
 use store::{ReadStateError, Run, StateMeta, StateResource, Workspace};
 
 use crate::context::Context;
 use crate::logs::secrets;
 use crate::state::binding::Target;
 use crate::state::check::{self, After, End, Planned};
-use crate::state::keeper::{self, Keeper, Kept};
+use crate::state::collect::{self, ApplyStorage, Collected};
 use crate::state::{apply_log, outputs, terraform_workspace};
 use crate::workspaces::settings;
 use lifecycle::StageError;
 use runner::RunDir;
-use runner::run_files::{open_needed, open_own, read_json};
+use runner::run_files::{open_optional, open_required, read_json};
 
 /// How the engine was set up for the run's plan.
 pub(super) struct PlanContext {
@@ -32,8 +32,7 @@ impl PlanContext {
     pub(super) fn of(context: &Context, run: &Run) -> Result<Self, StageError> {
         let run_dir = RunDir::new(&context.data_dir, run.id);
         if run.facts.on_agent {
-            let gone =
-                || StageError::Impossible("the run's settings are missing; start a new run".to_owned());
+            let gone = || StageError::Permanent("the run's settings are missing; start a new run".to_owned());
             let settings = settings::of_run(context.store.blobs(), &run_dir)?.ok_or_else(gone)?;
             return Ok(Self { environment: settings::access(&settings).environment, relocated: false });
         }
@@ -50,22 +49,22 @@ pub(super) async fn plan(
     outcome: PlanOutcome,
 ) -> Result<Option<Target>, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(None) };
+    let Some(report) = read_json::<FetchReport>(&run_dir.fetch_report())? else { return Ok(None) };
     let stages = PlanContext::of(context, run)?;
     if run.facts.save_plan && !stages.relocated {
         refuse_temporary_path(run, &run_dir).await?;
     }
     let target = target(context, run, &report, &stages.environment).await?;
     // No apply follows a plan without changes.
-    let is_settled = outcome == PlanOutcome::NoChanges && !run.entry().beside;
+    let is_settled = outcome == PlanOutcome::NoChanges && !run.entry().bypasses_queue;
     // Later uploads use the Terraform workspace that the source implies.
     let is_implied = matches!(target, Target::Daemon(_))
         && terraform_workspace::is_from_source(run)
         && !stages.environment.contains_key(TERRAFORM_WORKSPACE)
-        && !matches!(workspace.state_keeper, Some(store::StateKeeper::Backend(_)));
+        && !matches!(workspace.state_storage, Some(store::StateStorage::Backend(_)));
     target.clone().bind(&context.store, run, workspace, is_settled || is_implied).await?;
-    if is_settled || workspace.state_keeper.is_none() && !run.entry().beside {
-        keeper::remember(context, workspace, &report.state).await?;
+    if is_settled || workspace.state_storage.is_none() && !run.entry().bypasses_queue {
+        collect::record_storage(context, workspace, &report.state).await?;
     }
     if is_settled {
         outputs::record(&context.store, workspace.id, &report.state, &run_dir.plan_json()).await?;
@@ -77,7 +76,7 @@ pub(super) async fn plan(
 pub(super) async fn target(
     context: &Context,
     run: &Run,
-    report: &TakeReport,
+    report: &FetchReport,
     environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
     let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
@@ -86,15 +85,15 @@ pub(super) async fn target(
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.
 async fn refuse_temporary_path(run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
-    let temporary = Place::temporary_prefix(run.workspace);
+    let temporary = Workdir::temporary_prefix(run.workspace);
     let path = run_dir.plan_json();
     blocking(move || {
         let mut json = String::new();
-        open_needed(&path)?.read_to_string(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
+        open_required(&path)?.read_to_string(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
         if !json.contains(&temporary) {
             return Ok(());
         }
-        Err(StageError::Impossible(
+        Err(StageError::Permanent(
             "this saved plan depends on the absolute path of its temporary directory; use an ordinary run, or enable \
              isolation with user namespaces so that saved plans see the workspace's usual path".to_owned(),
         ))
@@ -105,27 +104,27 @@ async fn refuse_temporary_path(run: &Run, run_dir: &RunDir) -> Result<(), StageE
 /// The resources in the output of `terraform state pull`; `None` if that is incomplete or missing.
 pub(super) async fn pulled(run_dir: &RunDir) -> Option<Vec<StateResource>> {
     let path = run_dir.pulled_state();
-    blocking(move || Ok(store::state_resources(open_needed(&path)?, &path).ok())).await.ok()?
+    blocking(move || Ok(store::state_resources(open_required(&path)?, &path).ok())).await.ok()?
 }
 
 /// The state after an apply, as far as it can be read.
 pub(super) async fn state_after(
     context: &Context,
     run: &Run,
-    keeper: &Keeper,
-    kept: &Kept,
+    storage: &ApplyStorage,
+    kept: &Collected,
     pulled: Option<Vec<StateResource>>,
 ) -> Result<After, StageError> {
     let pulled = pulled.map_or(After::Unreadable, After::Resources);
-    Ok(match (keeper, kept, context.store.current_state(run.workspace).await?) {
-        (Keeper::Backend(_), ..) | (Keeper::Unknown, Kept::Nothing, _) => pulled,
+    Ok(match (storage, kept, context.store.current_state(run.workspace).await?) {
+        (ApplyStorage::Backend(_), ..) | (ApplyStorage::Unknown, Collected::Nothing, _) => pulled,
         (_, _, None) => After::NeverWritten,
-        (_, Kept::Nothing, Some(_)) => After::Removed,
+        (_, Collected::Nothing, Some(_)) => After::Removed,
         (_, _, Some(state)) if state.meta.is_encrypted() => pulled,
         (_, _, Some(state)) => match context.store.blobs().state_resources(state.digest).await {
             Ok(resources) => After::Resources(resources),
             Err(ReadStateError::Store(error)) => return Err(error.into()),
-            Err(ReadStateError::Invalid(why)) => return Err(StageError::Impossible(why.to_string())),
+            Err(ReadStateError::Invalid(why)) => return Err(StageError::Permanent(why.to_string())),
         },
     })
 }
@@ -139,15 +138,15 @@ pub(super) fn identity(meta: Option<StateMeta>, has_resources: bool) -> StateIde
 pub(super) async fn identity_after(
     context: &Context,
     run: &Run,
-    keeper: &Keeper,
+    storage: &ApplyStorage,
     after: &After,
 ) -> Result<Option<StateIdentity>, StageError> {
     let After::Resources(resources) = after else { return Ok(None) };
-    let meta = if *keeper == Keeper::Daemon {
+    let meta = if *storage == ApplyStorage::Daemon {
         context.store.current_state(run.workspace).await?.map(|state| state.meta)
     } else {
         let path = context.runner.run_dir(run.id).pulled_state();
-        blocking(move || Ok(open_own(&path)?.and_then(|file| StateMeta::read(file, &path).ok()))).await?
+        blocking(move || Ok(open_optional(&path)?.and_then(|file| StateMeta::read(file, &path).ok()))).await?
     };
     Ok(Some(identity(meta, resources.iter().any(|resource| resource.mode == "managed"))))
 }
@@ -182,9 +181,9 @@ pub(super) async fn apply(
     let log = RunDir::new(&context.data_dir, run.id).log(Stage::Apply);
     let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
     blocking(move || {
-        let unreadable = |error| StageError::Impossible(format!("cannot read the plan: {error}"));
+        let unreadable = |error| StageError::Permanent(format!("cannot read the plan: {error}"));
         let planned = Planned::read(json.reader()).map_err(unreadable)?;
-        let log = open_own(&log)
+        let log = open_optional(&log)
             .ok()
             .flatten()
             .map(|log| apply_log::read(log, |address| planned.contains(address)));

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
-use source::{StateKept, TakeReport};
+use source::{DetectedStorage, FetchReport};
 use store::{BackendLocation, Run, Store, Workspace};
 
 use super::location::Backend;
 use lifecycle::StageError;
 use runner::run_files::read_json;
-use runner::{Mask, Place};
+use runner::{Mask, Workdir};
 
 /// The state that a run was initialized with.
 #[derive(Clone)]
@@ -24,7 +24,7 @@ impl Target {
     /// Reads the backend that `terraform init` selected, and checks it against the one detected in the configuration.
     pub(crate) fn read(
         owner: WorkspaceId,
-        report: &TakeReport,
+        report: &FetchReport,
         environment: &BTreeMap<String, String>,
         mask: Option<&Mask>,
     ) -> Result<Self, StageError> {
@@ -36,22 +36,22 @@ impl Target {
         let workspace = environment.get("TF_WORKSPACE").map_or("default", String::as_str);
         let external = initialized
             .and_then(|file| file.backend)
-            .filter(|backend| !backend.is_in_working_directory(workspace, &Place::prefix(owner)));
+            .filter(|backend| !backend.is_in_working_directory(workspace, &Workdir::prefix(owner)));
         match (&report.state, external) {
-            (StateKept::ByDaemon, None) => {
+            (DetectedStorage::ByDaemon, None) => {
                 let name = report.state_file.as_deref().and_then(source::terraform_workspace_of);
                 Ok(Self::Daemon(name.unwrap_or("default").to_owned()))
             }
-            (StateKept::ByBackend { .. }, Some(backend)) => {
+            (DetectedStorage::ByBackend { .. }, Some(backend)) => {
                 let is_secret = |value: &str| mask.is_some_and(|mask| mask.is_in(value));
                 Ok(Self::Backend(backend.location(workspace, environment, is_secret)))
             }
-            (StateKept::ByDaemon, Some(backend)) => Err(StageError::Impossible(format!(
+            (DetectedStorage::ByDaemon, Some(backend)) => Err(StageError::Permanent(format!(
                 "the engine initialized the backend {:?}, which Signalbox did not find in the configuration; check the \
                  workspace's `engine` setting",
                 backend.r#type
             ))),
-            (StateKept::ByBackend { kind }, None) => Err(StageError::Impossible(format!(
+            (DetectedStorage::ByBackend { kind }, None) => Err(StageError::Permanent(format!(
                 "the state would be written to the run's temporary directory instead of the backend {kind:?}; give a local \
                  backend an absolute `path` (`workspace_dir` with `terraform_workspace`) outside the configuration, or \
                  check the `engine` setting"
@@ -81,7 +81,7 @@ impl Target {
         match bound.backend {
             Some(before) if before.fingerprint == location.fingerprint => return Ok(()),
             Some(before) if !run.options.allow_new_state => {
-                return Err(StageError::Impossible(format!(
+                return Err(StageError::Permanent(format!(
                     "the backend location changed from ({}) to ({now}); restore the backend settings, or migrate the state \
                      and run `signalbox run start {} --allow-new-state`",
                     before.description, workspace.name
@@ -101,7 +101,7 @@ impl Target {
         } else {
             "in another organization"
         };
-        Err(StageError::Impossible(format!(
+        Err(StageError::Permanent(format!(
             "the backend location ({now}) belongs to another workspace ({name}); give this workspace its own state with \
              `backend_config` or `terraform_workspace`"
         )))

@@ -3,7 +3,7 @@
 pub(crate) mod apply_log;
 pub(crate) mod binding;
 pub(crate) mod check;
-pub(crate) mod keeper;
+pub(crate) mod collect;
 mod location;
 pub(crate) mod outputs;
 pub(crate) mod printed;

@@ -6,11 +6,11 @@ use std::path::Path;
 use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use source::StateKept;
+use source::DetectedStorage;
 use store::{RecordedOutputs, Store};
 
 use lifecycle::StageError;
-use runner::run_files::open_needed;
+use runner::run_files::open_required;
 
 /// A state file has `outputs`. The JSON of a plan has them in `prior_state.values`.
 #[derive(Deserialize)]
@@ -30,24 +30,24 @@ impl Document {
 pub(crate) async fn record(
     store: &Store,
     workspace: WorkspaceId,
-    kept: &StateKept,
+    kept: &DetectedStorage,
     file: &Path,
 ) -> Result<(), StageError> {
     let state = match kept {
-        StateKept::ByBackend { .. } => None,
-        StateKept::ByDaemon => match store.current_state(workspace).await? {
+        DetectedStorage::ByBackend { .. } => None,
+        DetectedStorage::ByDaemon => match store.current_state(workspace).await? {
             Some(state) if state.meta.is_encrypted() => Some(state.id),
             _ => return Ok(()),
         },
     };
-    let (json, path) = (open_needed(file)?, file.to_owned());
+    let (json, path) = (open_required(file)?, file.to_owned());
     let read = tokio::task::spawn_blocking(move || {
         let outputs = serde_json::from_reader::<_, Document>(BufReader::new(json)).ok()?.outputs();
         let reduced =
             format!(r#"{{"version":4,"outputs":{}}}"#, outputs.as_deref().map_or("{}", RawValue::get));
         store::state_outputs(reduced.as_bytes(), &path).is_ok().then_some(reduced)
     });
-    let Some(reduced) = read.await.map_err(|error| StageError::broken_off(&error))? else {
+    let Some(reduced) = read.await.map_err(|error| StageError::from_join_error(&error))? else {
         // Plans of terraform before 1.2 do not include the types of outputs.
         tracing::warn!(%workspace, "cannot read the outputs; the recorded ones may be outdated");
         return Ok(());

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use files::Replacement;
 use lifecycle::{Stage, StageError};
-use runner::run_files::{blocking, open_needed};
+use runner::run_files::{blocking, open_required};
 use runner::{Ended, printed_state};
 use serde_json::value::{RawValue, to_raw_value};
 use store::Run;
@@ -40,7 +40,7 @@ pub(super) async fn complete(context: &Context, run: &Run) -> Result<(), StageEr
         base.map_or_else(|| (0, run.id.to_string()), |base| (base.meta.serial, base.meta.lineage));
     let path = context.runner.run_dir(run.id).printed_state();
     blocking(move || {
-        let state = serde_json::from_reader(BufReader::new(open_needed(&path)?)).ok();
+        let state = serde_json::from_reader(BufReader::new(open_required(&path)?)).ok();
         state
             .and_then(|state| completed(state, serial, &lineage))
             .map_or(Ok(()), |state| write(&path, &state))

@@ -6,10 +6,10 @@ use std::path::Path;
 use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
-use source::StateKept;
+use source::DetectedStorage;
 use store::{
-    Blob, NewStateVersion, PushStateError, PutBlob, ReadStateError, Settings, Source, StateKeeper, StateMeta,
-    StateUpload, StateVersion, Workspace, check_state, copy_with_serial,
+    Blob, NewStateVersion, PushStateError, PutBlob, ReadStateError, Settings, Source, StateMeta,
+    StateStorage, StateUpload, StateVersion, Workspace, check_state, copy_with_serial,
 };
 
 use crate::runs::act::lock_refusal;
@@ -30,7 +30,7 @@ pub struct StatePush {
 
 /// The metadata of a state whose content is uploaded separately.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct StateAnnouncement {
+pub struct StateUploadRequest {
     /// Overrides the serial in the file.
     pub serial: Option<u64>,
     /// The expected lineage.
@@ -44,21 +44,21 @@ pub struct StateAnnouncement {
 impl Engine {
     /// Rejects a push if the workspace uses an external backend. Before the first run, the backend is detected from a
     /// local directory source.
-    async fn check_keeper(&self, workspace: &Workspace) -> Result<(), Refusal> {
-        let keeper = match &workspace.state_keeper {
-            Some(keeper) => Some(keeper.clone()),
-            None => self.keeper_in_directory(workspace).await?,
+    async fn check_no_external_backend(&self, workspace: &Workspace) -> Result<(), Refusal> {
+        let storage = match &workspace.state_storage {
+            Some(storage) => Some(storage.clone()),
+            None => self.detect_backend(workspace).await?,
         };
-        match keeper {
-            Some(StateKeeper::Backend(kind)) => Err(Refusal::Conflict(format!(
+        match storage {
+            Some(StateStorage::Backend(kind)) => Err(Refusal::Conflict(format!(
                 "the state of this workspace is stored in its backend {kind:?}; use terraform state push in a \
                  directory that is initialized with it"
             ))),
-            Some(StateKeeper::Daemon) | None => Ok(()),
+            Some(StateStorage::Daemon) | None => Ok(()),
         }
     }
 
-    async fn keeper_in_directory(&self, workspace: &Workspace) -> Result<Option<StateKeeper>, Refusal> {
+    async fn detect_backend(&self, workspace: &Workspace) -> Result<Option<StateStorage>, Refusal> {
         let settings = self.context.settings(workspace).await?;
         let Some(Settings { source: Some(Source::Directory { path }), working_directory, engine, .. }) =
             settings
@@ -68,9 +68,10 @@ impl Engine {
         let directory = path.join(working_directory);
         let dialect =
             self.context.runner.programs().expected(&engine, self.context.runner.host()).await.dialect();
-        let kept = tokio::task::spawn_blocking(move || source::kept_in(&directory, dialect)).await;
+        let kept =
+            tokio::task::spawn_blocking(move || source::detect_state_storage(&directory, dialect)).await;
         Ok(match kept {
-            Ok(Some(StateKept::ByBackend { kind })) => Some(StateKeeper::Backend(kind)),
+            Ok(Some(DetectedStorage::ByBackend { kind })) => Some(StateStorage::Backend(kind)),
             // An unreadable configuration is reported by the next run.
             _ => None,
         })
@@ -89,10 +90,10 @@ impl Engine {
         push: StatePush,
     ) -> Result<StateVersion, Refusal> {
         let current = self.workspace_for(caller, workspace, Action::WriteState).await?;
-        self.check_keeper(&current).await?;
-        let at = At { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
+        self.check_no_external_backend(&current).await?;
+        let at = ErrorPointers { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
         let serial = self.serial_in(workspace, push.serial, push.force).await?;
-        let (meta, blob) = self.take_state(push.state, serial, push.lineage.as_deref(), at).await?;
+        let (meta, blob) = self.store_state_blob(push.state, serial, push.lineage.as_deref(), at).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, caller, meta, blob);
         self.context.store.push_state_version(new, push.force).await.map_err(refused)
     }
@@ -101,14 +102,14 @@ impl Engine {
     ///
     /// # Errors
     /// Fails like [`push_state`](Self::push_state), except for checks that need the content.
-    pub async fn announce_state(
+    pub async fn begin_state_upload(
         &self,
         caller: Principal<'_>,
         workspace: WorkspaceId,
-        announcement: StateAnnouncement,
+        announcement: StateUploadRequest,
     ) -> Result<StateUpload, Refusal> {
         let current = self.workspace_for(caller, workspace, Action::WriteState).await?;
-        self.check_keeper(&current).await?;
+        self.check_no_external_backend(&current).await?;
         let upload = StateUpload {
             id: StateVersionId::generate(),
             workspace,
@@ -120,7 +121,7 @@ impl Engine {
             created_at: self.context.now(),
             created_by: caller.name(),
         };
-        self.context.store.announce_state(upload.clone()).await.map_err(refused)?;
+        self.context.store.create_state_upload(upload.clone()).await.map_err(refused)?;
         Ok(upload)
     }
 
@@ -140,18 +141,18 @@ impl Engine {
             let detail = format!("the content has MD5 {md5}, but {announced} was declared");
             return Err(Refusal::Invalid { pointer: "", detail });
         }
-        let at = At { state: "", lineage: "" };
+        let at = ErrorPointers { state: "", lineage: "" };
         let serial = self.serial_in(upload.workspace, upload.serial, upload.force).await?;
-        let (meta, blob) = self.take_state(state, serial, upload.lineage.as_deref(), at).await?;
+        let (meta, blob) = self.store_state_blob(state, serial, upload.lineage.as_deref(), at).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
-        self.context.store.finish_state(new).await.map_err(refused)
+        self.context.store.finish_state_upload(new).await.map_err(refused)
     }
 
     /// Stores the JSON representation of a pending or finalized state version.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if the content is not JSON.
-    pub async fn keep_state_json(&self, id: StateVersionId, json: Blob) -> Result<(), Refusal> {
+    pub async fn store_state_json(&self, id: StateVersionId, json: Blob) -> Result<(), Refusal> {
         let parsed = tokio::task::spawn_blocking(move || {
             let reader = BufReader::with_capacity(64 * 1024, json.reader());
             let parsed = serde_json::from_reader::<_, serde::de::IgnoredAny>(reader);
@@ -198,16 +199,16 @@ impl Engine {
         force: bool,
     ) -> Result<Serial, Refusal> {
         let forced_over = if force { self.context.store.current_state(workspace).await? } else { None };
-        Ok(Serial { asked, forced_over: forced_over.map(|current| current.meta.serial) })
+        Ok(Serial { requested: asked, forced_over: forced_over.map(|current| current.meta.serial) })
     }
 
     /// Validates a state and its lineage, sets its serial, and stores it as a blob.
-    async fn take_state(
+    async fn store_state_blob(
         &self,
         state: Blob,
         serial: Serial,
         lineage: Option<&str>,
-        at: At,
+        at: ErrorPointers,
     ) -> Result<(StateMeta, PutBlob), Refusal> {
         let invalid = |pointer, detail: String| Refusal::Invalid { pointer, detail };
         let read = tokio::task::spawn_blocking(move || {
@@ -252,7 +253,7 @@ impl Engine {
 /// The inputs that can override a state file's serial.
 struct Serial {
     /// The serial given in the request.
-    asked: Option<u64>,
+    requested: Option<u64>,
     /// The current state's serial, for a forced push.
     forced_over: Option<u64>,
 }
@@ -260,13 +261,13 @@ struct Serial {
 impl Serial {
     /// Returns the serial to store. Serials never decrease, because Terraform uses them to detect stale plans.
     fn of(&self, file: &StateMeta) -> u64 {
-        let given = self.asked.unwrap_or(file.serial);
+        let given = self.requested.unwrap_or(file.serial);
         self.forced_over.filter(|current| given < *current).map_or(given, |current| current.saturating_add(1))
     }
 }
 
 /// JSON pointers for validation errors. Empty if the request body is the state itself.
-struct At {
+struct ErrorPointers {
     state: &'static str,
     lineage: &'static str,
 }

@@ -27,7 +27,7 @@ impl Engine {
             Ok(_) | Err(store::Error::NotFound(_)) => return Err(Refusal::not_found(to.described())),
             Err(error) => return Err(error.into()),
         };
-        if earlier.backing != Backing::Kept {
+        if earlier.backing != Backing::Available {
             return Err(Refusal::Conflict("this state was deleted: restore it first".to_owned()));
         }
         let current = store.current_state(workspace).await?;

@@ -45,7 +45,7 @@ pub(crate) async fn choose(
     };
     let root = source.join(&settings.working_directory);
     let read = tokio::task::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
-    Ok(match read.await.map_err(|error| StageError::broken_off(&error))? {
+    Ok(match read.await.map_err(|error| StageError::from_join_error(&error))? {
         Some(true) => named,
         Some(false) | None => TerraformWorkspace::Established("default".to_owned()),
     })
@@ -61,7 +61,7 @@ async fn last_apply(store: &Store, workspace: &Workspace) -> Result<Option<Run>,
 
 async fn unpack(store: &Store, run: &Run, into: &Path) -> Result<(), StageError> {
     let unknown = |why: &str| {
-        StageError::Impossible(format!(
+        StageError::Permanent(format!(
             "cannot tell which Terraform workspace the state belongs to ({why}); set `terraform_workspace`, or start a run \
              from the workspace's source first"
         ))
@@ -75,5 +75,5 @@ async fn unpack(store: &Store, run: &Run, into: &Path) -> Result<(), StageError>
         source::unpack(archive.reader(), &into, Limits::default())
             .map_err(|error| unknown(&error.to_string()))
     });
-    unpacked.await.map_err(|error| StageError::broken_off(&error))?
+    unpacked.await.map_err(|error| StageError::from_join_error(&error))?
 }

@@ -11,9 +11,9 @@ use runner::RunDir;
 /// Runs whose cleanup failed, each with the stages whose logs are stored. Held in memory, because startup finds them
 /// again.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Unclean(Arc<Mutex<BTreeMap<RunId, BTreeSet<Stage>>>>);
+pub(crate) struct PendingCleanup(Arc<Mutex<BTreeMap<RunId, BTreeSet<Stage>>>>);
 
-impl Unclean {
+impl PendingCleanup {
     /// Ignores poisoning, because a panic cannot leave the map inconsistent.
     pub(super) fn runs(&self) -> MutexGuard<'_, BTreeMap<RunId, BTreeSet<Stage>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -27,7 +27,7 @@ impl Unclean {
 
 /// Removes a finished run's temporary files. A failure is logged once and retried periodically, without blocking the
 /// run.
-pub(crate) async fn clean_up(unclean: &Unclean, run_dir: RunDir, run: RunId, logs: BTreeSet<Stage>) {
+pub(crate) async fn clean_up(unclean: &PendingCleanup, run_dir: RunDir, run: RunId, logs: BTreeSet<Stage>) {
     match run_dir.clean_up_in_background(logs.clone()).await {
         Ok(()) => {
             unclean.runs().remove(&run);

@@ -12,8 +12,8 @@ use runner::RunDir;
 use crate::context::Context;
 
 /// Retries failed cleanups.
-pub(crate) async fn clean_up_again(context: Arc<Context>) {
-    let unclean = context.unclean.runs().clone();
+pub(crate) async fn retry_cleanups(context: Arc<Context>) {
+    let unclean = context.pending_cleanup.runs().clone();
     for (run, logs) in unclean {
         context.clean_up(run, logs).await;
     }
@@ -22,7 +22,7 @@ pub(crate) async fn clean_up_again(context: Arc<Context>) {
 /// Removes the files, which may hold secrets, that a crash left for finished or never-recorded runs.
 pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     let data_dir = context.data_dir.clone();
-    let Ok(unclean) = tokio::task::spawn_blocking(move || unclean(&data_dir)).await else { return };
+    let Ok(unclean) = tokio::task::spawn_blocking(move || dirty_run_dirs(&data_dir)).await else { return };
     for run_dir in unclean {
         let id = run_dir.run();
         let logs = match context.store.run(id).await {
@@ -40,7 +40,7 @@ pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
 /// Stops the fetches and policy checks from this daemon's earlier term as leader, and deletes its run files, since
 /// other leaders may have continued those runs. Preserves any state that is not stored elsewhere.
 pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::Result<()> {
-    for run_dir in unclean(data_dir) {
+    for run_dir in dirty_run_dirs(data_dir) {
         for execution in [run_dir.fetch(), run_dir.execution(Stage::PolicyCheck)] {
             if execution.exists() {
                 executor.destroy(&execution).await.map_err(io::Error::other)?;
@@ -52,7 +52,7 @@ pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::
 }
 
 /// The run directories that still have working files. Blocks.
-fn unclean(data_dir: &Path) -> Vec<RunDir> {
+fn dirty_run_dirs(data_dir: &Path) -> Vec<RunDir> {
     let entries = std::fs::read_dir(data_dir.join("runs")).into_iter().flatten().flatten();
     let runs = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     runs.map(|run| RunDir::new(data_dir, run)).filter(|run_dir| !run_dir.is_clean()).collect()

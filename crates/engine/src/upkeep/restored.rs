@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
-use lifecycle::{Event, Stage, WorkspaceRights};
+use lifecycle::{Event, Stage, WorkspacePermissionSet};
 use store::{Actor, Error, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
 
 /// The reason why the database may lack recent changes.
@@ -19,7 +19,7 @@ pub enum Recovery {
 /// others, the next plan needs confirmation.
 ///
 /// Safe to call again after an error.
-pub async fn end_what_was_under_way(
+pub async fn cancel_unfinished_runs(
     store: &Store,
     recovery: Recovery,
     now: Timestamp,
@@ -55,7 +55,7 @@ pub async fn end_what_was_under_way(
         let event = RunEvent {
             run: run.id,
             event: Event::Cancel,
-            creator: WorkspaceRights::NONE,
+            creator: WorkspacePermissionSet::NONE,
             by: Actor::User(Lock::DAEMON.to_owned()),
             why: Some(words.clone()),
             at: now,
@@ -86,7 +86,7 @@ async fn lock_after_lost_apply(
     );
     if let Some(digest) = apply.state {
         let file = format!("recovered/{}.tfstate", apply.run);
-        match store.blobs().in_clear(digest, store.data_dir().join(&file)).await {
+        match store.blobs().plaintext_file(digest, store.data_dir().join(&file)).await {
             Ok(path) => {
                 let synced = async { tokio::fs::File::open(&path).await?.sync_all().await };
                 synced.await.map_err(|error| Error::file(&path, &error))?;

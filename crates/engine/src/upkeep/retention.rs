@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use jiff::SignedDuration;
 use lifecycle::id::RunId;
 use lifecycle::retention::Retention;
-use store::{Error, Expired, Object, ObjectFilter, Origin, PolicySet, PolicySetVersion, Swept, Token};
+use store::{Error, Expired, Object, ObjectFilter, Origin, PolicySet, PolicySetVersion, SweepStats, Token};
 
 use crate::context::Context;
 use runner::RunDir;
@@ -15,7 +15,7 @@ use runner::RunDir;
 const ORPHAN_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Retention pauses if the clock jumps forward by more than this.
-const MOST_AHEAD: SignedDuration = SignedDuration::from_hours(24);
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(24);
 
 /// How long audit entries are retained: a year, and time to complete a yearly review.
 const AUDIT_LOG_AGE: SignedDuration = SignedDuration::from_hours(400 * 24);
@@ -31,7 +31,7 @@ pub struct Removed {
     /// State versions.
     pub states: usize,
     /// Unreferenced blobs.
-    pub blobs: Swept,
+    pub blobs: SweepStats,
 }
 
 /// Deletes expired data in batches, so that other writers can proceed. Returns `None` if the sweep is skipped because
@@ -40,9 +40,9 @@ pub struct Removed {
 /// # Errors
 /// If the store fails, completed batches stay deleted.
 pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Error> {
-    let Ok(_alone) = context.sweeping.try_lock() else { return Ok(None) };
-    let ahead = context.set_ahead();
-    if ahead > MOST_AHEAD {
+    let Ok(_guard) = context.sweeping.try_lock() else { return Ok(None) };
+    let ahead = context.clock_skew();
+    if ahead > MAX_CLOCK_SKEW {
         let days = ahead.as_hours() / 24;
         tracing::error!(
             days,
@@ -51,7 +51,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
         return Ok(None);
     }
     // A running backup may need the data that would be deleted.
-    let Some(_unwatched) = store::SweepLock::try_alone(&context.data_dir)? else { return Ok(None) };
+    let Some(_unwatched) = store::SweepLock::try_exclusive(&context.data_dir)? else { return Ok(None) };
     let mut removed = Removed::default();
     for workspace in context.store.workspaces().await? {
         loop {

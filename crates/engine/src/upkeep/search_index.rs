@@ -6,7 +6,7 @@ use std::time::Duration;
 use inventory::{Applied, Components};
 use lifecycle::State;
 use lifecycle::id::WorkspaceId;
-use store::{Inventory, InventorySources, ReadStateError, Run, StateKeeper, Visibility};
+use store::{Inventory, InventorySources, ReadStateError, Run, StateStorage, Visibility};
 
 use crate::Engine;
 use crate::context::Context;
@@ -33,7 +33,7 @@ impl Engine {
 
 /// Reindexes outdated workspaces. Any that fail stay outdated, which searches report.
 pub(crate) async fn update(context: &Context) {
-    let _alone = context.indexing.lock().await;
+    let _guard = context.indexing.lock().await;
     let outdated = context.store.outdated_inventories(&Visibility::All).await;
     for sources in outdated
         .inspect_err(|error| tracing::warn!(%error, "cannot read the search index"))
@@ -61,7 +61,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
             (installed, _) => installed.unwrap_or_default(),
         };
     }
-    let is_external = matches!(workspace.state_keeper, Some(StateKeeper::Backend(_)));
+    let is_external = matches!(workspace.state_storage, Some(StateStorage::Backend(_)));
     let state =
         store.current_state(workspace.id).await?.filter(|state| !is_external && !state.meta.is_encrypted());
     let addresses = match (&state, sources.planned.and_then(|id| runs.get(&id))) {

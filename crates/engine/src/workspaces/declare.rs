@@ -13,7 +13,7 @@ use store::{
     VariableSet, VariableValue, WorkspaceTask,
 };
 
-const ORGANIZATION: OrganizationId = OrganizationId::OF_FILE;
+const ORGANIZATION: OrganizationId = OrganizationId::CONFIG_FILE;
 
 /// The objects and labels that the config file manages, by ID.
 #[derive(Default)]
@@ -142,7 +142,7 @@ impl Declaration<'_> {
     ) -> Object<D> {
         let (parent, name) = (parent.to_string(), name.to_owned());
         let id = id_of(&parent, &name);
-        self.managed.objects.insert(id.to_string(), self.config.short_place(at));
+        self.managed.objects.insert(id.to_string(), self.config.short_location(at));
         Object {
             id,
             organization: ORGANIZATION,
@@ -190,7 +190,7 @@ impl Declaration<'_> {
 
     fn label(&mut self, owner: &str, labels: Labels, at: &DefinedAt) {
         if labels != Labels::default() {
-            self.managed.labels.insert(owner.to_owned(), (labels.clone(), self.config.short_place(at)));
+            self.managed.labels.insert(owner.to_owned(), (labels.clone(), self.config.short_location(at)));
             self.declared.labels.insert(owner.to_owned(), labels);
         }
     }

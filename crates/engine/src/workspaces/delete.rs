@@ -50,7 +50,7 @@ impl Context {
             let (by, update) = (store::Actor::System, RunUpdate::default());
             match self.record_decision(&run, Event::Cancel, by, why, update).await {
                 // it may be applied by now
-                Err(RecordError::GoneOn(_)) => left.push(entry),
+                Err(RecordError::StateChanged(_)) => left.push(entry),
                 // it ended by itself
                 Ok(_) | Err(RecordError::Illegal(_)) => {}
                 Err(RecordError::Store(error)) => return Err(error.into()),

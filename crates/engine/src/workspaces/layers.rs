@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use store::{AppliedSet, Object, Reach, Variable, VariableCategory};
+use store::{AppliedSet, Object, Variable, VariableCategory, VariableSetScope};
 
 /// The variables that a workspace inherits from variable sets, lowest precedence first.
 #[derive(Debug, PartialEq)]
@@ -42,12 +42,12 @@ fn variables<'a>(sets: &[&'a AppliedSet]) -> Vec<&'a Object<Variable>> {
 
 /// Ranks a set's scope, with 0 as the narrowest.
 fn distance(applied: &AppliedSet) -> u8 {
-    match (applied.is_of_project(), applied.reach) {
-        (true, Reach::Workspace) => 0,
-        (true, Reach::Project) => 1,
-        (false, Reach::Workspace) => 2,
-        (false, Reach::Project) => 3,
-        (_, Reach::Organization) => 4,
+    match (applied.is_project_owned(), applied.reach) {
+        (true, VariableSetScope::Workspace) => 0,
+        (true, VariableSetScope::Project) => 1,
+        (false, VariableSetScope::Workspace) => 2,
+        (false, VariableSetScope::Project) => 3,
+        (_, VariableSetScope::Organization) => 4,
     }
 }
 
@@ -60,11 +60,15 @@ mod tests {
     use super::*;
 
     /// A set with one variable whose value is the name of the set.
-    fn applied(name: &str, of_project: bool, reach: Reach, priority: bool) -> AppliedSet {
-        let (organization, now) = (OrganizationId::OF_FILE, Timestamp::UNIX_EPOCH);
+    fn applied(name: &str, of_project: bool, reach: VariableSetScope, priority: bool) -> AppliedSet {
+        let (organization, now) = (OrganizationId::CONFIG_FILE, Timestamp::UNIX_EPOCH);
         let parent =
             if of_project { organization.default_project().to_string() } else { organization.to_string() };
-        let data = VariableSet { priority, global: reach == Reach::Organization, ..VariableSet::default() };
+        let data = VariableSet {
+            priority,
+            global: reach == VariableSetScope::Organization,
+            ..VariableSet::default()
+        };
         let set = Object::new(organization, parent, Some(name.to_owned()), data, now);
         let variable = Variable {
             key: "x".to_owned(),
@@ -88,11 +92,11 @@ mod tests {
     #[test]
     fn narrowest_scope_wins_unless_priority() {
         let places = [
-            ("global", false, Reach::Organization),
-            ("project", false, Reach::Project),
-            ("workspace", false, Reach::Workspace),
-            ("own project", true, Reach::Project),
-            ("own workspace", true, Reach::Workspace),
+            ("global", false, VariableSetScope::Organization),
+            ("project", false, VariableSetScope::Project),
+            ("workspace", false, VariableSetScope::Workspace),
+            ("own project", true, VariableSetScope::Project),
+            ("own workspace", true, VariableSetScope::Workspace),
         ];
         let sets = |priority| places.map(|(name, own, reach)| applied(name, own, reach, priority));
         let all: Vec<_> = sets(true).into_iter().chain(sets(false)).collect();
@@ -106,7 +110,7 @@ mod tests {
     #[test]
     fn set_name_breaks_precedence_ties() {
         for priority in [true, false] {
-            let all = ["b", "a", "c"].map(|name| applied(name, false, Reach::Project, priority));
+            let all = ["b", "a", "c"].map(|name| applied(name, false, VariableSetScope::Project, priority));
             let layers = layers(&all);
             let laid = if priority { layers.above } else { layers.below };
             assert_eq!(values(&laid), ["c", "b", "a"]);

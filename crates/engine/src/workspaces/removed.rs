@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::mem::take;
 
 use serde::{Deserialize, Serialize};
-use store::{AppliedSet, Origin, Reach, Settings, Source, Workspace};
+use store::{AppliedSet, Origin, Settings, Source, VariableSetScope, Workspace};
 
 use super::declare::variable_names;
 use super::layers::layers;
@@ -48,7 +48,7 @@ impl LastSettings {
     fn missing_secrets(&self, sets: &[AppliedSet]) -> Vec<&str> {
         let suppliers = suppliers(sets);
         let is_attached = |id: &String| {
-            sets.iter().any(|one| one.reach == Reach::Workspace && one.set.id.to_string() == *id)
+            sets.iter().any(|one| one.reach == VariableSetScope::Workspace && one.set.id.to_string() == *id)
         };
         let missing = self.secrets.iter().filter(|(name, before)| {
             !suppliers.get(*name).is_some_and(|set| before.as_ref() == Some(set) || is_attached(set))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 
-use authz::pool_of_file;
+use authz::config_pool_id;
 use config::{Config, WorkspaceConfig};
 use lifecycle::CommandOptions;
 use lifecycle::StageError;
@@ -155,14 +155,15 @@ impl Context {
 
     /// Returns the workspace's execution mode, falling back to its project's and then its organization's.
     pub(crate) fn execution_mode(&self, workspace: &Workspace, settings: &Settings) -> ExecutionMode {
-        let inherited = || self.directory().default_execution_mode(workspace.organization, workspace.project);
+        let inherited =
+            || self.authorizer().default_execution_mode(workspace.organization, workspace.project);
         settings.execution_mode.unwrap_or_else(inherited)
     }
 
     /// Returns the workspace's current settings, or `None` if it was removed.
     pub(crate) async fn settings(&self, workspace: &Workspace) -> Result<Option<Settings>, store::Error> {
         let own = match workspace.origin {
-            Origin::ConfigFile => of_file(&self.config(), &workspace.name),
+            Origin::ConfigFile => from_config(&self.config(), &workspace.name),
             Origin::Api => {
                 let settings = self.store.workspace_settings(workspace.id).await?;
                 settings.map(|settings| self.with_server_engine(settings))
@@ -312,7 +313,7 @@ impl Context {
 }
 
 /// Builds the settings of a config file workspace.
-fn of_file(config: &Config, name: &str) -> Option<Settings> {
+fn from_config(config: &Config, name: &str) -> Option<Settings> {
     let workspace = config.workspaces.get(name)?;
     let WorkspaceConfig {
         name: _,
@@ -391,7 +392,7 @@ fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
             workspace
                 .agent_pool
                 .as_deref()
-                .map_or(ExecutionMode::Remote, |name| ExecutionMode::Agent(pool_of_file(name))),
+                .map_or(ExecutionMode::Remote, |name| ExecutionMode::Agent(config_pool_id(name))),
         ),
         ..Settings::default()
     }

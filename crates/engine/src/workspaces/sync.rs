@@ -7,7 +7,7 @@ use config::{Config, WorkspaceConfig};
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use runner::RunDir;
-use store::{Conflict, Digest, FileWorkspaces, SyncMode, Synced, WorkspaceBlock};
+use store::{Conflict, Digest, FileWorkspaces, SyncMode, SyncReport, WorkspaceBlock};
 
 use super::declare::{self, FileManaged};
 use crate::Refusal;
@@ -59,7 +59,7 @@ pub(crate) async fn revisit(context: &Context) {
         if !context.store.is_sync_outdated().await? {
             return Ok(());
         }
-        let _alone = context.synced.lock().await;
+        let _guard = context.synced.lock().await;
         store_running(context, &context.config()).await
     };
     if let Err(error) = revisited.await {
@@ -81,7 +81,7 @@ async fn store_running(context: &Context, config: &Arc<Config>) -> Result<(), Sy
 }
 
 /// Runs the transaction of a reload, and rolls it back.
-pub(crate) async fn dry_run(context: &Context, config: &Arc<Config>) -> Result<Synced, SyncError> {
+pub(crate) async fn dry_run(context: &Context, config: &Arc<Config>) -> Result<SyncReport, SyncError> {
     let blobs = declare::secrets(config).into_iter().map(|text| (text, Digest::of(b""))).collect();
     Ok(transact(context, config, blobs, None, SyncMode::DryRun).await?.0)
 }
@@ -123,7 +123,8 @@ fn store<'a>(
         context.file_managed.send_replace(managed);
         log(&synced);
         for run in synced.canceled {
-            clean_up(&context.unclean, RunDir::new(&context.data_dir, run), run, BTreeSet::new()).await;
+            clean_up(&context.pending_cleanup, RunDir::new(&context.data_dir, run), run, BTreeSet::new())
+                .await;
         }
         Ok(())
     })
@@ -135,7 +136,7 @@ fn transact<'a>(
     blobs: HashMap<String, Digest>,
     blocked_by: Option<String>,
     mode: SyncMode,
-) -> BoxFuture<'a, Result<(Synced, Arc<FileManaged>), SyncError>> {
+) -> BoxFuture<'a, Result<(SyncReport, Arc<FileManaged>), SyncError>> {
     Box::pin(async move {
         let now = context.now();
         let blocks =
@@ -163,7 +164,7 @@ fn transact<'a>(
     })
 }
 
-fn log(synced: &Synced) {
+fn log(synced: &SyncReport) {
     for (before, workspace) in &synced.renamed {
         tracing::info!(%workspace, %before, "renamed");
     }
@@ -219,7 +220,7 @@ async fn store_secrets(context: &Context, config: &Config) -> Result<HashMap<Str
     while let Some((blob, text)) = known.next().await {
         match text {
             Ok(text) => blobs.extend(missing.take(&text).map(|text| (text, blob))),
-            Err(error) if error.can_pass() => return Err(error),
+            Err(error) if error.is_transient() => return Err(error),
             Err(error) => {
                 tracing::warn!(%error, "a secret of the config file cannot be read, and is stored again")
             }

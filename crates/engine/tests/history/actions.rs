@@ -143,16 +143,16 @@ impl World {
             Action::Queue(kind) => self.queue(kind),
             Action::Confirm => self.confirm(),
             Action::Discard => drop(self.act(RunAction::Discard, |run| run.state.waits_for_person())),
-            Action::Cancel => drop(self.act(RunAction::Cancel, |run| !run.entry().beside)),
+            Action::Cancel => drop(self.act(RunAction::Cancel, |run| !run.entry().bypasses_queue)),
             Action::ForceCancel => self.force_cancel(|run| run.state.execution().is_some()),
             Action::ForceExecute => {
                 if let Some(run) = self.unfinished_runs().pop() {
-                    let _ = self.ask(async |engine| engine.make_way(OWNER, run.id, None).await);
+                    let _ = self.call_engine(async |engine| engine.force_execute(OWNER, run.id, None).await);
                 }
             }
             Action::Unlock => {
                 self.ledger().is_locked = false;
-                drop(self.ask(async |engine| engine.unlock_workspace(OWNER, workspace).await))
+                drop(self.call_engine(async |engine| engine.unlock_workspace(OWNER, workspace).await))
             }
             Action::Ticks(ticks) => (0..ticks).for_each(|_| self.tick()),
             // Errors more than two minutes apart would not count as one series.
@@ -210,7 +210,7 @@ impl World {
             }
         }
         let config = self.config();
-        self.ask(async |engine| engine.reload(config).await).unwrap();
+        self.call_engine(async |engine| engine.reload(config).await).unwrap();
     }
 
     fn queue(&mut self, kind: Kind) {
@@ -224,14 +224,17 @@ impl World {
         self.ledger().next_run.is_confirmed_in_advance = kind == Kind::ConfirmedInAdvance;
         self.ledger().next_run.was_queued_with_auto_apply = self.block.auto_apply && kind == Kind::Normal;
         let workspace = self.workspace;
-        let run = self.ask(async |engine| engine.queue_run(OWNER, workspace, &request).await.unwrap());
+        let run =
+            self.call_engine(async |engine| engine.queue_run(OWNER, workspace, &request).await.unwrap());
         self.ledger().run(run.id);
     }
 
     /// Acts on the newest run that matches and allows it, and returns that run as the user saw it.
     fn act(&mut self, action: RunAction, matches: fn(&Run) -> bool) -> Option<Run> {
         let mut runs = self.unfinished_runs().into_iter().rev().filter(matches);
-        runs.find(|run| self.ask(async |engine| engine.act(OWNER, run.id, action, None).await.is_ok()))
+        runs.find(|run| {
+            self.call_engine(async |engine| engine.act(OWNER, run.id, action, None).await.is_ok())
+        })
     }
 
     fn confirm(&mut self) {
@@ -242,7 +245,7 @@ impl World {
             || run.basis().is_some_and(|basis| basis.hazard.is_some());
         // The apply may begin before the reply arrives.
         self.ledger().run(run.id).is_confirmed = true;
-        if self.ask(async |engine| engine.act(OWNER, run.id, RunAction::Apply, None).await).is_err() {
+        if self.call_engine(async |engine| engine.act(OWNER, run.id, RunAction::Apply, None).await).is_err() {
             self.ledger().run(run.id).is_confirmed = false;
         } else if was_warned {
             self.ledger().write_off_unknown_objects(run.id);
@@ -251,7 +254,7 @@ impl World {
 
     fn push_state(&mut self) {
         let workspace = self.workspace;
-        let pushed = self.ask(async |engine| {
+        let pushed = self.call_engine(async |engine| {
             let current = engine.store().current_state(workspace).await.unwrap()?;
             engine.lock_workspace(OWNER, workspace, String::new()).await.ok()?;
             let state = engine.store().blobs().open(current.digest).await.unwrap();
@@ -312,7 +315,7 @@ impl World {
         let machine = self.hosts[self.host(Target::Worker)].machine.clone();
         let state = machine.directory.join("backend.tfstate");
         // Signalbox knows a backend's serial only after a successful apply.
-        let newest = self.ask(async |engine| {
+        let newest = self.call_engine(async |engine| {
             engine.store().newest_runs(&Default::default(), store::PageRequest::first(1)).await.unwrap().items
         });
         let is_settled = newest.first().is_some_and(|run| run.state == State::Applied)
@@ -344,7 +347,7 @@ impl World {
             tokio::select! {
                 biased;
                 () = async { while !matches!(changes.recv().await, Ok(Change::Workspace { .. })) {} } => {}
-                ended = engine::end_what_was_under_way(&store, Recovery::Adoption, now()) => drop(ended.unwrap()),
+                ended = engine::cancel_unfinished_runs(&store, Recovery::Adoption, now()) => drop(ended.unwrap()),
             }
             let lock = store.workspace(self.workspace).await.unwrap().lock;
             store.close().await;
@@ -360,7 +363,7 @@ impl World {
         Process::new().run(Box::pin(async {
             let restoring = store::restore(archive, &data_dir, &Default::default()).await.unwrap();
             let store = Store::open(restoring.path()).await.unwrap();
-            engine::end_what_was_under_way(&store, Recovery::Restore(now()), now()).await.unwrap();
+            engine::cancel_unfinished_runs(&store, Recovery::Restore(now()), now()).await.unwrap();
             store.close().await;
             assert_eq!(restoring.finish().unwrap().1, []);
         }));

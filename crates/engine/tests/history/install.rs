@@ -69,7 +69,7 @@ pub fn start_daemon(
         public_url: "http://127.0.0.1:8080".parse().unwrap(),
         sweeps: false,
         connector,
-        hears_since: now(),
+        listening_since: now(),
         clock: now,
     };
     process.run(Engine::start(parts)).unwrap().0

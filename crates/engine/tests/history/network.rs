@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use agent::{Daemon, Failure, Reply};
 use engine::{AgentCaller, AgentError, Engine, JobInput};
 use lifecycle::Stage;
-use runner::protocol::{Grant, News, Poll, Receipt, Report, Ticket, VERSION};
+use runner::protocol::{Grant, Poll, PollResponse, Receipt, Report, Ticket, VERSION};
 use runner::transfer::Outgoing;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
@@ -45,7 +45,7 @@ impl Link {
                 let (daemon, engine) =
                     self.address.lock().unwrap().clone().filter(|_| !is_cut()).ok_or_else(unreachable)?;
                 let key = std::fs::read_to_string(self.machine.data_dir().join("agent.key")).unwrap();
-                let caller = engine.admit_agent(POOL_TOKEN, VERSION, &key).unwrap();
+                let caller = engine.authenticate_agent(POOL_TOKEN, VERSION, &key).unwrap();
                 if self.machine.fault() == Some(Fault::DuplicatedRequests) {
                     daemon.spawn(call(engine.clone(), caller, arguments.clone()));
                 }
@@ -108,7 +108,7 @@ fn read(mut file: &std::fs::File) -> Vec<u8> {
 }
 
 impl Daemon for Link {
-    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, News> {
+    fn poll<'a>(&'a self, poll: &'a Poll) -> Reply<'a, PollResponse> {
         // As if every machine had its data at the same path, so that any agent can apply any plan.
         let poll = Poll { data_dir: "/data".to_owned(), ..poll.clone() };
         self.request(

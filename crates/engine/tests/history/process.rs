@@ -99,7 +99,7 @@ fn sleeping_threads() -> Option<Vec<(OsString, u64)>> {
 }
 
 /// Serializes tests, because idle detection inspects all threads.
-pub fn alone() -> MutexGuard<'static, ()> {
+pub fn lock_tests() -> MutexGuard<'static, ()> {
     static ALONE: Mutex<()> = Mutex::new(());
     ALONE.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -191,7 +191,7 @@ fn state_is_delivered_after_inconclusive_report() {
     let run =
         newest(world.perform(&[Declare(1), RUN, Stop(Worker), Inject(Worker, Fault::BrokenDisk), Ticks(1)]));
     // Without this file, the agent cannot find the state.
-    let report = runner::RunDir::new(&world.hosts[1].machine.data_dir(), run.id).take_report();
+    let report = runner::RunDir::new(&world.hosts[1].machine.data_dir(), run.id).fetch_report();
     let content = std::fs::read(&report).unwrap();
     std::fs::write(&report, "").unwrap();
     // The daemon stores a report without the state, and the agent restarts before it has marked that state as retained.
@@ -222,7 +222,7 @@ fn agent_restart_before_launch_still_applies() {
     let is_granted = (0..40).any(|_| {
         let job = world
             .perform(&[Ticks(1)])
-            .ask(async |engine| engine.store().job(run, lifecycle::Stage::Apply).await);
+            .call_engine(async |engine| engine.store().job(run, lifecycle::Stage::Apply).await);
         job.unwrap().is_some_and(|job| job.execution.is_some())
     });
     assert!(is_granted && world.hosts[1].machine.applying().is_empty());

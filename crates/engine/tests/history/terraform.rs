@@ -9,7 +9,7 @@ use executor::{Spec, Stdout, Step};
 use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use source::{Source, StateKept, TakeReport, TakeRequest, TerraformWorkspace};
+use source::{DetectedStorage, FetchReport, FetchRequest, Source, TerraformWorkspace};
 use zip::write::SimpleFileOptions;
 
 use crate::ledger::Ledger;
@@ -122,7 +122,7 @@ impl Terraform {
         0
     }
 
-    fn take(&self, request: &TakeRequest) {
+    fn take(&self, request: &FetchRequest) {
         let Source::Directory { path } = &request.source else { panic!("{request:?}") };
         let mut source = path.file_name().unwrap().to_str().unwrap().to_owned();
         if let TerraformWorkspace::Configured(name) = &request.invocation.terraform_workspace {
@@ -138,12 +138,12 @@ impl Terraform {
             fs::write(to, fs::read(from).unwrap()).unwrap();
         }
         let state = if self.backend.is_some() {
-            StateKept::ByBackend { kind: "local".into() }
+            DetectedStorage::ByBackend { kind: "local".into() }
         } else {
-            StateKept::ByDaemon
+            DetectedStorage::ByDaemon
         };
         let (format, root, variables) = (source::FORMAT, request.work.clone(), BTreeMap::new());
-        let report = TakeReport {
+        let report = FetchReport {
             unit: None,
             format,
             root,

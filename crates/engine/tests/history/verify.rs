@@ -29,7 +29,8 @@ impl World {
     }
 
     fn fail(&mut self, violation: &str) -> ! {
-        let journal = self.ask(async |engine| engine.store().journal_after(0, u32::MAX).await.unwrap());
+        let journal =
+            self.call_engine(async |engine| engine.store().journal_after(0, u32::MAX).await.unwrap());
         let lines = journal.iter().map(|entry| format!("\n{} {:?} {:?}", entry.run, entry.to, entry.why));
         panic!("{violation}{}", String::from_iter(lines));
     }
@@ -82,7 +83,7 @@ impl World {
             self.ledger().objects.iter().map(|(id, object)| (id.clone(), object.must_be_recoverable)),
         );
         let workspace = self.workspace;
-        let newest_first = self.ask(async |engine| {
+        let newest_first = self.call_engine(async |engine| {
             let mut states = Vec::new();
             for version in
                 engine.store().state_versions(workspace, PageRequest::first(100)).await.unwrap().items
@@ -111,7 +112,7 @@ impl World {
         );
         for id in applied {
             let Some(run) = self.find_run(id) else { continue };
-            let log = self.ask(async |engine| engine.open_log(&run, Stage::Apply).await.unwrap());
+            let log = self.call_engine(async |engine| engine.open_log(&run, Stage::Apply).await.unwrap());
             if log.is_some_and(|log| String::from_utf8_lossy(&log.read(0, 1 << 20).unwrap()).contains(SECRET))
             {
                 self.fail(&format!("the log of {id} shows a state"));

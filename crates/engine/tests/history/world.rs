@@ -14,7 +14,7 @@ use crate::install;
 use crate::ledger::{Ledger, SharedLedger};
 use crate::machine::{Fault, Machine};
 use crate::network::{Address, Link, POOL_TOKEN};
-use crate::process::{Process, advance_now, alone, other_threads_sleep};
+use crate::process::{Process, advance_now, lock_tests, other_threads_sleep};
 
 /// The index of the daemon's host. The others are agents.
 pub const DAEMON: usize = 0;
@@ -61,7 +61,7 @@ pub struct World {
 impl World {
     pub fn new(setup: Setup) -> Self {
         let mut world = Self {
-            _alone: alone(),
+            _alone: lock_tests(),
             setup,
             block: Block {
                 name: "app",
@@ -92,8 +92,8 @@ impl World {
             world.hosts.push(Host { machine, process: None });
             world.start(host);
         }
-        world.workspace =
-            world.ask(async |engine| engine.store().workspace_by_name("app").await.unwrap().unwrap().id);
+        world.workspace = world
+            .call_engine(async |engine| engine.store().workspace_by_name("app").await.unwrap().unwrap().id);
         world.settle();
         world
     }
@@ -187,23 +187,23 @@ impl World {
     }
 
     /// Calls the engine as a user would, after starting the daemon if it is down.
-    pub fn ask<T>(&mut self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
+    pub fn call_engine<T>(&mut self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
         self.start(DAEMON);
         let (_, engine) = self.address.lock().unwrap().clone().unwrap();
         self.hosts[DAEMON].process.as_ref().unwrap().run(Box::pin(call(&engine)))
     }
 
     pub fn unfinished_runs(&mut self) -> Vec<Run> {
-        self.ask(async |engine| engine.store().non_final_runs().await.unwrap())
+        self.call_engine(async |engine| engine.store().non_final_runs().await.unwrap())
     }
 
     pub fn find_run(&mut self, id: RunId) -> Option<Run> {
-        self.ask(async |engine| engine.store().runs_with(&[id]).await.unwrap().remove(&id))
+        self.call_engine(async |engine| engine.store().runs_with(&[id]).await.unwrap().remove(&id))
     }
 
     pub fn read_workspace(&mut self) -> Workspace {
         let id = self.workspace;
-        self.ask(async |engine| engine.store().workspace(id).await.unwrap())
+        self.call_engine(async |engine| engine.store().workspace(id).await.unwrap())
     }
 
     /// Runs all processes until nothing can happen without the clock.

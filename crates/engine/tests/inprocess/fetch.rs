@@ -5,21 +5,23 @@ use std::time::Duration;
 use engine::RunAction;
 use lifecycle::{Execution, Stage, State, Work};
 
-use crate::support::{Action, End, FETCH, Point, Script, Scripted, Shape, World, auto, plain, plan_only};
+use crate::support::{
+    Action, End, FETCH, Point, Script, Scripted, TestConfig, World, auto, plain, plan_only,
+};
 
 const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 
 fn many(slots: usize) -> World {
     let names = ["net", "guarded", "fetched-1", "fetched-2", "fetched-3", "fetched-4", "fetched-5"];
-    World::of(Shape { slots, workspaces: names.map(str::to_owned).to_vec(), ..Shape::default() })
+    World::of(TestConfig { slots, workspaces: names.map(str::to_owned).to_vec(), ..TestConfig::default() })
 }
 
 #[test]
 fn plan_reuses_fetched_configuration() {
     let world = World::new();
-    let life = world.live();
-    let run = life.queue("fetched", &auto());
-    life.reaches(run, State::Applied);
+    let daemon = world.start_daemon();
+    let run = daemon.queue("fetched", &auto());
+    daemon.reaches(run, State::Applied);
     assert_eq!(world.executor().started(run), [FETCH, Stage::Plan, Stage::Apply]);
     let steps =
         |stage| world.executor().spec(run, stage).steps.into_iter().map(|step| step.name).collect::<Vec<_>>();
@@ -30,70 +32,70 @@ fn plan_reuses_fetched_configuration() {
     );
     // The fetch and the plan share one log.
     let log = |stage| world.executor().spec(run, stage).log;
-    assert_eq!(log(FETCH), Some(life.engine().run_dir(run).log(Stage::Plan)));
+    assert_eq!(log(FETCH), Some(daemon.engine().run_dir(run).log(Stage::Plan)));
     assert_eq!(log(FETCH), log(Stage::Plan));
-    assert!(life.run(run).configuration_version.is_some());
-    world.assert_over(&life, run);
+    assert!(daemon.run(run).configuration_version.is_some());
+    world.assert_finished(&daemon, run);
 }
 
 #[test]
 fn fetches_do_not_block_other_runs() {
     let world = many(1);
     world.executor().script(FETCH, Script::gated());
-    let life = world.live();
-    let confirmed = life.queue("net", &plain());
-    life.reaches(confirmed, State::NeedsConfirmation);
-    let strangers = [1, 2, 3, 4, 5].map(|n| life.queue(&format!("fetched-{n}"), &auto()));
+    let daemon = world.start_daemon();
+    let confirmed = daemon.queue("net", &plain());
+    daemon.reaches(confirmed, State::NeedsConfirmation);
+    let strangers = [1, 2, 3, 4, 5].map(|n| daemon.queue(&format!("fetched-{n}"), &auto()));
     // Any four of the five may get the slots.
     let fetching =
         |executor: &Scripted| strangers.iter().filter(|run| executor.is_running(**run, FETCH)).count();
-    life.until("four of them fetch", |executor| fetching(executor) == 4);
+    daemon.until("four of them fetch", |executor| fetching(executor) == 4);
     let (first, last): (Vec<_>, Vec<_>) =
         strangers.into_iter().partition(|run| world.executor().is_running(*run, FETCH));
     // A confirmed apply and a plan with policies both proceed.
-    life.act(confirmed, RunAction::Apply);
-    life.reaches(confirmed, State::Applied);
-    let other = life.queue("guarded", &auto());
-    life.reaches(other, State::Applied);
+    daemon.act(confirmed, RunAction::Apply);
+    daemon.reaches(confirmed, State::Applied);
+    let other = daemon.queue("guarded", &auto());
+    daemon.reaches(other, State::Applied);
     // The fifth fetch waits for a slot.
-    assert_eq!(life.run(last[0]).state, State::Pending);
+    assert_eq!(daemon.run(last[0]).state, State::Pending);
     world.executor().end(first[0], FETCH);
-    life.until("the next one fetches", |executor| executor.is_running(last[0], FETCH));
-    life.reaches(first[0], State::Applied);
+    daemon.until("the next one fetches", |executor| executor.is_running(last[0], FETCH));
+    daemon.reaches(first[0], State::Applied);
 }
 
 #[test]
 fn fetched_run_waits_for_terraform_slot() {
     let world = many(1);
     world.executor().script(Stage::Plan, Script::gated());
-    let life = world.live();
-    let first = life.queue("net", &auto());
-    life.until("it plans", |executor| executor.is_running(first, Stage::Plan));
-    let run = life.queue("fetched-1", &auto());
-    life.until("it was fetched", |executor| executor.passed(FETCH, Point::Settle) > 0);
-    life.advance(Duration::from_secs(5));
-    assert!(life.run(run).configuration_version.is_some());
-    assert_eq!(life.run(run).state, PLANNING);
+    let daemon = world.start_daemon();
+    let first = daemon.queue("net", &auto());
+    daemon.until("it plans", |executor| executor.is_running(first, Stage::Plan));
+    let run = daemon.queue("fetched-1", &auto());
+    daemon.until("it was fetched", |executor| executor.passed(FETCH, Point::Settle) > 0);
+    daemon.advance(Duration::from_secs(5));
+    assert!(daemon.run(run).configuration_version.is_some());
+    assert_eq!(daemon.run(run).state, PLANNING);
     assert!(!world.executor().started(run).contains(&Stage::Plan));
-    assert!(life.engine().slots_beside(run).waits);
+    assert!(daemon.engine().slot_facts(run).waits);
     world.executor().end(first, Stage::Plan);
-    life.until("its plan runs", |executor| executor.is_running(run, Stage::Plan));
+    daemon.until("its plan runs", |executor| executor.is_running(run, Stage::Plan));
     world.executor().end(run, Stage::Plan);
-    life.reaches(run, State::Applied);
-    assert_eq!(world.executor().most_at_once(), 1 + 1, "one terraform and one fetch");
+    daemon.reaches(run, State::Applied);
+    assert_eq!(world.executor().peak_concurrency(), 1 + 1, "one terraform and one fetch");
 }
 
 #[test]
 fn policy_checks_do_not_block_other_runs() {
     let world = many(1);
     world.executor().script(Stage::PolicyCheck, Script::gated());
-    let life = world.live();
-    let checked = life.queue("guarded", &auto());
-    life.until("it is checked", |executor| executor.is_running(checked, Stage::PolicyCheck));
-    let other = life.queue("net", &auto());
-    life.reaches(other, State::Applied);
+    let daemon = world.start_daemon();
+    let checked = daemon.queue("guarded", &auto());
+    daemon.until("it is checked", |executor| executor.is_running(checked, Stage::PolicyCheck));
+    let other = daemon.queue("net", &auto());
+    daemon.reaches(other, State::Applied);
     world.executor().end(checked, Stage::PolicyCheck);
-    life.reaches(checked, State::Applied);
+    daemon.reaches(checked, State::Applied);
 }
 
 #[test]
@@ -103,23 +105,23 @@ fn failed_or_canceled_fetch_ends_run() {
         (Script::ends(End::Lost), false, State::PlanErrored(Stage::Plan)),
         (Script::gated(), true, State::Canceled(Stage::Plan)),
         // The run is canceled even if the fetch succeeds.
-        (Script::undeterred(), true, State::Canceled(Stage::Plan)),
+        (Script::succeeds_on_interrupt(), true, State::Canceled(Stage::Plan)),
     ] {
         let world = World::new();
         let what = format!("{script:?}");
         world.executor().script(FETCH, script);
-        let life = world.live();
-        let run = life.queue("fetched", &auto());
+        let daemon = world.start_daemon();
+        let run = daemon.queue("fetched", &auto());
         if canceled {
-            life.until("it fetches", |executor| executor.is_running(run, FETCH));
-            life.act(run, RunAction::Cancel);
+            daemon.until("it fetches", |executor| executor.is_running(run, FETCH));
+            daemon.act(run, RunAction::Cancel);
         }
-        let ended = life.ends(run);
+        let ended = daemon.ends(run);
         assert_eq!(ended.state, state, "{what}");
         assert_eq!(ended.error.is_some(), !canceled, "{what}: {:?}", ended.error);
         assert!(ended.logs.contains_key(&Stage::Plan), "its log is kept: {what}");
         assert_eq!(world.executor().started(run), [FETCH], "{what}");
-        world.assert_over(&life, run);
+        world.assert_finished(&daemon, run);
     }
 }
 
@@ -129,16 +131,16 @@ fn fetch_survives_daemon_crash() {
         for stage in [FETCH, Stage::Plan] {
             let world = World::new();
             world.executor().at(stage, point, Action::Hold);
-            let life = world.live();
-            let run = life.queue("fetched", &auto());
-            life.until_held();
-            life.die();
+            let daemon = world.start_daemon();
+            let run = daemon.queue("fetched", &auto());
+            daemon.until_held();
+            daemon.crash();
             world.executor().disarm();
-            let life = world.live();
-            life.reaches_in_time(run, State::Applied);
+            let daemon = world.start_daemon();
+            daemon.reaches_in_time(run, State::Applied);
             let started = world.executor().started(run);
             assert_eq!(started, [FETCH, Stage::Plan, Stage::Apply], "{stage} {point:?}");
-            world.assert_over(&life, run);
+            world.assert_finished(&daemon, run);
         }
     }
 }
@@ -147,26 +149,26 @@ fn fetch_survives_daemon_crash() {
 fn fetch_executor_errors_never_strand_run() {
     for point in [Point::Attach, Point::Launch, Point::Wait, Point::Settle] {
         for (action, state) in [
-            (Action::FailForGood, State::PlanErrored(Stage::Plan)),
+            (Action::FailPermanently, State::PlanErrored(Stage::Plan)),
             (Action::Fail(u32::MAX), State::Canceled(Stage::Plan)),
         ] {
             let world = World::new();
-            world.executor().script(FETCH, Script::stubborn());
+            world.executor().script(FETCH, Script::ignores_interrupt());
             world.executor().at(FETCH, point, action);
-            let life = world.live();
-            let run = life.queue("fetched", &auto());
-            life.advance(Duration::from_secs(2));
+            let daemon = world.start_daemon();
+            let run = daemon.queue("fetched", &auto());
+            daemon.advance(Duration::from_secs(2));
             world.executor().end_all();
-            life.advance(Duration::from_secs(2));
-            if !life.run(run).state.is_final() {
-                life.act(run, RunAction::Cancel);
-                life.advance(Duration::from_secs(1));
+            daemon.advance(Duration::from_secs(2));
+            if !daemon.run(run).state.is_final() {
+                daemon.act(run, RunAction::Cancel);
+                daemon.advance(Duration::from_secs(1));
             }
-            if !life.run(run).state.is_final() {
-                life.act(run, RunAction::ForceCancel);
+            if !daemon.run(run).state.is_final() {
+                daemon.act(run, RunAction::ForceCancel);
             }
-            life.advance_by(Duration::from_secs(5), Duration::from_secs(120));
-            let ended = life.run(run).state;
+            daemon.advance_by(Duration::from_secs(5), Duration::from_secs(120));
+            let ended = daemon.run(run).state;
             let went_on = point == Point::Wait && ended.is_final();
             assert!(ended == state || went_on, "{point:?}: {ended:?}");
             assert!(world.executor().running().is_empty());
@@ -177,13 +179,13 @@ fn fetch_executor_errors_never_strand_run() {
 #[test]
 fn plan_only_fetch_uses_separate_workdir() {
     let world = World::new();
-    let life = world.live();
-    let holder = life.queue("fetched", &plain());
-    life.reaches(holder, State::NeedsConfirmation);
-    let beside = life.queue("fetched", &plan_only());
-    life.reaches(beside, State::PlannedAndFinished);
+    let daemon = world.start_daemon();
+    let holder = daemon.queue("fetched", &plain());
+    daemon.reaches(holder, State::NeedsConfirmation);
+    let beside = daemon.queue("fetched", &plan_only());
+    daemon.reaches(beside, State::PlannedAndFinished);
     let place = |run| world.executor().spec(run, Stage::Plan).working_dir;
     assert_ne!(place(holder), place(beside));
-    life.act(holder, RunAction::Apply);
-    life.reaches(holder, State::Applied);
+    daemon.act(holder, RunAction::Apply);
+    daemon.reaches(holder, State::Applied);
 }

@@ -6,7 +6,7 @@ use lifecycle::id::RunId;
 use lifecycle::{Execution, Stage, State};
 
 use crate::crashes::{ALL, assert_applied, executing};
-use crate::support::{Action, End, Life, Point, Script, Shape, World, auto};
+use crate::support::{Action, End, Point, Script, TestConfig, TestDaemon, World, auto};
 
 /// One more than the supervisor's restart limit.
 const TOO_OFTEN: u32 = 6;
@@ -18,11 +18,11 @@ fn run_actor_resumes_after_panic() {
         for point in [Point::Attach, Point::Launch, Point::Claimed, Point::Wait, Point::Settle] {
             world.executor().at(stage, point, Action::Panic(1));
         }
-        let life = world.live();
-        let run = life.queue("guarded", &auto());
-        life.reaches_in_time(run, State::Applied);
+        let daemon = world.start_daemon();
+        let run = daemon.queue("guarded", &auto());
+        daemon.reaches_in_time(run, State::Applied);
         assert!(!world.executor().is_armed(), "it has panicked in each");
-        assert_applied(&world, &life, run);
+        assert_applied(&world, &daemon, run);
     }
 }
 
@@ -31,42 +31,42 @@ fn repeated_panics_kill_plan_or_policy_check() {
     for stage in [Stage::Plan, Stage::PolicyCheck] {
         let world = World::new();
         world.executor().script(stage, Script::gated());
-        let life = world.live();
-        let run = life.queue("guarded", &auto());
-        let next = life.queue("guarded", &auto());
-        life.until("it runs", |executor| executor.is_running(run, stage));
+        let daemon = world.start_daemon();
+        let run = daemon.queue("guarded", &auto());
+        let next = daemon.queue("guarded", &auto());
+        daemon.until("it runs", |executor| executor.is_running(run, stage));
         world.executor().at(stage, Point::Attach, Action::Panic(TOO_OFTEN));
-        let errored = life.reaches_in_time(run, State::PlanErrored(stage));
+        let errored = daemon.reaches_in_time(run, State::PlanErrored(stage));
         let why = "signalbox could not continue this run: a fault at Attach";
         assert_eq!(errored.error.as_deref(), Some(why));
         assert_eq!(world.executor().stops(run, stage), (0, 1));
-        world.assert_over(&life, run);
-        life.until("the next one runs", |executor| executor.is_running(next, stage));
+        world.assert_finished(&daemon, run);
+        daemon.until("the next one runs", |executor| executor.is_running(next, stage));
         world.executor().end(next, stage);
-        assert_applied(&world, &life, next);
+        assert_applied(&world, &daemon, next);
     }
 }
 
 /// Starts an apply whose actor then exceeds its restart limit.
-fn applying_and_given_up() -> (World, Life, RunId) {
+fn applying_and_given_up() -> (World, TestDaemon, RunId) {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
-    let life = world.live();
-    let run = life.queue("guarded", &auto());
-    life.until("it applies", |executor| executor.is_running(run, Stage::Apply));
+    let daemon = world.start_daemon();
+    let run = daemon.queue("guarded", &auto());
+    daemon.until("it applies", |executor| executor.is_running(run, Stage::Apply));
     world.executor().at(Stage::Apply, Point::Attach, Action::Panic(TOO_OFTEN));
-    life.advance(Duration::from_secs(30));
+    daemon.advance(Duration::from_secs(30));
     assert!(!world.executor().is_armed(), "it has panicked too often");
-    (world, life, run)
+    (world, daemon, run)
 }
 
 #[test]
 fn repeated_panics_never_kill_apply() {
-    let (world, life, run) = applying_and_given_up();
-    assert_eq!(life.run(run).state, executing(Stage::Apply, Execution::Running));
+    let (world, daemon, run) = applying_and_given_up();
+    assert_eq!(daemon.run(run).state, executing(Stage::Apply, Execution::Running));
     assert_eq!(world.executor().stops(run, Stage::Apply), (0, 0));
     world.executor().end(run, Stage::Apply);
-    assert_applied(&world, &life, run);
+    assert_applied(&world, &daemon, run);
 }
 
 #[test]
@@ -78,13 +78,13 @@ fn nothing_launches_after_restart_limit() {
     ] {
         let world = World::new();
         world.executor().at(stage, Point::Launch, Action::Panic(TOO_OFTEN));
-        let life = world.live();
-        let run = life.queue("guarded", &auto());
-        let errored = life.reaches_in_time(run, state);
+        let daemon = world.start_daemon();
+        let run = daemon.queue("guarded", &auto());
+        let errored = daemon.reaches_in_time(run, state);
         let why = "signalbox could not continue this run: a fault at Launch";
         assert_eq!(errored.error.as_deref(), Some(why), "{stage}");
         assert!(!world.executor().started(run).contains(&stage));
-        world.assert_over(&life, run);
+        world.assert_finished(&daemon, run);
     }
 }
 
@@ -92,12 +92,12 @@ fn nothing_launches_after_restart_limit() {
 fn panic_before_recording_stores_state_once() {
     let world = World::new();
     world.arm("run-actor-record", 3);
-    let life = world.live();
-    let run = life.queue("guarded", &auto());
-    life.reaches_in_time(run, State::Applied);
+    let daemon = world.start_daemon();
+    let run = daemon.queue("guarded", &auto());
+    daemon.reaches_in_time(run, State::Applied);
     assert!(!world.is_armed("run-actor-record"), "it has panicked in each stage, or more than once in one");
-    assert_applied(&world, &life, run);
-    let kept = life.wait("its states", life.store().state_version_ids(&[run])).unwrap();
+    assert_applied(&world, &daemon, run);
+    let kept = daemon.wait("its states", daemon.store().state_version_ids(&[run])).unwrap();
     assert_eq!(kept.values().flatten().count(), 1, "its state was taken once");
 }
 
@@ -105,17 +105,17 @@ fn panic_before_recording_stores_state_once() {
 fn workspace_actor_restarts_beyond_limit() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
-    let life = world.live();
-    let first = life.queue("guarded", &auto());
-    life.until("it applies", |executor| executor.is_running(first, Stage::Apply));
+    let daemon = world.start_daemon();
+    let first = daemon.queue("guarded", &auto());
+    daemon.until("it applies", |executor| executor.is_running(first, Stage::Apply));
     world.arm("workspace-actor", TOO_OFTEN);
-    let second = life.queue("guarded", &auto());
+    let second = daemon.queue("guarded", &auto());
     assert_eq!(world.executor().stops(first, Stage::Apply), (0, 0));
-    world.executor().script(Stage::Apply, Script::ends(End::Well));
+    world.executor().script(Stage::Apply, Script::ends(End::Success));
     world.executor().end(first, Stage::Apply);
     for run in [first, second] {
-        life.reaches_in_time(run, State::Applied);
-        assert_applied(&world, &life, run);
+        daemon.reaches_in_time(run, State::Applied);
+        assert_applied(&world, &daemon, run);
     }
     assert!(!world.is_armed("workspace-actor"), "it has panicked as often as it was to");
 }
@@ -123,63 +123,63 @@ fn workspace_actor_restarts_beyond_limit() {
 #[test]
 fn cleanup_survives_workspace_actor_panic() {
     let world = World::new();
-    let life = world.live();
-    let run = life.queue("guarded", &auto());
-    life.after_commits(1 + ALL.len());
+    let daemon = world.start_daemon();
+    let run = daemon.queue("guarded", &auto());
+    daemon.after_commits(1 + ALL.len());
     world.arm("workspace-actor", 1);
-    life.until_seen("it has panicked", || !world.is_armed("workspace-actor"));
-    life.advance(Duration::from_secs(1));
-    assert_applied(&world, &life, run);
+    daemon.until_seen("it has panicked", || !world.is_armed("workspace-actor"));
+    daemon.advance(Duration::from_secs(1));
+    assert_applied(&world, &daemon, run);
 }
 
 #[test]
 fn next_daemon_resumes_after_restart_limit() {
-    let (world, life, run) = applying_and_given_up();
-    life.die();
+    let (world, daemon, run) = applying_and_given_up();
+    daemon.crash();
     world.executor().end(run, Stage::Apply);
-    assert_applied(&world, &world.live(), run);
+    assert_applied(&world, &world.start_daemon(), run);
 }
 
 #[test]
 fn runs_resume_after_supervisor_panic() {
-    let world = World::of(Shape { slots: 2, ..Shape::default() });
+    let world = World::of(TestConfig { slots: 2, ..TestConfig::default() });
     let executor = world.executor();
     executor.script(Stage::Apply, Script::gated());
-    let life = world.live();
-    let runs = ["net", "guarded"].map(|workspace| life.queue(workspace, &auto()));
-    life.until("both apply", |executor| runs.iter().all(|run| executor.is_running(*run, Stage::Apply)));
-    life.quiet();
+    let daemon = world.start_daemon();
+    let runs = ["net", "guarded"].map(|workspace| daemon.queue(workspace, &auto()));
+    daemon.until("both apply", |executor| runs.iter().all(|run| executor.is_running(*run, Stage::Apply)));
+    daemon.wait_idle();
     world.arm("workspaces-actor", 1);
-    let waits = life.queue("other", &auto());
-    life.advance(Duration::from_secs(1));
+    let waits = daemon.queue("other", &auto());
+    daemon.advance(Duration::from_secs(1));
     assert!(!world.is_armed("workspaces-actor"), "it has panicked");
-    assert_eq!((life.run(waits).state, life.engine().slot_counts()), (State::Pending, (2, 1)));
+    assert_eq!((daemon.run(waits).state, daemon.engine().slot_counts()), (State::Pending, (2, 1)));
     for run in runs {
         assert_eq!(executor.stops(run, Stage::Apply), (0, 0));
         executor.end(run, Stage::Apply);
-        life.reaches(run, State::Applied);
+        daemon.reaches(run, State::Applied);
     }
-    life.until("the third applies", |executor| executor.is_running(waits, Stage::Apply));
+    daemon.until("the third applies", |executor| executor.is_running(waits, Stage::Apply));
     executor.end(waits, Stage::Apply);
-    life.reaches(waits, State::Applied);
-    [runs[0], runs[1], waits].into_iter().for_each(|run| world.assert_over(&life, run));
-    assert_eq!(executor.most_at_once(), 2);
+    daemon.reaches(waits, State::Applied);
+    [runs[0], runs[1], waits].into_iter().for_each(|run| world.assert_finished(&daemon, run));
+    assert_eq!(executor.peak_concurrency(), 2);
 }
 
 #[test]
 fn repeated_supervisor_panics_stop_engine_not_apply() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
-    let life = world.live();
-    let run = life.queue("guarded", &auto());
-    life.until("it applies", |executor| executor.is_running(run, Stage::Apply));
-    life.quiet();
+    let daemon = world.start_daemon();
+    let run = daemon.queue("guarded", &auto());
+    daemon.until("it applies", |executor| executor.is_running(run, Stage::Apply));
+    daemon.wait_idle();
     world.arm("workspaces-actor", TOO_OFTEN);
-    life.queue("net", &auto());
-    life.advance(Duration::from_secs(30));
-    assert!(life.has_ended());
+    daemon.queue("net", &auto());
+    daemon.advance(Duration::from_secs(30));
+    assert!(daemon.has_ended());
     assert_eq!(world.executor().stops(run, Stage::Apply), (0, 0));
-    life.die();
+    daemon.crash();
     world.executor().end(run, Stage::Apply);
-    assert_applied(&world, &world.live(), run);
+    assert_applied(&world, &world.start_daemon(), run);
 }

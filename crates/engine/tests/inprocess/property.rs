@@ -13,7 +13,7 @@ use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
 
 use crate::support::{
-    Action, End, Interrupted, Life, Point, Script, Shape, World, assert_legal, assert_one_holder,
+    Action, End, Interrupted, Point, Script, TestConfig, TestDaemon, World, assert_legal, assert_one_holder,
 };
 
 const WORKSPACES: [&str; 3] = ["net", "guarded", "other"];
@@ -36,7 +36,7 @@ enum Op {
     Kill(Index),
     Quiet,
     /// The configuration is changed.
-    Reconfigure(Shape),
+    Reconfigure(TestConfig),
     /// Time passes.
     Pass,
     /// Arms a panic at this fault point.
@@ -58,15 +58,16 @@ fn scripts(ends: Vec<End>) -> impl Strategy<Value = Script> {
 }
 
 fn queue() -> impl Strategy<Value = Op> {
-    let plan = scripts(vec![End::Well, End::Well, End::Well, End::NoChanges, End::Fails("terraform plan")]);
+    let plan =
+        scripts(vec![End::Success, End::Success, End::Success, End::NoChanges, End::Fails("terraform plan")]);
     let check = scripts(vec![
-        End::Well,
-        End::Well,
-        End::Objection(SoftMandatory),
-        End::Objection(HardMandatory),
+        End::Success,
+        End::Success,
+        End::PolicyFails(SoftMandatory),
+        End::PolicyFails(HardMandatory),
         End::Fails("policy-check"),
     ]);
-    let apply = scripts(vec![End::Well, End::Well, End::Fails("terraform apply"), End::Lost]);
+    let apply = scripts(vec![End::Success, End::Success, End::Fails("terraform apply"), End::Lost]);
     let request = (any::<bool>(), 0..8_u8).prop_map(|(auto_apply, kind)| RunRequest {
         auto_apply: (kind != 0).then_some(auto_apply),
         plan_only: kind == 0,
@@ -96,7 +97,7 @@ fn op() -> impl Strategy<Value = Op> {
         // Half of the configurations have all workspaces.
         let workspaces = WORKSPACES.iter().skip(left % WORKSPACES.len());
         let workspaces = workspaces.map(|name| (*name).to_owned()).collect();
-        Shape { slots, operator_writes, workspaces, ..Shape::default() }
+        TestConfig { slots, operator_writes, workspaces, ..TestConfig::default() }
     });
     prop_oneof![
         6 => queue(),
@@ -138,28 +139,28 @@ fn fault() -> impl Strategy<Value = Op> {
     ]
 }
 
-fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
+fn carry_out(world: &World, daemon: &TestDaemon, runs: &mut Vec<RunId>, op: Op) {
     let executor = world.executor();
     let running = executor.running();
     match op {
         Op::Queue { workspace, request, scripts } => {
             // The workspace may be removed, or the operator may have lost access.
-            let Ok(run) = life.try_queue_as("operator", workspace, &request) else { return };
+            let Ok(run) = daemon.try_queue_as("operator", workspace, &request) else { return };
             for (stage, script) in Stage::EXECUTED.into_iter().zip(scripts) {
                 executor.script_of(run, stage, script);
             }
             runs.push(run);
         }
         // Illegal actions are rejected without effect.
-        Op::Act(index, action) if !runs.is_empty() => drop(life.try_act("owner", *index.get(runs), action)),
+        Op::Act(index, action) if !runs.is_empty() => drop(daemon.try_act("owner", *index.get(runs), action)),
         Op::Lock(workspace) => {
-            let workspace = life.workspace(workspace).id;
-            let _ = life.wait(
+            let workspace = daemon.workspace(workspace).id;
+            let _ = daemon.wait(
                 "a lock",
-                life.engine().lock_workspace(Principal::User("owner"), workspace, String::new()),
+                daemon.engine().lock_workspace(Principal::User("owner"), workspace, String::new()),
             );
         }
-        Op::Unlock(workspace) => unlock(life, workspace),
+        Op::Unlock(workspace) => unlock(daemon, workspace),
         Op::End(index) if !running.is_empty() => {
             let (run, stage) = *index.get(&running);
             executor.end(run, stage);
@@ -171,12 +172,12 @@ fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
         Op::Kill(index) if !running.is_empty() => {
             let (run, stage) = *index.get(&running);
             if executor.stops(run, stage).0 > 0 {
-                executor.grace_is_over(run, stage);
+                executor.expire_grace(run, stage);
             }
         }
-        Op::Quiet => life.quiet(),
-        Op::Reconfigure(shape) => life.reconfigure(world.config(&shape)),
-        Op::Pass => life.advance(Duration::from_secs(1)),
+        Op::Quiet => daemon.wait_idle(),
+        Op::Reconfigure(shape) => daemon.reconfigure(world.config(&shape)),
+        Op::Pass => daemon.advance(Duration::from_secs(1)),
         Op::Panic(point) => world.arm(point, 1),
         Op::Fail(stage, point) => executor.at(stage, point, Action::Fail(1)),
         Op::DieInCall(calls) => executor.hold_call(calls),
@@ -184,17 +185,18 @@ fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
     }
 }
 
-fn unlock(life: &Life, workspace: &str) {
-    let workspace = life.workspace(workspace).id;
-    let _ = life.wait("no lock", life.engine().force_unlock_workspace(Principal::User("owner"), workspace));
+fn unlock(daemon: &TestDaemon, workspace: &str) {
+    let workspace = daemon.workspace(workspace).id;
+    let _ =
+        daemon.wait("no lock", daemon.engine().force_unlock_workspace(Principal::User("owner"), workspace));
 }
 
 /// Ends executions and decides waiting runs until none remain, advancing the clock by `time` in each round.
-fn come_to_an_end(world: &World, life: &Life, runs: &[RunId], time: Duration) {
+fn finish_all_runs(world: &World, daemon: &TestDaemon, runs: &[RunId], time: Duration) {
     for workspace in WORKSPACES {
-        unlock(life, workspace);
+        unlock(daemon, workspace);
     }
-    let left = || life.wait("runs are read", life.store().non_final_runs()).unwrap();
+    let left = || daemon.wait("runs are read", daemon.store().non_final_runs()).unwrap();
     for _ in 0..10 * runs.len() + 10 {
         let left = left();
         if left.is_empty() {
@@ -203,22 +205,22 @@ fn come_to_an_end(world: &World, life: &Life, runs: &[RunId], time: Duration) {
         world.executor().end_all();
         for (at, run) in left.iter().enumerate().filter(|(_, run)| run.state.waits_for_person()) {
             let action = if at % 2 == 0 { RunAction::Apply } else { RunAction::Discard };
-            if life.try_act("owner", run.id, action).is_err() {
+            if daemon.try_act("owner", run.id, action).is_err() {
                 // The run needs an override, or has already moved on.
-                let _ = life.try_act("owner", run.id, RunAction::Discard);
+                let _ = daemon.try_act("owner", run.id, RunAction::Discard);
             }
         }
-        life.advance(time);
+        daemon.advance(time);
     }
     panic!("stuck: {:#?}\n{:#?}", left(), world.executor());
 }
 
-fn assert_right(world: &World, life: &Life, runs: &[RunId]) {
-    let all: Vec<_> = runs.iter().map(|run| life.run(*run)).collect();
+fn assert_invariants(world: &World, daemon: &TestDaemon, runs: &[RunId]) {
+    let all: Vec<_> = runs.iter().map(|run| daemon.run(*run)).collect();
     for run in &all {
-        assert_legal(run, &life.journal(run.id));
-        world.assert_over(life, run.id);
-        let rules = life.rules(run.id);
+        assert_legal(run, &daemon.journal(run.id));
+        world.assert_finished(daemon, run.id);
+        let rules = daemon.rules(run.id);
         let apply = world.executor().observed(run.id, Stage::Apply);
         if world.executor().started(run.id).contains(&Stage::Apply) {
             let approved = [Rule::T7, Rule::T9, Rule::T16, Rule::T17];
@@ -228,37 +230,37 @@ fn assert_right(world: &World, life: &Life, runs: &[RunId]) {
         let succeeded = matches!(apply, Observation::Finished(end) if end.outcome == Outcome::Succeeded);
         assert_eq!(run.state == State::Applied, succeeded, "{run:#?}");
     }
-    let journal = life.wait("the journal", life.store().journal_after(0, u32::MAX)).unwrap();
+    let journal = daemon.wait("the journal", daemon.store().journal_after(0, u32::MAX)).unwrap();
     assert_one_holder(&all, &journal);
 }
 
 /// Performs `ops`, restarting the daemon after each crash, and checks the invariants.
-fn live(ops: Vec<Op>, time: Duration) {
+fn run_scenario(ops: Vec<Op>, time: Duration) {
     let world = World::new();
-    let mut shape = Shape::default();
-    let mut life = world.live();
+    let mut shape = TestConfig::default();
+    let mut daemon = world.start_daemon();
     let mut runs = Vec::new();
     for op in ops {
         let dies = matches!(op, Op::DieNow);
         if let Op::Reconfigure(new) = &op {
             shape.clone_from(new);
         }
-        carry_out(&world, &life, &mut runs, op);
-        if dies || world.executor().holds() || life.has_ended() {
-            life.die();
+        carry_out(&world, &daemon, &mut runs, op);
+        if dies || world.executor().holds() || daemon.has_ended() {
+            daemon.crash();
             world.executor().disarm();
-            life = world.live_as(&shape);
+            daemon = world.start_daemon_with(&shape);
         }
     }
     world.disarm();
     if world.executor().is_armed() || world.executor().holds() {
-        life.die();
+        daemon.crash();
         world.executor().disarm();
-        life = world.live_as(&shape);
+        daemon = world.start_daemon_with(&shape);
     }
-    life.reconfigure(world.config(&Shape::default()));
-    come_to_an_end(&world, &life, &runs, time);
-    assert_right(&world, &life, &runs);
+    daemon.reconfigure(world.config(&TestConfig::default()));
+    finish_all_runs(&world, &daemon, &runs, time);
+    assert_invariants(&world, &daemon, &runs);
 }
 
 /// Uses a fixed seed unless `PROPTEST_CASES` is set, optionally with `PROPTEST_RNG_SEED`.
@@ -282,7 +284,7 @@ proptest! {
     fn runs_finish_legally_without_timers(
         ops in prop::collection::vec(op(), 1..40),
     ) {
-        live(ops, Duration::ZERO);
+        run_scenario(ops, Duration::ZERO);
     }
 }
 
@@ -293,6 +295,6 @@ proptest! {
     fn runs_finish_legally_despite_faults(
         ops in prop::collection::vec(prop_oneof![3 => op().boxed(), 1 => fault().boxed()], 1..40),
     ) {
-        live(ops, Duration::from_secs(5));
+        run_scenario(ops, Duration::from_secs(5));
     }
 }

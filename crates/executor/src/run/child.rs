@@ -13,7 +13,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, prlimit, setrlimit};
 use crate::procfs;
 use crate::record::{Claim, MARK};
 use crate::run::confine;
-use crate::run::diagnostics::complain;
+use crate::run::diagnostics::write_diagnostic;
 use crate::run::log::Log;
 use crate::run::program;
 use crate::salvage;
@@ -156,12 +156,12 @@ fn spawn_limited(
     let restored = setrlimit(Resource::As, own);
     let child = spawned.map_err(words)?;
     if let Err(error) = restored {
-        complain(format_args!("cannot restore the executor's own memory limit: {error}"));
+        write_diagnostic(format_args!("cannot restore the executor's own memory limit: {error}"));
     }
     let fixed = Rlimit { current: Some(limit), maximum: Some(limit) };
     if let Err(error) = prlimit(procfs::raw_pid(child.id()), Resource::As, fixed) {
         // The soft limit still applies.
-        complain(format_args!("cannot fix the memory limit of process {}: {error}", child.id()));
+        write_diagnostic(format_args!("cannot fix the memory limit of process {}: {error}", child.id()));
     }
     Ok(child)
 }

@@ -34,7 +34,7 @@ use crate::confinement::{Confinement, Relocation};
 use crate::record::MARK;
 
 /// The newest Landlock ABI used for file access. The crate skips features that the kernel lacks.
-const KNOWN: ABI = ABI::V5;
+const LANDLOCK_ABI: ABI = ABI::V5;
 
 /// Devices that steps may use.
 const DEVICES: [&str; 7] =
@@ -45,7 +45,7 @@ const DEVICE_DIRECTORIES: [&str; 3] = ["/dev/pts", "/dev/shm", "/dev/fd"];
 
 /// Capabilities that root retains, so that scripts can manage files, switch users and bind ports without administering
 /// the host.
-const KEPT: CapabilitySet = CapabilitySet::CHOWN
+const RETAINED_CAPABILITIES: CapabilitySet = CapabilitySet::CHOWN
     .union(CapabilitySet::DAC_OVERRIDE)
     .union(CapabilitySet::FOWNER)
     .union(CapabilitySet::FSETID)
@@ -209,7 +209,7 @@ fn start_in_view(command: &mut Command, confinement: &Confinement) -> io::Result
 
 fn enter_namespaces() -> io::Result<()> {
     if !may_mount()? {
-        take_user_namespace()?;
+        enter_user_namespace()?;
     }
     mounts::unshare()
 }
@@ -219,7 +219,7 @@ fn may_mount() -> io::Result<bool> {
 }
 
 /// Enters a user namespace that preserves the UID and GID and permits mounting.
-fn take_user_namespace() -> io::Result<()> {
+fn enter_user_namespace() -> io::Result<()> {
     let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWUSER)?;
     fs::write("/proc/self/setgroups", "deny")?;
@@ -257,7 +257,7 @@ fn resolve_ancestors(path: &Path) -> PathBuf {
 /// Applies the Landlock rules. `hidden` indicates that mounts already cover the hidden paths.
 fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
     let refused = |error: &dyn std::fmt::Display| io::Error::other(format!("can't be confined: {error}"));
-    let (read, all) = (AccessFs::from_read(KNOWN), AccessFs::from_all(KNOWN));
+    let (read, all) = (AccessFs::from_read(LANDLOCK_ABI), AccessFs::from_all(LANDLOCK_ABI));
     let mut rules = Ruleset::default()
         .set_compatibility(CompatLevel::BestEffort)
         .handle_access(all)
@@ -267,7 +267,7 @@ fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
     for (path, access) in allowed(confinement, hidden, read, all) {
         // Skip paths that no longer exist.
         let Ok(handle) = PathFd::new(&path) else { continue };
-        let of_file = AccessFs::from_file(KNOWN);
+        let of_file = AccessFs::from_file(LANDLOCK_ABI);
         let access = if path.is_dir() { access } else { access & of_file };
         rules = rules.add_rule(PathBeneath::new(handle, access)).map_err(|error| refused(&error))?;
     }
@@ -288,7 +288,7 @@ fn allowed(
     }
     let mut rules = Vec::new();
     let mut allow = |path: &Path, access| {
-        for beside in around(path, &left_out) {
+        for beside in paths_excluding(path, &left_out) {
             rules.push((beside, access));
         }
     };
@@ -305,7 +305,7 @@ fn allowed(
     for path in &confinement.visible {
         let is_inside = |left: &&Path| left.starts_with(path) && (*left != path || path.is_file());
         let inside: Vec<&Path> = left_out.iter().copied().filter(is_inside).collect();
-        rules.extend(around(path, &inside).into_iter().map(|part| (part, read)));
+        rules.extend(paths_excluding(path, &inside).into_iter().map(|part| (part, read)));
     }
     let device = AccessFs::ReadFile | AccessFs::WriteFile | AccessFs::IoctlDev | AccessFs::Truncate;
     rules.extend(DEVICES.map(|path| (PathBuf::from(path), device)));
@@ -314,7 +314,7 @@ fn allowed(
 }
 
 /// Returns paths that together cover all of `directory` except `left_out`.
-fn around(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
+fn paths_excluding(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
     if left_out.iter().any(|left| directory.starts_with(left)) {
         return Vec::new();
     }
@@ -326,10 +326,10 @@ fn around(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
     // Skip symlinks: each target either has its own rule or is excluded.
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let entries = entries.filter(|entry| entry.file_type().is_ok_and(|found| !found.is_symlink()));
-    entries.flat_map(|entry| around(&entry.path(), left_out)).collect()
+    entries.flat_map(|entry| paths_excluding(&entry.path(), left_out)).collect()
 }
 
-/// Drops all capabilities except [`KEPT`], for this thread and its children.
+/// Drops all capabilities except [`RETAINED_CAPABILITIES`], for this thread and its children.
 fn drop_privileges() -> io::Result<()> {
     rustix::thread::set_no_new_privs(true)?;
     let own = rustix::thread::capabilities(None)?;
@@ -337,12 +337,12 @@ fn drop_privileges() -> io::Result<()> {
         return Ok(());
     }
     if own.effective.contains(CapabilitySet::SETPCAP) {
-        for capability in CapabilitySet::all().difference(KEPT).iter() {
+        for capability in CapabilitySet::all().difference(RETAINED_CAPABILITIES).iter() {
             // This fails for capabilities that the kernel does not know.
             let _ = rustix::thread::remove_capability_from_bounding_set(capability);
         }
     }
-    let kept = own.permitted.intersection(KEPT);
+    let kept = own.permitted.intersection(RETAINED_CAPABILITIES);
     let sets = CapabilitySets { effective: kept, permitted: kept, inheritable: CapabilitySet::empty() };
     Ok(rustix::thread::set_capabilities(None, sets)?)
 }
@@ -379,10 +379,10 @@ mod tests {
         fs::write(at("file"), "").unwrap();
         std::os::unix::fs::symlink("a/data", at("link")).unwrap();
         let hidden = at("a/data");
-        let mut found = around(directory.path(), &[&hidden]);
+        let mut found = paths_excluding(directory.path(), &[&hidden]);
         found.sort();
         assert_eq!(found, [at("a/b"), at("c"), at("file")]);
-        assert_eq!(around(&at("c"), &[&hidden]), [at("c")]);
-        assert!(around(&at("a/data/x"), &[&hidden]).is_empty());
+        assert_eq!(paths_excluding(&at("c"), &[&hidden]), [at("c")]);
+        assert!(paths_excluding(&at("a/data/x"), &[&hidden]).is_empty());
     }
 }

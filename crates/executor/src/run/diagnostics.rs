@@ -4,6 +4,6 @@ use std::fmt;
 use std::io::{self, Write};
 
 /// Writes a line to stderr (`executor.err`), ignoring errors. `eprintln!` would panic on a full disk.
-pub(crate) fn complain(words: fmt::Arguments<'_>) {
+pub(crate) fn write_diagnostic(words: fmt::Arguments<'_>) {
     let _ = writeln!(io::stderr(), "{words}");
 }

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 
-use crate::control::{Keyed, LONGEST_REQUEST, Reply, Request};
+use crate::control::{Keyed, MAX_REQUEST_BYTES, Reply, Request};
 use crate::directory::Directory;
 
 /// The connection limit. Further clients wait in the listen backlog.
-const MOST_CONNECTIONS: usize = 16;
+const MAX_CONNECTIONS: usize = 16;
 
 /// The sources of events.
 pub(crate) struct Events {
@@ -36,12 +36,12 @@ pub(crate) struct Woken {
     /// The executor received SIGTERM, SIGINT or SIGQUIT.
     pub(crate) terminate: bool,
     /// Complete requests, each with the connection to reply on.
-    pub(crate) requests: Vec<(Result<Request, String>, Answer)>,
+    pub(crate) requests: Vec<(Result<Request, String>, Responder)>,
 }
 
 /// Sends the reply to one request.
 #[derive(Debug)]
-pub(crate) struct Answer(UnixStream);
+pub(crate) struct Responder(UnixStream);
 
 struct Connection {
     stream: UnixStream,
@@ -81,7 +81,7 @@ impl Events {
     pub(crate) fn wait(&mut self, deadline: Option<Instant>) -> io::Result<Woken> {
         let timeout = deadline.map(|deadline| timespec(deadline.saturating_duration_since(Instant::now())));
         let mut sources = vec![PollFd::new(&self.signals, PollFlags::IN)];
-        if self.connections.len() < MOST_CONNECTIONS {
+        if self.connections.len() < MAX_CONNECTIONS {
             sources.push(PollFd::new(&self.listener, PollFlags::IN));
         }
         sources
@@ -100,7 +100,7 @@ impl Events {
     }
 
     fn accept(&mut self) {
-        while self.connections.len() < MOST_CONNECTIONS {
+        while self.connections.len() < MAX_CONNECTIONS {
             // A disconnected client or descriptor exhaustion must not stop the execution.
             let Ok((stream, _)) = self.listener.accept() else { return };
             if stream.set_nonblocking(true).is_ok() {
@@ -109,13 +109,13 @@ impl Events {
         }
     }
 
-    fn receive(&mut self) -> Vec<(Result<Request, String>, Answer)> {
+    fn receive(&mut self) -> Vec<(Result<Request, String>, Responder)> {
         let mut requests = Vec::new();
         for mut connection in std::mem::take(&mut self.connections) {
             match connection.receive(&self.key) {
                 Received::Partial => self.connections.push(connection),
                 Received::Closed => {}
-                Received::Request(request) => requests.push((request, Answer(connection.stream))),
+                Received::Request(request) => requests.push((request, Responder(connection.stream))),
             }
         }
         requests
@@ -140,11 +140,11 @@ impl Connection {
                     if let Some(line) = self.received.split(|byte| *byte == b'\n').next()
                         && line.len() < self.received.len()
                     {
-                        return Received::Request(keyed(line, key));
+                        return Received::Request(parse_request(line, key));
                     }
-                    if self.received.len() > LONGEST_REQUEST {
+                    if self.received.len() > MAX_REQUEST_BYTES {
                         return Received::Request(Err(format!(
-                            "a request has at most {LONGEST_REQUEST} bytes"
+                            "a request has at most {MAX_REQUEST_BYTES} bytes"
                         )));
                     }
                 }
@@ -157,7 +157,7 @@ impl Connection {
 }
 
 /// Parses a request, and checks the key if it is a stop request.
-fn keyed(line: &[u8], key: &str) -> Result<Request, String> {
+fn parse_request(line: &[u8], key: &str) -> Result<Request, String> {
     let keyed: Keyed = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     match keyed.request {
         Request::Interrupt { .. } | Request::Kill if keyed.key != key => {
@@ -167,7 +167,7 @@ fn keyed(line: &[u8], key: &str) -> Result<Request, String> {
     }
 }
 
-impl Answer {
+impl Responder {
     pub(crate) fn send(mut self, reply: &Reply) {
         if let Ok(mut line) = serde_json::to_vec(reply) {
             line.push(b'\n');

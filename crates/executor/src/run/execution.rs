@@ -17,13 +17,13 @@ use crate::directory::{Directory, lock_file, replace};
 use crate::procfs::{self, Process};
 use crate::record::{Claim, CurrentStep, State};
 use crate::result::{ExecutionResult, Outcome, StepEnd, StepResult};
-use crate::run::Over;
+use crate::run::Completion;
 use crate::run::child::{self, Started};
-use crate::run::diagnostics::complain;
-use crate::run::events::{Answer, Events, Woken};
+use crate::run::diagnostics::write_diagnostic;
+use crate::run::events::{Events, Responder, Woken};
 use crate::run::log::Log;
 use crate::run::preserve::Preserved;
-use crate::run::space::Space;
+use crate::run::space::SpaceMonitor;
 use crate::run::stop::StopRequest;
 use crate::run::{messages, sweep};
 use crate::salvage::salvage;
@@ -33,14 +33,14 @@ use crate::spec::{FORMAT, Spec, Step, to_milliseconds};
 const TERMINATION_GRACE: Duration = Duration::from_secs(60);
 
 /// Backoff bounds while waiting for killed descendants to exit.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(1);
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const MIN_PAUSE: Duration = Duration::from_millis(1);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// The poll interval for a step's exclusive lock.
 const TURN_PAUSE: Duration = Duration::from_millis(50);
 
 /// Killed descendants that are still alive after this long are logged.
-const STUBBORN: Duration = Duration::from_secs(10);
+const SLOW_EXIT_THRESHOLD: Duration = Duration::from_secs(10);
 
 /// The executor's state for a claimed execution.
 pub(crate) struct Execution {
@@ -49,13 +49,13 @@ pub(crate) struct Execution {
     pub(crate) claim: Claim,
     pub(crate) events: Events,
     pub(crate) log: Log,
-    pub(crate) space: Space,
-    pub(crate) wishes: StopRequest,
+    pub(crate) space: SpaceMonitor,
+    pub(crate) stop: StopRequest,
     pub(crate) state: State,
     /// Processes that outlived their step.
     pub(crate) swept: HashSet<procfs::Identity>,
     /// Clients waiting for the execution to finish.
-    pub(crate) waiting: Vec<Answer>,
+    pub(crate) waiting: Vec<Responder>,
 }
 
 /// How a step ended, and what that means for the execution.
@@ -73,17 +73,20 @@ struct Failure {
 
 impl Execution {
     /// Runs the steps. All their processes have exited when this returns.
-    pub(crate) fn run(&mut self) -> Over {
+    pub(crate) fn run(&mut self) -> Completion {
         self.log.write(&self.spec.preamble.clone());
         let mut results = Vec::new();
         let mut outcome = Outcome::Succeeded;
         for step in self.spec.steps.clone() {
-            self.heed_until(Instant::now());
-            if outcome == Outcome::Succeeded && self.wishes.stopping() && !step.optional {
-                self.log.say(&format!("{} was not started: the execution was asked to stop", step.name));
+            self.handle_events_until(Instant::now());
+            if outcome == Outcome::Succeeded && self.stop.stopping() && !step.optional {
+                self.log.write_message(&format!(
+                    "{} was not started: the execution was asked to stop",
+                    step.name
+                ));
                 outcome = Outcome::Interrupted;
             }
-            if outcome != Outcome::Succeeded || self.wishes.stopping() {
+            if outcome != Outcome::Succeeded || self.stop.stopping() {
                 results.push(StepResult::not_started(&step.name, "the execution ended before it"));
                 continue;
             }
@@ -93,14 +96,14 @@ impl Execution {
             }
             let StepOutcome { result, failure } = self.run_step(&step);
             if let Some(Failure { why, asked }) = failure {
-                self.log.say(&why);
+                self.log.write_message(&why);
                 if !step.optional {
                     outcome =
                         if asked { Outcome::Interrupted } else { Outcome::Failed { step: step.name, why } };
                 }
             }
-            self.wishes.forget_time_limit();
-            self.state.interrupt_sent = self.wishes.interrupt_sent();
+            self.stop.forget_time_limit();
+            self.state.interrupt_sent = self.stop.interrupt_sent();
             self.state.killed &= !step.optional;
             results.push(result);
         }
@@ -108,10 +111,10 @@ impl Execution {
     }
 
     /// Salvages files and builds the result.
-    pub(crate) fn conclude(&self, steps: Vec<StepResult>, outcome: Outcome) -> Over {
+    pub(crate) fn conclude(&self, steps: Vec<StepResult>, outcome: Outcome) -> Completion {
         let (salvaged, mut to_sync) = salvage(&self.spec.working_dir, &self.spec.salvage);
         if self.spec.reserve.is_some() {
-            self.log.give_back();
+            self.log.release_reserve();
         }
         // If the descriptor cannot be cloned, rely on normal writeback.
         to_sync.extend(self.log.file().try_clone());
@@ -126,14 +129,14 @@ impl Execution {
                 .filter(|(_, step)| !step.optional)
                 .find_map(|(result, _)| result.exit_code()),
             steps,
-            interrupted: self.wishes.asked(),
+            interrupted: self.stop.asked(),
             killed: self.state.killed,
             swept: u32::try_from(self.swept.len()).unwrap_or(u32::MAX),
             salvaged,
             started_at: self.claim.claimed_at,
             ended_at: Timestamp::now(),
         };
-        Over { result, to_sync: (!self.spec.repeatable).then_some(to_sync) }
+        Completion { result, to_sync: (!self.spec.repeatable).then_some(to_sync) }
     }
 
     fn run_step(&mut self, step: &Step) -> StepOutcome {
@@ -141,7 +144,7 @@ impl Execution {
             Ok(turn) => turn,
             Err(why) => {
                 let result = StepResult::not_started(&step.name, &why);
-                return StepOutcome { result, failure: Some(Failure { why, asked: self.wishes.asked() }) };
+                return StepOutcome { result, failure: Some(Failure { why, asked: self.stop.asked() }) };
             }
         };
         let started_at = Timestamp::now();
@@ -149,7 +152,7 @@ impl Execution {
         self.state.step = Some(CurrentStep { name: step.name.clone(), child: None });
         self.record();
         if step.announce {
-            self.log.say(&format!("running {}", step.name));
+            self.log.write_message(&format!("running {}", step.name));
         }
         let start = |preserved| Ok((preserved, child::start(&self.spec, &self.claim, &self.log, step)?));
         let (preserved, started) = match Preserved::record(&self.spec, step).and_then(start) {
@@ -157,7 +160,7 @@ impl Execution {
             Err(why) => {
                 self.state.step = None;
                 let result = StepResult::not_started(&step.name, &why);
-                return StepOutcome { result, failure: Some(Failure { why, asked: self.wishes.asked() }) };
+                return StepOutcome { result, failure: Some(Failure { why, asked: self.stop.asked() }) };
             }
         };
         let child = Process::read(started.pid).map(|process| process.identity);
@@ -165,7 +168,7 @@ impl Execution {
         self.record();
         let (status, rusage, timed_out) = self.watch(step, started.pid, clock);
         let duration = clock.elapsed();
-        let asked = self.wishes.asked();
+        let asked = self.stop.asked();
         let mut used = vec![rusage];
         self.sweep(&mut used);
         self.state.step = None;
@@ -179,7 +182,7 @@ impl Execution {
         let failure = preserved
             .and_then(|preserved| preserved.verify(step))
             .or_else(|| messages::failure(step, &ended, self.state.killed, peak_memory_bytes))
-            .or_else(|| self.complete(step, &started));
+            .or_else(|| self.check_outputs(step, &started));
         StepOutcome {
             failure: failure.map(|why| Failure { why, asked }),
             result: StepResult {
@@ -207,14 +210,14 @@ impl Execution {
                 Err(rustix::io::Errno::WOULDBLOCK) => {}
                 Err(error) => return Err(cannot("lock", error.into())),
             }
-            if self.wishes.stopping() {
+            if self.stop.stopping() {
                 return Err(format!("{} was not started: the execution was asked to stop", step.name));
             }
             if !mentioned {
                 mentioned = true;
-                self.log.say(&format!("{} is waiting for another one to finish", step.name));
+                self.log.write_message(&format!("{} is waiting for another one to finish", step.name));
             }
-            self.heed_until(Instant::now() + TURN_PAUSE);
+            self.handle_events_until(Instant::now() + TURN_PAUSE);
         }
     }
 
@@ -229,7 +232,7 @@ impl Execution {
                 Ok(None) => {}
                 // This should be unreachable, because nothing else reaps the child.
                 Err(error) => {
-                    complain(format_args!("cannot get the exit status of process {pid}: {error}"));
+                    write_diagnostic(format_args!("cannot get the exit status of process {pid}: {error}"));
                     let unknown = ResourceUsage { utime: Duration::ZERO, stime: Duration::ZERO, maxrss: 0 };
                     return (ExitStatus::from_raw(255 << 8), unknown, timed_out);
                 }
@@ -237,32 +240,32 @@ impl Execution {
             let now = Instant::now();
             if !timed_out && time_limit.is_some_and(|limit| limit <= now) {
                 timed_out = true;
-                self.wishes.time_is_over(now, step.time_limit_grace);
+                self.stop.time_out(now, step.time_limit_grace);
             }
-            if self.wishes.take_interrupt(now) {
+            if self.stop.take_interrupt(now) {
                 self.interrupt(pid, step.interrupts_group);
             }
-            if !tree_killed && self.wishes.kill_is_due(now) {
+            if !tree_killed && self.stop.kill_is_due(now) {
                 tree_killed = true;
                 self.kill_tree();
             }
-            if let Some(words) = self.space.look(now, &self.spec.working_dir) {
-                self.log.say(&words);
+            if let Some(words) = self.space.check(now, &self.spec.working_dir) {
+                self.log.write_message(&words);
             }
             let limit = time_limit.filter(|_| !timed_out);
-            let kill = self.wishes.kill_at().filter(|_| !tree_killed);
+            let kill = self.stop.kill_at().filter(|_| !tree_killed);
             let woken = self.wait(limit.into_iter().chain(kill).chain(self.space.look_at()).min());
             if woken.child_ended {
                 sweep::reap(Some(pid));
             }
-            self.heed(woken);
+            self.handle_events(woken);
         }
     }
 
     /// Sends the step's single SIGINT. It normally targets only `pid`, because providers in the same group must outlive
     /// Terraform.
     fn interrupt(&mut self, pid: u32, whole_group: bool) {
-        self.state.interrupt_sent = self.wishes.interrupt_sent();
+        self.state.interrupt_sent = self.stop.interrupt_sent();
         self.record();
         if let Some(pid) = procfs::raw_pid(pid) {
             // The child is unreaped, so its PID cannot have been reused.
@@ -283,7 +286,7 @@ impl Execution {
     /// Kills and reaps the step's leftover processes, including those that left its group or session.
     fn sweep(&mut self, used: &mut Vec<ResourceUsage>) {
         let started = Instant::now();
-        let mut pause = SHORTEST_PAUSE;
+        let mut pause = MIN_PAUSE;
         let mut mentioned = false;
         while sweep::has_children() {
             if self.state.killed {
@@ -292,37 +295,38 @@ impl Execution {
                 sweep::kill_descendants(&mut self.swept);
             }
             used.extend(sweep::reap(None));
-            if !mentioned && started.elapsed() > STUBBORN {
+            if !mentioned && started.elapsed() > SLOW_EXIT_THRESHOLD {
                 mentioned = true;
                 let alive = sweep::describe_descendants();
-                self.log
-                    .say(&format!("waiting for processes that were killed and have not ended yet: {alive}"));
+                self.log.write_message(&format!(
+                    "waiting for processes that were killed and have not ended yet: {alive}"
+                ));
             }
             let woken = self.wait(Instant::now().checked_add(pause));
-            self.heed(woken);
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            self.handle_events(woken);
+            pause = (pause * 2).min(MAX_PAUSE);
         }
     }
 
     fn wait(&mut self, deadline: Option<Instant>) -> Woken {
         self.events.wait(deadline).unwrap_or_else(|error| {
-            complain(format_args!("cannot wait for events: {error}"));
-            std::thread::sleep(LONGEST_PAUSE);
+            write_diagnostic(format_args!("cannot wait for events: {error}"));
+            std::thread::sleep(MAX_PAUSE);
             Woken { child_ended: true, ..Woken::default() }
         })
     }
 
     /// Handles pending events, or waits for one until `deadline`.
-    pub(crate) fn heed_until(&mut self, deadline: Instant) {
+    pub(crate) fn handle_events_until(&mut self, deadline: Instant) {
         let woken = self.wait(Some(deadline));
-        self.heed(woken);
+        self.handle_events(woken);
     }
 
-    fn heed(&mut self, woken: Woken) {
+    fn handle_events(&mut self, woken: Woken) {
         let now = Instant::now();
-        let before = (self.wishes.asked(), self.wishes.kill_is_due(now));
+        let before = (self.stop.asked(), self.stop.kill_is_due(now));
         if woken.terminate {
-            self.wishes.interrupt(now, TERMINATION_GRACE);
+            self.stop.interrupt(now, TERMINATION_GRACE);
         }
         let mut answers = Vec::new();
         for (request, answer) in woken.requests {
@@ -332,15 +336,15 @@ impl Execution {
                     continue;
                 }
                 Ok(Request::Interrupt { grace_ms }) => {
-                    self.wishes.interrupt(now, Duration::from_millis(*grace_ms))
+                    self.stop.interrupt(now, Duration::from_millis(*grace_ms))
                 }
-                Ok(Request::Kill) => self.wishes.kill(),
+                Ok(Request::Kill) => self.stop.kill(),
                 Ok(Request::Status) | Err(_) => {}
             }
             answers.push((request.err(), answer));
         }
-        if before != (self.wishes.asked(), self.wishes.kill_is_due(now)) {
-            self.state.interrupted = self.wishes.asked();
+        if before != (self.stop.asked(), self.stop.kill_is_due(now)) {
+            self.state.interrupted = self.stop.asked();
             self.record();
         }
         for (refused, answer) in answers {
@@ -352,9 +356,9 @@ impl Execution {
     }
 
     /// Notifies waiting clients that the result is readable.
-    pub(crate) fn tell_end(&mut self) {
+    pub(crate) fn notify_waiters(&mut self) {
         // Pick up requests that arrived since the last poll.
-        self.heed_until(Instant::now());
+        self.handle_events_until(Instant::now());
         for answer in std::mem::take(&mut self.waiting) {
             answer.send(&Reply::Accepted(self.status()));
         }
@@ -367,7 +371,7 @@ impl Execution {
             executor_pid: self.claim.executor.pid,
             step: self.state.step.as_ref().map(|step| step.name.clone()),
             child_pid: self.state.step.as_ref().and_then(|step| step.child).map(|child| child.pid),
-            interrupted: self.wishes.asked(),
+            interrupted: self.stop.asked(),
             killed: self.state.killed,
         }
     }
@@ -376,12 +380,12 @@ impl Execution {
     /// not needed after a reboot.
     fn record(&self) {
         if let Err(error) = replace(&self.directory.state(), &self.state) {
-            complain(format_args!("cannot write the state: {error}"));
+            write_diagnostic(format_args!("cannot write the state: {error}"));
         }
     }
 
     /// Checks a successful step's outputs, returning a message if one is missing or cannot be synced.
-    fn complete(&self, step: &Step, started: &Started) -> Option<String> {
+    fn check_outputs(&self, step: &Step, started: &Started) -> Option<String> {
         // For repeatable executions, the launcher syncs the files that it stores.
         let output = started.output.as_ref().filter(|_| !self.spec.repeatable);
         if let Some(error) = output.and_then(|output| output.sync_all().err()) {

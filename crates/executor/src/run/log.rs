@@ -8,7 +8,7 @@ use std::process::Stdio;
 
 use rustix::fs::{FallocateFlags, fallocate};
 
-use crate::run::diagnostics::complain;
+use crate::run::diagnostics::write_diagnostic;
 
 /// The log file. All steps share one open file description, which preserves output order.
 pub(crate) struct Log {
@@ -21,11 +21,11 @@ impl Log {
         if fs::symlink_metadata(path).is_ok_and(|left| left.is_file()) {
             files::remove(path)?;
         }
-        Self::go_on(path)
+        Self::open_append(path)
     }
 
     /// Opens a log for appending, creating it if needed.
-    pub(crate) fn go_on(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open_append(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(path)?;
         Ok(Self { file })
     }
@@ -33,7 +33,7 @@ impl Log {
     /// Appends `text`. Failures go to stderr, because a full disk must not stop the execution.
     pub(crate) fn write(&mut self, text: &str) {
         if let Err(error) = self.file.write_all(text.as_bytes()) {
-            complain(format_args!("cannot write to the log: {error}; it lacks {text:?}"));
+            write_diagnostic(format_args!("cannot write to the log: {error}; it lacks {text:?}"));
         }
     }
 
@@ -42,20 +42,20 @@ impl Log {
         if bytes > 0
             && let Err(error) = fallocate(&self.file, FallocateFlags::KEEP_SIZE, 0, bytes)
         {
-            complain(format_args!("cannot set space aside for the log: {error}"));
+            write_diagnostic(format_args!("cannot set space aside for the log: {error}"));
         }
     }
 
     /// Releases unused preallocated blocks.
-    pub(crate) fn give_back(&self) {
+    pub(crate) fn release_reserve(&self) {
         let given_back = self.file.metadata().and_then(|metadata| self.file.set_len(metadata.len()));
         if let Err(error) = given_back {
-            complain(format_args!("cannot release the space that was reserved for the log: {error}"));
+            write_diagnostic(format_args!("cannot release the space that was reserved for the log: {error}"));
         }
     }
 
     /// Writes a `signalbox:` message on its own line.
-    pub(crate) fn say(&mut self, words: &str) {
+    pub(crate) fn write_message(&mut self, words: &str) {
         let break_before = if self.ends_within_a_line() { "\n" } else { "" };
         self.write(&format!("{break_before}signalbox: {words}\n"));
     }

@@ -39,18 +39,18 @@ use crate::spec::{FORMAT, Spec};
 pub use confine::{can_mount, confine};
 pub use space::space_left;
 
-use diagnostics::complain;
+use diagnostics::write_diagnostic;
 use events::Events;
 use execution::Execution;
 use log::Log;
-use space::Space;
+use space::SpaceMonitor;
 use stop::StopRequest;
 
 /// How long to wait for another executor that holds the lock to write its claim.
-const CLAIM_PATIENCE: Duration = Duration::from_secs(20);
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How long to retry writing the result, for example on a full disk.
-const RESULT_PATIENCE: Duration = Duration::from_secs(120);
+const RESULT_WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 const RESULT_PAUSE: Duration = Duration::from_millis(500);
 
 /// Bytes preallocated for the result, in case the steps fill the disk.
@@ -77,30 +77,31 @@ pub fn run(directory: &Path) -> ExitCode {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
     // This fails only for a group leader, which already leads a session or was started manually.
     let _ = setsid();
-    let told = if directory == Path::new(STAND_BY) { told_directory() } else { Some(directory.to_owned()) };
+    let told =
+        if directory == Path::new(STAND_BY) { directory_from_stdin() } else { Some(directory.to_owned()) };
     let Some(directory) = told else { return ExitCode::SUCCESS };
     let prepared = Directory::new(&directory).map_err(|error| error.to_string()).and_then(|directory| {
         detach(&directory)
             .map_err(|error| format!("cannot prepare the executor in {directory:?}: {error}"))?;
-        Ok((take(&directory)?, directory))
+        Ok((lock_and_claim(&directory)?, directory))
     });
     match prepared {
         Ok((Some((lock, subject)), directory)) => {
             let result = execute(&directory, subject);
             let written = result.is_ok();
             if let Err(why) = result {
-                complain(format_args!("{why}"));
+                write_diagnostic(format_args!("{why}"));
             }
             drop(lock);
             if written { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
         Ok((None, _)) => {
-            shake_hands(&Handshake::Before);
+            send_handshake(&Handshake::Before);
             ExitCode::SUCCESS
         }
         Err(why) => {
-            complain(format_args!("{why}"));
-            shake_hands(&Handshake::Failed { why });
+            write_diagnostic(format_args!("{why}"));
+            send_handshake(&Handshake::Failed { why });
             ExitCode::FAILURE
         }
     }
@@ -121,7 +122,7 @@ fn close_inherited_descriptors() {
 }
 
 /// Reads the directory from stdin. Returns `None` if the launcher exits before sending a full line.
-fn told_directory() -> Option<PathBuf> {
+fn directory_from_stdin() -> Option<PathBuf> {
     let mut told = Vec::new();
     io::stdin().read_to_end(&mut told).ok()?;
     let path = told.strip_suffix(b"\n")?;
@@ -141,7 +142,7 @@ fn detach(directory: &Directory) -> io::Result<()> {
 }
 
 /// Writes the handshake, then closes stdout so that the launcher sees EOF.
-fn shake_hands(handshake: &Handshake) {
+fn send_handshake(handshake: &Handshake) {
     let mut line = serde_json::to_vec(handshake).unwrap_or_default();
     line.push(b'\n');
     let mut stdout = io::stdout();
@@ -152,18 +153,18 @@ fn shake_hands(handshake: &Handshake) {
         .open("/dev/null")
         .and_then(|null| Ok(rustix::stdio::dup2_stdout(null)?))
     {
-        complain(format_args!("cannot close standard output: {error}"));
+        write_diagnostic(format_args!("cannot close standard output: {error}"));
     }
 }
 
 /// A claim, with its spec or the error that makes the spec unusable.
-struct Subject {
+struct ClaimedExecution {
     claim: Claim,
     spec: Result<Spec, Error>,
 }
 
 /// Locks and claims the execution. Returns `None` if it was already claimed.
-fn take(directory: &Directory) -> Result<Option<(File, Subject)>, String> {
+fn lock_and_claim(directory: &Directory) -> Result<Option<(File, ClaimedExecution)>, String> {
     let path = directory.lock();
     let lock = lock_file(&path).map_err(|error| format!("cannot open {path:?}: {error}"))?;
     let claimed = || directory.is_claimed().map_err(|error| error.to_string());
@@ -176,7 +177,7 @@ fn take(directory: &Directory) -> Result<Option<(File, Subject)>, String> {
             remove_late_spec(directory);
             return Ok(None);
         }
-        if started.elapsed() > CLAIM_PATIENCE {
+        if started.elapsed() > CLAIM_TIMEOUT {
             return Err(format!("{path:?} is locked by another process, which does not claim the execution"));
         }
         std::thread::sleep(Duration::from_millis(2));
@@ -195,9 +196,9 @@ fn take(directory: &Directory) -> Result<Option<(File, Subject)>, String> {
     let claim =
         claim(directory, spec.as_ref().ok()).map_err(|error| format!("cannot claim {path:?}: {error}"))?;
     if let Err(error) = fs::remove_file(directory.spec()) {
-        complain(format_args!("cannot remove the spec, which holds secrets: {error}"));
+        write_diagnostic(format_args!("cannot remove the spec, which holds secrets: {error}"));
     }
-    Ok(Some((lock, Subject { claim, spec })))
+    Ok(Some((lock, ClaimedExecution { claim, spec })))
 }
 
 /// Removes the spec written by a duplicate launch. The owning executor has already read its own.
@@ -229,7 +230,7 @@ fn claim(directory: &Directory, spec: Option<&Spec>) -> io::Result<Claim> {
 }
 
 /// An execution whose processes have all exited.
-pub(crate) struct Over {
+pub(crate) struct Completion {
     result: ExecutionResult,
     /// Files to sync with the result, or `None` to skip syncing.
     to_sync: Option<Vec<File>>,
@@ -237,17 +238,17 @@ pub(crate) struct Over {
 
 fn open_log(directory: &Directory, spec: Option<&Spec>) -> io::Result<Log> {
     match spec.and_then(|spec| spec.log.as_deref()) {
-        Some(shared) => Log::go_on(shared),
+        Some(shared) => Log::open_append(shared),
         None => Log::open(&directory.log()),
     }
 }
 
 /// Runs a claimed execution to its result, which is durable when this returns `Ok`, unless the execution is repeatable.
-fn execute(directory: &Directory, subject: Subject) -> Result<(), String> {
+fn execute(directory: &Directory, subject: ClaimedExecution) -> Result<(), String> {
     let reserved = ResultFile::reserve(directory).inspect_err(|error| {
-        complain(format_args!("cannot set space aside for the result: {error}"));
+        write_diagnostic(format_args!("cannot set space aside for the result: {error}"));
     });
-    let Subject { claim, spec } = subject;
+    let ClaimedExecution { claim, spec } = subject;
     let opened = Events::open(directory)
         .and_then(|events| Ok((events, open_log(directory, spec.as_ref().ok())?)))
         .map_err(|error| format!("the executor cannot work in {:?}: {error}", directory.path()));
@@ -258,31 +259,31 @@ fn execute(directory: &Directory, subject: Subject) -> Result<(), String> {
             }
             let mut execution = Execution {
                 directory: directory.clone(),
-                space: Space::new(spec.reserve.clone()),
+                space: SpaceMonitor::new(spec.reserve.clone()),
                 spec,
                 claim,
                 events,
                 log,
-                wishes: StopRequest::default(),
+                stop: StopRequest::default(),
                 state: State { format: FORMAT, ..State::default() },
                 swept: HashSet::new(),
                 waiting: Vec::new(),
             };
-            shake_hands(&Handshake::Claimed);
+            send_handshake(&Handshake::Claimed);
             let over = execution.run();
             (Some(execution), over)
         }
         (Ok(spec), Err(why)) => {
-            shake_hands(&Handshake::Claimed);
-            (None, unable(&claim, Some(&spec), why))
+            send_handshake(&Handshake::Claimed);
+            (None, failed_to_start(&claim, Some(&spec), why))
         }
         (Err(error), opened) => {
             let why = error.to_string();
             if let Ok((_, mut log)) = opened {
-                log.say(&why);
+                log.write_message(&why);
             }
-            shake_hands(&Handshake::Claimed);
-            (None, unable(&claim, None, why))
+            send_handshake(&Handshake::Claimed);
+            (None, failed_to_start(&claim, None, why))
         }
     };
     let file = reserved.ok();
@@ -290,23 +291,23 @@ fn execute(directory: &Directory, subject: Subject) -> Result<(), String> {
     loop {
         let written = ResultFile::publish(file.as_ref(), directory, &over).and_then(|()| {
             if let Some(execution) = &mut execution {
-                execution.tell_end();
+                execution.notify_waiters();
             }
             ResultFile::flush(file.as_ref(), directory, &over)
         });
         match written {
             Ok(()) => return Ok(()),
-            Err(error) if started.elapsed() > RESULT_PATIENCE => {
+            Err(error) if started.elapsed() > RESULT_WRITE_TIMEOUT => {
                 return Err(format!("the result cannot be written: {error}; it is {:?}", over.result));
             }
-            Err(error) => complain(format_args!("cannot write the result, trying again: {error}")),
+            Err(error) => write_diagnostic(format_args!("cannot write the result, trying again: {error}")),
         }
         match &mut execution {
             // Keep serving control requests between retries.
             Some(execution) => {
                 let pause = Instant::now() + RESULT_PAUSE;
                 while Instant::now() < pause {
-                    execution.heed_until(pause);
+                    execution.handle_events_until(pause);
                 }
             }
             None => std::thread::sleep(RESULT_PAUSE),
@@ -315,7 +316,7 @@ fn execute(directory: &Directory, subject: Subject) -> Result<(), String> {
 }
 
 /// The result of an execution none of whose steps could be started.
-fn unable(claim: &Claim, spec: Option<&Spec>, why: String) -> Over {
+fn failed_to_start(claim: &Claim, spec: Option<&Spec>, why: String) -> Completion {
     let (salvaged, to_sync) = salvage(&claim.working_dir, &claim.salvage);
     let result = ExecutionResult {
         format: FORMAT,
@@ -334,7 +335,7 @@ fn unable(claim: &Claim, spec: Option<&Spec>, why: String) -> Over {
         started_at: claim.claimed_at,
         ended_at: Timestamp::now(),
     };
-    Over { result, to_sync: Some(to_sync) }
+    Completion { result, to_sync: Some(to_sync) }
 }
 
 /// A preallocated temporary file for the result.
@@ -350,8 +351,8 @@ impl ResultFile {
     }
 
     /// Writes the result and renames it into place.
-    fn publish(reserved: Option<&Self>, directory: &Directory, over: &Over) -> io::Result<()> {
-        let Over { result, to_sync } = over;
+    fn publish(reserved: Option<&Self>, directory: &Directory, over: &Completion) -> io::Result<()> {
+        let Completion { result, to_sync } = over;
         let Some(Self { file }) = reserved else {
             sync_together(to_sync.iter().flatten())?;
             return crate::directory::write_atomically(&directory.result(), result);
@@ -367,7 +368,7 @@ impl ResultFile {
     }
 
     /// Syncs the result and the salvaged files.
-    fn flush(reserved: Option<&Self>, directory: &Directory, over: &Over) -> io::Result<()> {
+    fn flush(reserved: Option<&Self>, directory: &Directory, over: &Completion) -> io::Result<()> {
         // Without a preallocated file, `publish` has already synced everything.
         let (Some(Self { file }), Some(to_sync)) = (reserved, &over.to_sync) else { return Ok(()) };
         // Sync the state, log, result and directory in one batch, since no daemon may be running to collect them.

@@ -7,19 +7,19 @@ use std::time::{Duration, Instant};
 
 use rustix::fs::statvfs;
 
-use crate::run::diagnostics::complain;
+use crate::run::diagnostics::write_diagnostic;
 use crate::spec::Reserve;
 
 /// The interval between free space checks.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Monitors free disk space and releases the reserve.
-pub(crate) struct Space {
+pub(crate) struct SpaceMonitor {
     reserve: Option<Reserve>,
     look_at: Instant,
 }
 
-impl Space {
+impl SpaceMonitor {
     pub(crate) fn new(reserve: Option<Reserve>) -> Self {
         Self { reserve, look_at: Instant::now() }
     }
@@ -32,11 +32,11 @@ impl Space {
     /// If a check is due and space is low, releases the reserve and returns a log message.
     ///
     /// Checks continue afterwards, because the shared reserve may be recreated.
-    pub(crate) fn look(&mut self, now: Instant, directory: &Path) -> Option<String> {
+    pub(crate) fn check(&mut self, now: Instant, directory: &Path) -> Option<String> {
         let reserve = self.reserve.as_ref().filter(|_| self.look_at <= now)?;
-        self.look_at = now + LOOK;
+        self.look_at = now + CHECK_INTERVAL;
         let left = space_left(directory)
-            .inspect_err(|error| complain(format_args!("cannot read the free disk space: {error}")));
+            .inspect_err(|error| write_diagnostic(format_args!("cannot read the free disk space: {error}")));
         if left.ok()? >= reserve.when_below {
             return None;
         }
@@ -48,7 +48,7 @@ impl Space {
             )),
             Err(error) => {
                 if error.kind() != io::ErrorKind::NotFound {
-                    complain(format_args!("cannot release the reserve: {error}"));
+                    write_diagnostic(format_args!("cannot release the reserve: {error}"));
                 }
                 None
             }
@@ -73,19 +73,19 @@ mod tests {
         let reserve = |when_below| Some(Reserve { path: path.clone(), when_below, log: 0 });
         fs::write(&path, [0; 2048]).unwrap();
         let now = Instant::now();
-        assert_eq!(Space::new(None).look_at(), None);
-        assert_eq!(Space::new(reserve(0)).look(now, directory.path()), None);
+        assert_eq!(SpaceMonitor::new(None).look_at(), None);
+        assert_eq!(SpaceMonitor::new(reserve(0)).check(now, directory.path()), None);
         assert!(path.exists());
 
-        let mut space = Space::new(reserve(u64::MAX));
-        let words = space.look(now + LOOK, directory.path()).unwrap();
+        let mut space = SpaceMonitor::new(reserve(u64::MAX));
+        let words = space.check(now + CHECK_INTERVAL, directory.path()).unwrap();
         assert!(words.contains("2 KiB"), "{words}");
         assert!(!path.exists());
         // A recreated reserve is released at the next scheduled check.
         fs::write(&path, [0; 1]).unwrap();
-        assert_eq!(space.look(now + LOOK, directory.path()), None);
-        assert!(path.exists() && space.look_at() == Some(now + LOOK * 2));
-        assert!(space.look(now + LOOK * 2, directory.path()).is_some());
-        assert_eq!(space.look(now + LOOK * 3, directory.path()), None);
+        assert_eq!(space.check(now + CHECK_INTERVAL, directory.path()), None);
+        assert!(path.exists() && space.look_at() == Some(now + CHECK_INTERVAL * 2));
+        assert!(space.check(now + CHECK_INTERVAL * 2, directory.path()).is_some());
+        assert_eq!(space.check(now + CHECK_INTERVAL * 3, directory.path()), None);
     }
 }

@@ -28,7 +28,7 @@ impl StopRequest {
     }
 
     /// Records that the current step exceeded its time limit.
-    pub(crate) fn time_is_over(&mut self, now: Instant, grace: Duration) {
+    pub(crate) fn time_out(&mut self, now: Instant, grace: Duration) {
         self.end_within(now, grace);
     }
 
@@ -97,7 +97,7 @@ mod tests {
         wishes.interrupt(now, GRACE);
         assert!(wishes.take_interrupt(now));
         wishes.interrupt(now + GRACE / 2, GRACE);
-        wishes.time_is_over(now + GRACE / 2, GRACE);
+        wishes.time_out(now + GRACE / 2, GRACE);
         assert!(!wishes.take_interrupt(now + GRACE / 2));
     }
 
@@ -138,7 +138,7 @@ mod tests {
     fn timeout_stops_without_external_request() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
-        wishes.time_is_over(now, GRACE);
+        wishes.time_out(now, GRACE);
         assert!(wishes.stopping());
         assert!(!wishes.asked());
         assert!(wishes.take_interrupt(now));

@@ -102,7 +102,7 @@ impl Host {
 /// Runs `test` where a user namespace can be created, but writing to `/proc/self/setgroups` and mounting are denied, as under
 /// the default AppArmor policy of Ubuntu 24.04.
 fn without_mounts(test: impl Fn(&Host) + Send + 'static) {
-    if Isolation::of_this_kernel() != Isolation::Full {
+    if Isolation::detect() != Isolation::Full {
         return eprintln!("skipped: needs Landlock of Linux 6.12");
     }
     let restricted = std::thread::spawn(move || {

@@ -6,12 +6,12 @@ use std::process::{Command, Stdio};
 
 use executor::{Executor, Launched, Observation, Outcome, SalvagedFile, Stdout};
 
-use crate::support::{Bench, example, is_alive, shell, signal, until};
+use crate::support::{Fixture, example, is_alive, shell, signal, until};
 
 const UNTIL_END: &str = "echo $$ > pid; until test -e end; do sleep 0.02; done; echo done";
 
 /// Launches `spec` from a separate process, then kills and reaps that process.
-fn launch_and_die(bench: &Bench, spec: &executor::Spec) {
+fn launch_and_die(bench: &Fixture, spec: &executor::Spec) {
     let file = bench.file("spec-for-the-launcher.json");
     std::fs::write(&file, serde_json::to_vec(spec).unwrap()).unwrap();
     let mut launcher = Command::new(example())
@@ -33,7 +33,7 @@ fn launch_and_die(bench: &Bench, spec: &executor::Spec) {
 
 #[tokio::test]
 async fn execution_outlives_launcher() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     launch_and_die(&bench, &bench.spec([shell("apply", UNTIL_END), shell("next", "echo next")]));
     let pid = bench.written("pid").await;
     let recorded =
@@ -51,7 +51,7 @@ async fn execution_outlives_launcher() {
 
 #[tokio::test]
 async fn other_processes_can_wait_and_interrupt() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     launch_and_die(&bench, &bench.spec([shell("apply", &format!("trap 'exit 1' INT; {UNTIL_END}"))]));
     bench.written("pid").await;
     let mut other = tokio::process::Command::new(example())
@@ -60,7 +60,7 @@ async fn other_processes_can_wait_and_interrupt() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    bench.executor.interrupt(&bench.directory(), crate::support::PATIENCE).await.unwrap();
+    bench.executor.interrupt(&bench.directory(), crate::support::WAIT_TIMEOUT).await.unwrap();
     let status = other.wait().await.unwrap();
     assert!(status.success());
     let result = bench.finish().await;
@@ -69,7 +69,7 @@ async fn other_processes_can_wait_and_interrupt() {
 
 #[tokio::test]
 async fn finished_result_is_stable() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     launch_and_die(&bench, &bench.spec([shell("apply", "exit 7")]));
     let first = bench.finish().await;
     assert_eq!(first.exit_code, Some(7));
@@ -83,7 +83,7 @@ async fn finished_result_is_stable() {
 
 #[tokio::test]
 async fn killed_executor_triggers_cleanup_and_salvage() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "trap '' INT TERM HUP; echo state > terraform.tfstate; \
                   (setsid sh -c \"trap '' INT TERM HUP; echo \\$\\$ > marked; sleep 1000\" > /dev/null 2>&1 &) ; \
                   (env -i setsid sh -c \"echo \\$\\$ > logging; sleep 1000\" &) ; \
@@ -97,7 +97,7 @@ async fn killed_executor_triggers_cleanup_and_salvage() {
         pids.push(bench.written(name).await);
     }
     signal(bench.executor_pid().await, "-KILL");
-    let lost = bench.lose().await;
+    let lost = bench.expect_lost().await;
     for (pid, name) in pids.iter().zip(["pid", "marked", "logging", "working"]) {
         assert!(!is_alive(pid), "{name} is alive");
     }
@@ -113,7 +113,7 @@ async fn killed_executor_triggers_cleanup_and_salvage() {
     assert_eq!(lost.salvaged[1].file, SalvagedFile::Absent);
 
     // The observation is repeatable, and a relaunch does nothing.
-    let again = bench.lose().await;
+    let again = bench.expect_lost().await;
     assert_eq!((again.swept, &again.salvaged), (0, &lost.salvaged));
     assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Before);
     assert!(!bench.directory().join("spec.json").exists());
@@ -121,12 +121,12 @@ async fn killed_executor_triggers_cleanup_and_salvage() {
 
 #[tokio::test]
 async fn cleanup_spares_unrelated_processes() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut stranger = Command::new("/bin/sleep").arg("1000").current_dir(bench.work()).spawn().unwrap();
     bench.launch(&bench.spec([shell("apply", UNTIL_END)])).await;
     bench.written("pid").await;
     signal(bench.executor_pid().await, "-KILL");
-    bench.lose().await;
+    bench.expect_lost().await;
     assert!(stranger.try_wait().unwrap().is_none());
     stranger.kill().unwrap();
     stranger.wait().unwrap();
@@ -134,17 +134,17 @@ async fn cleanup_spares_unrelated_processes() {
 
 #[tokio::test]
 async fn lost_execution_records_stop_request() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.launch(&bench.spec([shell("apply", &format!("trap '' INT; {UNTIL_END}"))])).await;
     bench.written("pid").await;
-    bench.executor.interrupt(&bench.directory(), crate::support::PATIENCE).await.unwrap();
+    bench.executor.interrupt(&bench.directory(), crate::support::WAIT_TIMEOUT).await.unwrap();
     signal(bench.executor_pid().await, "-KILL");
-    assert!(bench.lose().await.interrupted);
+    assert!(bench.expect_lost().await.interrupted);
 }
 
 #[tokio::test]
 async fn stale_claim_is_lost_despite_pid_reuse() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.run(&bench.spec([shell("a", "true")])).await;
     std::fs::remove_file(bench.directory().join("result.json")).unwrap();
     let path = bench.directory().join("claim.json");
@@ -152,15 +152,15 @@ async fn stale_claim_is_lost_despite_pid_reuse() {
     // PID 1 always exists and has a different start time.
     claim["executor"]["pid"] = 1.into();
     std::fs::write(&path, claim.to_string()).unwrap();
-    assert!(bench.lose().await.reason.contains("it was killed or crashed"));
+    assert!(bench.expect_lost().await.reason.contains("it was killed or crashed"));
     claim["boot_id"] = "another".into();
     std::fs::write(&path, claim.to_string()).unwrap();
-    assert!(bench.lose().await.reason.contains("the machine was restarted"));
+    assert!(bench.expect_lost().await.reason.contains("the machine was restarted"));
 }
 
 #[tokio::test]
 async fn empty_claim_is_ignored() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     std::fs::write(bench.directory().join("claim.json"), "").unwrap();
     assert_eq!(bench.executor.attach(&bench.directory()).await.unwrap(), Observation::NotStarted);
@@ -169,12 +169,12 @@ async fn empty_claim_is_ignored() {
 
 #[tokio::test]
 async fn rerun_preserves_hard_linked_outputs() {
-    let bench = Bench::new();
-    let mut made = shell("make", "echo said again; echo made again > made");
-    made.must_write = vec!["made".into()];
+    let bench = Fixture::new();
+    let mut created = shell("make", "echo said again; echo made again > made");
+    created.must_write = vec!["made".into()];
     let mut shown = shell("show", "echo shown again");
     shown.stdout = Stdout::File("shown".into());
-    let mut spec = bench.spec([made, shown]);
+    let mut spec = bench.spec([created, shown]);
     spec.repeatable = true;
     std::fs::create_dir_all(bench.directory()).unwrap();
     std::fs::write(bench.directory().join("claim.json"), "").unwrap();
@@ -195,7 +195,7 @@ async fn incomplete_or_corrupt_result_means_lost() {
     for (content, words) in
         [("", "without a result"), ("\0\0\0", "without a result"), ("{\0", "result that is damaged")]
     {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         let mut spec = bench.spec([shell("a", "echo state > state")]);
         spec.salvage = vec!["state".into()];
         bench.run(&spec).await;
@@ -205,7 +205,7 @@ async fn incomplete_or_corrupt_result_means_lost() {
         })
         .await;
         std::fs::write(bench.directory().join("result.json"), content).unwrap();
-        let lost = bench.lose().await;
+        let lost = bench.expect_lost().await;
         assert!(lost.reason.contains(words), "{}", lost.reason);
         assert!(matches!(lost.salvaged[0].file, SalvagedFile::Present { size: 6, .. }));
         assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Before);
@@ -214,7 +214,7 @@ async fn incomplete_or_corrupt_result_means_lost() {
 
 #[tokio::test]
 async fn missing_spec_fails_without_claiming() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     let output = Command::new(example()).arg("run").arg(bench.directory()).output().unwrap();
     assert_eq!(output.status.code(), Some(1));
@@ -224,7 +224,7 @@ async fn missing_spec_fails_without_claiming() {
 
 #[tokio::test]
 async fn launch_rejects_non_executor_program() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let spec = bench.spec([shell("a", "true")]);
     for (program, words) in
         [("/bin/true", "without an executor's greeting"), ("/no/such/program", "No such file")]
@@ -238,7 +238,7 @@ async fn launch_rejects_non_executor_program() {
 
 #[tokio::test]
 async fn execution_survives_unwritable_log_and_state() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory().join("state.json/cannot be replaced")).unwrap();
     std::os::unix::fs::symlink("/dev/full", bench.directory().join("log")).unwrap();
     let mut spec =
@@ -255,7 +255,7 @@ async fn execution_survives_unwritable_log_and_state() {
 
 #[tokio::test]
 async fn result_write_is_retried_under_lock() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let obstacle = bench.directory().join("result.json");
     bench.launch(&bench.spec([shell("apply", UNTIL_END)])).await;
     let executor = bench.executor_pid().await;
@@ -276,7 +276,7 @@ async fn result_write_is_retried_under_lock() {
 
 #[tokio::test]
 async fn descriptors_and_ignored_signals_are_not_inherited() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     let spec = bench.spec([shell("look", "ls /proc/self/fd | wc -l; grep SigIgn /proc/self/status")]);
     std::fs::write(bench.directory().join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
@@ -297,7 +297,7 @@ async fn descriptors_and_ignored_signals_are_not_inherited() {
 
 #[tokio::test]
 async fn revoked_execution_never_starts() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     std::fs::write(bench.directory().join("claim.json"), "").unwrap();
     assert!(bench.executor.revoke(&bench.directory()).await.unwrap());
@@ -309,7 +309,7 @@ async fn revoked_execution_never_starts() {
 
 #[tokio::test]
 async fn execution_survives_unwritable_diagnostics() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     for name in ["log", "executor.err"] {
         std::os::unix::fs::symlink("/dev/full", bench.directory().join(name)).unwrap();

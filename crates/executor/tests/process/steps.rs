@@ -8,7 +8,7 @@ use executor::{
     Confinement, Executor, FileDigest, Launched, Observation, Outcome, SalvagedFile, Stdout, Step, StepEnd,
 };
 
-use crate::support::{Bench, shell};
+use crate::support::{Fixture, shell};
 
 fn why(outcome: &Outcome) -> (&str, &str) {
     match outcome {
@@ -19,7 +19,7 @@ fn why(outcome: &Outcome) -> (&str, &str) {
 
 #[tokio::test]
 async fn steps_run_in_order_and_share_log() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut spec = bench.spec([
         shell("first", "echo one; echo two >&2; echo three"),
         shell("second", "pwd; cat; echo state > terraform.tfstate"),
@@ -44,7 +44,7 @@ async fn steps_run_in_order_and_share_log() {
 
 #[tokio::test]
 async fn failed_step_skips_remaining_steps() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let result = bench
         .run(&bench.spec([shell("good", "true"), shell("terraform plan", "exit 3"), shell("never", "true")]))
         .await;
@@ -57,7 +57,7 @@ async fn failed_step_skips_remaining_steps() {
 
 #[tokio::test]
 async fn continue_on_exit_code_succeeds() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut plan = shell("plan", "exit 2");
     plan.continue_on = vec![0, 2];
     let result = bench.run(&bench.spec([plan, shell("show", "echo shown")])).await;
@@ -71,7 +71,7 @@ async fn host_sockets_are_blocked_unless_writable() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let services = tempfile::tempdir().unwrap();
     let (socket, folder) = (services.path().join("a.sock"), services.path().join("run"));
     std::fs::create_dir(&folder).unwrap();
@@ -97,7 +97,7 @@ async fn host_sockets_are_blocked_unless_writable() {
 
 #[tokio::test]
 async fn failure_message_names_signal() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let result = bench.run(&bench.spec([shell("plan", "kill -9 $$")])).await;
     let words = "plan was killed by signal 9 (SIGKILL), perhaps by the kernel's out-of-memory killer";
     assert!(why(&result.outcome).1.starts_with(words), "{:?}", result.outcome);
@@ -107,7 +107,7 @@ async fn failure_message_names_signal() {
 
 #[tokio::test]
 async fn environment_contains_only_spec_and_marker() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut spec = bench.spec([Step::new("env", "/usr/bin/env")]);
     spec.environment = [("ONE", "1"), ("TWO", "a b\nc")].map(|(k, v)| (k.to_owned(), v.to_owned())).into();
     bench.run(&spec).await;
@@ -120,7 +120,7 @@ async fn environment_contains_only_spec_and_marker() {
 
 #[tokio::test]
 async fn child_gets_stdio_and_default_signals() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script =
         "ls /proc/self/fd | wc -l; grep -E 'SigBlk|SigIgn|SigCgt' /proc/self/status; ls -l /proc/$$/fd";
     bench.run(&bench.spec([shell("look", script)])).await;
@@ -137,7 +137,7 @@ async fn child_gets_stdio_and_default_signals() {
 
 #[tokio::test]
 async fn stdout_redirects_to_private_file() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut show = shell("show", "echo '{}'; echo warned >&2");
     show.stdout = Stdout::File("plan.json".into());
     bench.write("plan.json", "what was there before is gone");
@@ -151,7 +151,7 @@ async fn stdout_redirects_to_private_file() {
 
 #[tokio::test]
 async fn files_are_private_and_spec_is_removed() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.run(&bench.spec([shell("look", "true")])).await;
     let mode = |name: &str| bench.directory().join(name).metadata().unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(""), 0o700);
@@ -167,7 +167,7 @@ async fn files_are_private_and_spec_is_removed() {
 #[tokio::test]
 async fn missing_program_error_suggests_fix() {
     for program in ["no-such-terraform", "/no/such/terraform", "./terraform"] {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         let result = bench.run(&bench.spec([Step::new("init", program)])).await;
         let (step, why) = why(&result.outcome);
         assert_eq!(step, "init");
@@ -179,13 +179,13 @@ async fn missing_program_error_suggests_fix() {
 
 #[tokio::test]
 async fn reports_invalid_executable_and_missing_directory() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.write("tool", "no script");
     std::fs::set_permissions(bench.file("tool"), std::fs::Permissions::from_mode(0o755)).unwrap();
     let result = bench.run(&bench.spec([Step::new("tool", "./tool")])).await;
     assert!(why(&result.outcome).1.contains("Exec format error"), "{:?}", result.outcome);
 
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut spec = bench.spec([shell("true", "true")]);
     spec.working_dir = "/no/such/directory".into();
     let result = bench.run(&spec).await;
@@ -196,7 +196,7 @@ async fn reports_invalid_executable_and_missing_directory() {
 async fn digest_mismatch_prevents_step() {
     const ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
     for (content, runs) in [("abc", true), ("abd", false)] {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         bench.write("plan", content);
         let mut apply = shell("apply", "echo applied > applied");
         apply.require = vec![FileDigest { path: "plan".into(), sha256: ABC.into() }];
@@ -216,7 +216,7 @@ async fn digest_mismatch_prevents_step() {
 #[tokio::test]
 async fn step_fails_without_required_output() {
     for (script, good) in [("echo plan > plan; exit 2", true), ("exit 2", false)] {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         bench.write("plan", "an old one");
         let mut plan = shell("plan", script);
         plan.continue_on = vec![0, 2];
@@ -231,7 +231,7 @@ async fn step_fails_without_required_output() {
 
 #[tokio::test]
 async fn time_limit_interrupts_then_kills() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut polite = shell("plan", "trap 'echo stopping; exit 1' INT; while true; do sleep 0.05; done");
     polite.time_limit = Some(Duration::from_millis(300));
     polite.time_limit_grace = Duration::from_secs(50);
@@ -241,14 +241,14 @@ async fn time_limit_interrupts_then_kills() {
     assert!(bench.log().contains("stopping\n"));
     assert!(!result.killed && !result.interrupted);
 
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut done = shell("apply", "trap 'exit 0' INT; while true; do sleep 0.05; done");
     done.time_limit = Some(Duration::from_millis(300));
     done.time_limit_grace = Duration::from_secs(50);
     let result = bench.run(&bench.spec([done])).await;
     assert_eq!((result.outcome, &result.steps[0].ended), (Outcome::Succeeded, &StepEnd::Exited { code: 0 }));
 
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut deaf = shell("plan", "trap '' INT TERM; sleep 100");
     deaf.time_limit = Some(Duration::from_millis(100));
     deaf.time_limit_grace = Duration::from_millis(100);
@@ -260,7 +260,7 @@ async fn time_limit_interrupts_then_kills() {
 
 #[tokio::test]
 async fn memory_limit_applies_to_descendants() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut greedy = shell(
         "plan",
         "ulimit -v; until test $(ulimit -H -v) = 262144; do :; done; head -c 900M /dev/zero | tail -c 800M > /dev/null",
@@ -271,13 +271,13 @@ async fn memory_limit_applies_to_descendants() {
     assert!(bench.log().starts_with("262144\n"), "{}", bench.log());
     assert!(why(&result.outcome).1.contains("(its memory limit was 256 MiB)"), "{:?}", result.outcome);
 
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut first = shell("limited", "ulimit -v");
     first.memory_limit = Some(1 << 30);
     bench.run(&bench.spec([first, shell("unlimited", "ulimit -v")])).await;
     assert_eq!(bench.log(), "1048576\nunlimited\n");
 
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut tiny = shell("plan", "true");
     tiny.memory_limit = Some(4096);
     let result = bench.run(&bench.spec([tiny])).await;
@@ -286,7 +286,7 @@ async fn memory_limit_applies_to_descendants() {
 
 #[tokio::test]
 async fn records_step_resource_usage() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script =
         "head -c 100M /dev/zero | tail -c 60M > /dev/null; i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done";
     let result = bench.run(&bench.spec([shell("busy", script), shell("idle", "sleep 0.2")])).await;
@@ -299,7 +299,7 @@ async fn records_step_resource_usage() {
 
 #[tokio::test]
 async fn large_binary_log_is_preserved() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "head -c 100M /dev/zero; printf end";
     let result = bench.run(&bench.spec([shell("loud", script), shell("next", "exit 1")])).await;
     let log = std::fs::read(bench.directory().join("log")).unwrap();
@@ -311,7 +311,7 @@ async fn large_binary_log_is_preserved() {
 
 #[tokio::test]
 async fn directory_may_exceed_socket_path_limit() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let directory = bench.directory().join("x".repeat(200)).join("y".repeat(200));
     bench.executor.launch(&directory, &bench.spec([shell("wait", "sleep 100")])).await.unwrap();
     bench.executor.kill(&directory).await.unwrap();
@@ -321,7 +321,7 @@ async fn directory_may_exceed_socket_path_limit() {
 
 #[tokio::test]
 async fn invalid_spec_reports_all_errors() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut spec = bench.spec([]);
     spec.working_dir = "relative".into();
     spec.environment.insert("A=B".into(), String::new());
@@ -344,7 +344,7 @@ async fn corrupt_or_newer_spec_fails_execution() {
             "has format 99, and this release knows formats up to 1",
         ),
     ] {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         std::fs::create_dir_all(bench.directory()).unwrap();
         std::fs::write(bench.directory().join("spec.json"), content).unwrap();
         let status = std::process::Command::new(crate::support::example())
@@ -363,7 +363,7 @@ async fn corrupt_or_newer_spec_fails_execution() {
 
 #[tokio::test]
 async fn unknown_result_fields_are_ignored() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.run(&bench.spec([shell("a", "true")])).await;
     let path = bench.directory().join("result.json");
     let mut result: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
@@ -378,7 +378,7 @@ async fn unknown_result_fields_are_ignored() {
 
 #[tokio::test]
 async fn launch_is_idempotent() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let spec = bench.spec([shell("once", "echo ran >> ran")]);
     assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Now);
     assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Before);
@@ -390,7 +390,7 @@ async fn launch_is_idempotent() {
 
 #[tokio::test]
 async fn concurrent_launches_run_once() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let spec = bench.spec([shell("once", "echo ran >> ran; sleep 0.2")]);
     let directory = bench.directory();
     let launches = (0..10).map(|_| {
@@ -409,7 +409,7 @@ async fn concurrent_launches_run_once() {
 
 #[tokio::test]
 async fn launch_uses_standby_executor() {
-    let first = Bench::new();
+    let first = Fixture::new();
     let started = std::time::Instant::now();
     // The first launch has no standby, but spawns one for the next.
     for bench in std::iter::once(first.next()).chain(std::iter::repeat_with(|| first.next())) {
@@ -433,13 +433,13 @@ async fn launch_uses_standby_executor() {
         if stood_by {
             return;
         }
-        assert!(started.elapsed() < crate::support::PATIENCE, "none ever stood by");
+        assert!(started.elapsed() < crate::support::WAIT_TIMEOUT, "none ever stood by");
     }
 }
 
 #[test]
 fn standby_exits_cleanly_when_launcher_dies() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     for told in [String::new(), bench.directory().display().to_string()] {
         let mut child = std::process::Command::new(crate::support::example())
             .args(["run", "-"])
@@ -454,7 +454,7 @@ fn standby_exits_cleanly_when_launcher_dies() {
 
 #[tokio::test]
 async fn step_environment_replaces_spec_environment() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let mut own = Step::new("own", "sh").arguments(["-c", "echo $SHARED/$OWN"]);
     own.environment = Some([("OWN".into(), "s3cret".into()), ("PATH".into(), "/bin".into())].into());
     let mut spec = bench.spec([own, shell("next", "echo $SHARED/$OWN")]);
@@ -470,7 +470,7 @@ async fn step_environment_replaces_spec_environment() {
 
 #[tokio::test]
 async fn extra_environment_is_read_at_step_start() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let with_extra = |name, script| Step { extra_environment: Some("extra".into()), ..shell(name, script) };
     let steps = [
         with_extra("absent", r#"test -z "$NAME" && echo '{"NAME": "value"}' >extra"#),
@@ -486,7 +486,7 @@ async fn extra_environment_is_read_at_step_start() {
 
 #[tokio::test]
 async fn step_is_skipped_if_marker_exists() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let unless_done =
         |name| Step { skip_if_exists: Some("done".into()), ..shell(name, "echo ran; touch done") };
     let result = bench

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use executor::{Delivery, Executor, Observation, Outcome, Step, StepEnd};
 
-use crate::support::{Bench, is_alive, processes_with, shell, signal, until};
+use crate::support::{Fixture, is_alive, processes_with, shell, signal, until};
 
 const LONG: Duration = Duration::from_secs(600);
 
@@ -16,7 +16,7 @@ const COUNTING: &str =
 
 #[tokio::test]
 async fn repeated_interrupts_send_one_sigint() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.launch(&bench.spec([shell("apply", COUNTING), shell("never", "true")])).await;
     bench.written("pid").await;
     for _ in 0..5 {
@@ -40,7 +40,7 @@ async fn repeated_interrupts_send_one_sigint() {
 
 #[tokio::test]
 async fn interrupt_does_not_signal_process_group() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "sh -c 'trap \"echo provider hit > hit\" INT TERM; until test -e end; do sleep 0.02; done' & \
                   trap 'touch end; wait; exit 1' INT; echo $$ > pid; while true; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("apply", script)])).await;
@@ -52,7 +52,7 @@ async fn interrupt_does_not_signal_process_group() {
 
 #[tokio::test]
 async fn interrupted_step_can_still_succeed() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "trap '' INT; echo $$ > pid; until test -e end; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("apply", script)])).await;
     bench.written("pid").await;
@@ -65,7 +65,7 @@ async fn interrupted_step_can_still_succeed() {
 
 #[tokio::test]
 async fn interrupt_skips_remaining_steps() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "trap '' INT; echo $$ > pid; until test -e end; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("init", script), shell("plan", "touch planned")])).await;
     bench.written("pid").await;
@@ -80,7 +80,7 @@ async fn interrupt_skips_remaining_steps() {
 
 #[tokio::test]
 async fn step_ignoring_sigint_is_killed_after_grace() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "trap '' INT TERM; echo $$ > pid; while true; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("apply", script)])).await;
     let pid = bench.written("pid").await;
@@ -96,7 +96,7 @@ async fn step_ignoring_sigint_is_killed_after_grace() {
 
 #[tokio::test]
 async fn second_interrupt_shortens_grace_period() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench
         .launch(&bench.spec([shell("apply", "trap '' INT; echo $$ > pid; while true; do sleep 0.02; done")]))
         .await;
@@ -108,7 +108,7 @@ async fn second_interrupt_shortens_grace_period() {
 
 #[tokio::test]
 async fn kill_stops_process_tree_and_salvages_files() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "trap '' INT TERM; echo state > terraform.tfstate; \
                   setsid sh -c \"trap '' INT TERM HUP; echo \\$\\$ > grandchild; sleep 1000\" & \
                   echo $$ > pid; wait";
@@ -129,7 +129,7 @@ async fn kill_stops_process_tree_and_salvages_files() {
 
 #[tokio::test]
 async fn leftover_processes_die_before_next_step() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     // A classic daemon: orphaned, in a new session, ignoring signals, with redirected output and no environment.
     let script = "for i in 1 2 3; do \
                     setsid env -i sh -c \"trap '' INT TERM HUP; cd /; (sleep 1000 & echo \\$! > $PWD/pid$i) ; exec sleep 1000\" \
@@ -145,7 +145,7 @@ async fn leftover_processes_die_before_next_step() {
 
 #[tokio::test]
 async fn exited_orphans_are_reaped_during_step() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let script = "for i in 1 2 3; do (sh -c 'echo $$ > orphan'$i &) ; done; \
                   until test -s orphan1 -a -s orphan2 -a -s orphan3; do sleep 0.01; done; \
                   while test -d /proc/$(cat orphan1) -o -d /proc/$(cat orphan2) -o -d /proc/$(cat orphan3); \
@@ -157,7 +157,7 @@ async fn exited_orphans_are_reaped_during_step() {
 
 #[tokio::test]
 async fn sigterm_interrupts_and_sighup_is_ignored() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.launch(&bench.spec([shell("apply", COUNTING)])).await;
     bench.written("pid").await;
     let executor = bench.executor_pid().await;
@@ -173,7 +173,7 @@ async fn sigterm_interrupts_and_sighup_is_ignored() {
 
 #[tokio::test]
 async fn interrupt_without_executor_returns_not_running() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     assert_eq!(bench.executor.interrupt(&bench.directory(), LONG).await.unwrap(), Delivery::NotRunning);
     assert_eq!(bench.executor.attach(&bench.directory()).await.unwrap(), Observation::NotStarted);
     assert_eq!(bench.executor.wait(&bench.directory()).await.unwrap(), Observation::NotStarted);
@@ -184,12 +184,12 @@ async fn interrupt_without_executor_returns_not_running() {
 
 #[tokio::test]
 async fn control_socket_survives_invalid_requests() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.launch(&bench.spec([shell("apply", "echo $$ > pid; sleep 1000")])).await;
     let pid = bench.written("pid").await;
     let say = |line: &[u8]| {
         let mut stream = UnixStream::connect(bench.directory().join("control.sock")).unwrap();
-        stream.set_read_timeout(Some(crate::support::PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(crate::support::WAIT_TIMEOUT)).unwrap();
         stream.write_all(line).unwrap();
         let mut answer = String::new();
         BufReader::new(stream).read_line(&mut answer).unwrap();
@@ -223,7 +223,7 @@ async fn control_socket_survives_invalid_requests() {
 
 #[tokio::test]
 async fn dropping_wait_does_not_cancel_execution() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench
         .launch(&bench.spec([shell("apply", "echo $$ > pid; until test -e end; do sleep 0.02; done")]))
         .await;
@@ -238,7 +238,7 @@ async fn dropping_wait_does_not_cancel_execution() {
 
 #[tokio::test]
 async fn executor_is_reaped() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     bench.launch(&bench.spec([shell("apply", "echo $$ > pid; sleep 0.1")])).await;
     let executor = bench.executor_pid().await;
     bench.finish().await;
@@ -255,7 +255,7 @@ fn optional(name: &str, script: &str) -> Step {
 
 #[tokio::test]
 async fn optional_step_failures_are_only_logged() {
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let slow = Step {
         time_limit: Some(Duration::from_millis(1)),
         time_limit_grace: Duration::ZERO,
@@ -272,7 +272,7 @@ async fn stop_interrupts_only_if_required_steps_remain() {
     for (last, outcome) in
         [(optional("last", "true"), Outcome::Succeeded), (shell("last", "true"), Outcome::Interrupted)]
     {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         bench.launch(&bench.spec([shell("apply", "true"), optional("pull", COUNTING), last])).await;
         bench.written("pid").await;
         bench.executor.kill(&bench.directory()).await.unwrap();

@@ -11,16 +11,16 @@ use std::time::{Duration, Instant};
 use executor::{ExecutionResult, Executor, LocalExecutor, Lost, Observation, Spec, Step};
 
 /// A timeout generous enough for a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A fixture with an executor, an execution directory and a working directory.
-pub(crate) struct Bench {
+pub(crate) struct Fixture {
     folder: Arc<tempfile::TempDir>,
     serial: u32,
     pub(crate) executor: LocalExecutor,
 }
 
-impl Bench {
+impl Fixture {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("work")).unwrap();
@@ -76,7 +76,10 @@ impl Bench {
     }
 
     pub(crate) async fn wait(&self) -> Observation {
-        tokio::time::timeout(PATIENCE, self.executor.wait(&self.directory())).await.expect("it ends").unwrap()
+        tokio::time::timeout(WAIT_TIMEOUT, self.executor.wait(&self.directory()))
+            .await
+            .expect("it ends")
+            .unwrap()
     }
 
     pub(crate) async fn finish(&self) -> ExecutionResult {
@@ -91,7 +94,7 @@ impl Bench {
         self.finish().await
     }
 
-    pub(crate) async fn lose(&self) -> Lost {
+    pub(crate) async fn expect_lost(&self) -> Lost {
         match self.wait().await {
             Observation::Lost(lost) => lost,
             other => panic!("it should be lost: {other:?}; {}", self.diagnostics()),
@@ -152,7 +155,7 @@ pub(crate) async fn until<T>(what: &str, mut condition: impl FnMut() -> Option<T
         if let Some(value) = condition() {
             return value;
         }
-        assert!(started.elapsed() < PATIENCE, "waited too long until {what}");
+        assert!(started.elapsed() < WAIT_TIMEOUT, "waited too long until {what}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }

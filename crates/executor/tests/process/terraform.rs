@@ -8,7 +8,7 @@ use executor::{
     ExecutionResult, Executor, FileDigest, Outcome, Salvaged, SalvagedFile, Spec, Stdout, Step, StepEnd,
 };
 
-use crate::support::{Bench, is_alive, signal, until};
+use crate::support::{Fixture, is_alive, signal, until};
 
 /// The value on Linux.
 const O_NONBLOCK: i32 = 0o4000;
@@ -39,8 +39,8 @@ fn sha256(salvaged: &Salvaged) -> String {
 }
 
 /// Plans `configuration`, and returns a fixture in which to apply the plan.
-async fn planned(configuration: &str) -> (Bench, ExecutionResult) {
-    let bench = Bench::new();
+async fn planned(configuration: &str) -> (Fixture, ExecutionResult) {
+    let bench = Fixture::new();
     bench.write("main.tf", configuration);
     let mut spec = bench.spec(plan_steps());
     spec.salvage = vec!["tfplan".into()];
@@ -49,14 +49,14 @@ async fn planned(configuration: &str) -> (Bench, ExecutionResult) {
     (bench.next(), result)
 }
 
-fn apply_spec(bench: &Bench) -> Spec {
+fn apply_spec(bench: &Fixture) -> Spec {
     let mut spec = bench.spec(apply_steps());
     spec.salvage = vec!["terraform.tfstate".into(), "errored.tfstate".into()];
     spec
 }
 
 /// Returns the resource names in the state file. Panics if the file is truncated.
-fn resources(bench: &Bench) -> Vec<String> {
+fn resources(bench: &Fixture) -> Vec<String> {
     let state: serde_json::Value =
         serde_json::from_str(&bench.read("terraform.tfstate")).expect("a whole state");
     let mut names: Vec<String> = state["resources"]
@@ -116,7 +116,7 @@ async fn interrupted_apply_saves_state() {
     let (bench, _) = planned(FAST_THEN_SLOW).await;
     bench.launch(&apply_spec(&bench)).await;
     let shell = bench.written("slow").await;
-    bench.executor.interrupt(&bench.directory(), crate::support::PATIENCE).await.unwrap();
+    bench.executor.interrupt(&bench.directory(), crate::support::WAIT_TIMEOUT).await.unwrap();
     let result = bench.finish().await;
     assert_eq!(result.outcome, Outcome::Interrupted, "{}", bench.log());
     assert_eq!(result.steps[0].ended, StepEnd::Exited { code: 1 });
@@ -149,7 +149,7 @@ async fn detached_grandchild_dies_with_stage() {
     .await;
     bench.launch(&apply_spec(&bench)).await;
     let pids = [bench.written("deaf").await, bench.written("grandchild").await];
-    bench.executor.interrupt(&bench.directory(), crate::support::PATIENCE).await.unwrap();
+    bench.executor.interrupt(&bench.directory(), crate::support::WAIT_TIMEOUT).await.unwrap();
     let result = bench.finish().await;
     assert_eq!(result.outcome, Outcome::Interrupted, "{}", bench.log());
     assert!(!result.killed, "terraform itself ended gracefully");
@@ -161,7 +161,7 @@ async fn detached_grandchild_dies_with_stage() {
 #[tokio::test]
 async fn hung_terraform_is_killed_after_grace_period() {
     // Reading a FIFO as configuration blocks Terraform until SIGKILL.
-    let bench = Bench::new();
+    let bench = Fixture::new();
     let pipe = bench.file("main.tf");
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     bench.launch(&bench.spec([terraform("plan", &[])])).await;
@@ -199,7 +199,7 @@ async fn killed_executor_stops_terraform_and_salvages_state() {
     bench.launch(&apply_spec(&bench)).await;
     let shell = bench.written("slow").await;
     signal(bench.executor_pid().await, "-KILL");
-    let lost = bench.lose().await;
+    let lost = bench.expect_lost().await;
     assert!(!is_alive(&shell));
     assert!(lost.swept >= 2, "{lost:?}");
     assert_eq!(lost.step.as_deref(), Some("terraform apply"));
@@ -223,17 +223,17 @@ async fn interrupt_never_loses_state() {
         }
         bench.launch(&apply_spec(&bench)).await;
         tokio::time::sleep(Duration::from_millis(moment)).await;
-        bench.executor.interrupt(&bench.directory(), crate::support::PATIENCE).await.unwrap();
+        bench.executor.interrupt(&bench.directory(), crate::support::WAIT_TIMEOUT).await.unwrap();
         let result = bench.finish().await;
-        let made = bench.file("made").exists();
-        *ends.entry(format!("{:?} made: {made}", result.steps[0].ended)).or_default() += 1;
+        let created = bench.file("made").exists();
+        *ends.entry(format!("{:?} made: {created}", result.steps[0].ended)).or_default() += 1;
         assert!(!result.killed, "it ends by itself");
-        if made {
+        if created {
             assert_eq!(resources(&bench), ["made"], "after {moment} ms: {}", bench.log());
         }
         if let StepEnd::Signaled { signal } = result.steps[0].ended {
             assert_eq!(signal, 2);
-            assert!(!made && !bench.file("terraform.tfstate").exists(), "nothing had been done yet");
+            assert!(!created && !bench.file("terraform.tfstate").exists(), "nothing had been done yet");
             assert!(!bench.file(".terraform.tfstate.lock.info").exists(), "no lock is left");
         }
     }
@@ -245,7 +245,7 @@ async fn out_of_memory_fails_plan() {
     let mut succeeded = 0;
     // Go reserves far more address space than it uses. Terraform needs about 800 MiB to start.
     for limit in [96 << 20, 512 << 20, 8 << 30] {
-        let bench = Bench::new();
+        let bench = Fixture::new();
         bench.write("main.tf", "resource \"terraform_data\" \"a\" { count = 3000 }");
         let mut steps = plan_steps();
         steps[1].memory_limit = Some(limit);

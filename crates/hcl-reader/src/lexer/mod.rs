@@ -1,6 +1,6 @@
 //! A single-pass, non-recursive lexer that tracks open delimiters on an explicit stack.
 //!
-//! The lexer never fails: it emits [`Kind::Broken`] for invalid input and continues. The parser rejects such tokens,
+//! The lexer never fails: it emits [`Kind::Invalid`] for invalid input and continues. The parser rejects such tokens,
 //! while block extraction ignores them.
 
 mod text;
@@ -99,7 +99,7 @@ impl<'t> Lexer<'t> {
                 self.token(Kind::Quote, start, start + 1)
             }
             b'(' | b'[' | b'{' => {
-                self.open.push(Open::Bracket(partner(byte)));
+                self.open.push(Open::Bracket(closing_bracket(byte)));
                 self.token(Kind::Open(byte), start, start + 1)
             }
             b')' | b']' | b'}' => self.close(byte),
@@ -131,7 +131,7 @@ impl<'t> Lexer<'t> {
                     match length {
                         Some(length) => self.at = start + 2 + length + 2,
                         None => {
-                            let broken = Kind::Broken(ErrorKind::OpenComment);
+                            let broken = Kind::Invalid(ErrorKind::OpenComment);
                             return Some(self.token(broken, start, self.bytes.len()).ending(start + 2));
                         }
                     }
@@ -228,14 +228,14 @@ impl<'t> Lexer<'t> {
             [b'+' | b'*' | b'/' | b'%' | b'<' | b'>' | b'!' | b'?', ..] => (Kind::Operator, 1),
             _ => {
                 let char = self.text.get(start..).and_then(|rest| rest.chars().next()).unwrap_or_default();
-                (Kind::Broken(ErrorKind::Character(char)), char.len_utf8())
+                (Kind::Invalid(ErrorKind::Character(char)), char.len_utf8())
             }
         };
         self.token(kind, start, start + length)
     }
 }
 
-fn partner(open: u8) -> u8 {
+fn closing_bracket(open: u8) -> u8 {
     match open {
         b'(' => b')',
         b'[' => b']',

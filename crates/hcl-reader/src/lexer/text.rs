@@ -13,7 +13,7 @@ impl Lexer<'_> {
             match self.peek(0) {
                 None | Some(b'\n') => {
                     self.open.pop();
-                    return self.token(Kind::Broken(ErrorKind::OpenQuote), quote, end).ending(quote + 1);
+                    return self.token(Kind::Invalid(ErrorKind::OpenQuote), quote, end).ending(quote + 1);
                 }
                 Some(b'"') if end == start => {
                     self.open.pop();
@@ -38,7 +38,7 @@ impl Lexer<'_> {
                 let line = self.text.get(self.at..line_end).unwrap_or_default();
                 if line.trim() == marker {
                     if self.at > start {
-                        self.set_fresh(true);
+                        self.set_line_start(true);
                         return self.token(Kind::Text, start, self.at);
                     }
                     self.open.pop();
@@ -52,7 +52,7 @@ impl Lexer<'_> {
                 None => {
                     self.open.pop();
                     return self
-                        .token(Kind::Broken(ErrorKind::OpenHeredoc), opening, end)
+                        .token(Kind::Invalid(ErrorKind::OpenHeredoc), opening, end)
                         .ending(opening + 2);
                 }
                 Some(b'\n') => {
@@ -60,7 +60,7 @@ impl Lexer<'_> {
                     fresh = true;
                 }
                 Some(sign) => {
-                    self.set_fresh(false);
+                    self.set_line_start(false);
                     if let Some(token) = self.template(start, sign) {
                         return token;
                     }
@@ -69,7 +69,7 @@ impl Lexer<'_> {
         }
     }
 
-    fn set_fresh(&mut self, is_fresh: bool) {
+    fn set_line_start(&mut self, is_fresh: bool) {
         if let Some(Open::Heredoc { fresh, .. }) = self.open.last_mut() {
             *fresh = is_fresh;
         }

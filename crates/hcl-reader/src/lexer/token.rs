@@ -1,7 +1,7 @@
 //! Tokens.
 
 use crate::error::ErrorKind;
-use crate::place::Span;
+use crate::location::Span;
 
 /// A token and its span.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(crate) enum Kind {
     Dot,
     /// Any other operator.
     Operator,
-    Broken(ErrorKind),
+    Invalid(ErrorKind),
     End,
 }
 

@@ -9,7 +9,7 @@ use super::{Lines, Parser, Result, unclosed};
 use crate::MAX_DEPTH;
 use crate::error::{Error, ErrorKind, Expected};
 use crate::lexer::{Kind as Sign, Token};
-use crate::place::Span;
+use crate::location::Span;
 use crate::tree::{Expression, Kind, Loop, Operation, Output, Part};
 
 /// Describes one [`Part::Value`] of the flat list.
@@ -62,7 +62,7 @@ impl<'t> Parser<'t> {
             Role::Interpolation | Role::Else => {}
         }
         let value = match role {
-            Role::Interpolation | Role::If => self.expression(Lines::AreBlanks)?,
+            Role::Interpolation | Role::If => self.expression(Lines::Ignored)?,
             _ => Expression { kind: Kind::Null, span: first.span.clone() },
         };
         let strips_after = match self.token.kind {

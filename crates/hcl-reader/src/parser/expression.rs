@@ -3,15 +3,15 @@
 use super::skip::closes;
 use super::{Lines, Parser, Result, Until, unclosed};
 use crate::duplicates;
-use crate::error::{Expected, What};
+use crate::error::{Construct, Expected};
 use crate::lexer::{Kind as Sign, Token};
+use crate::location::Span;
 use crate::number::Number;
-use crate::place::Span;
 use crate::tree::{Call, Computed, Entry, Expression, Kind, Word};
 
 impl<'t> Parser<'t> {
     pub(super) fn expression(&mut self, lines: Lines) -> Result<Expression<'t>> {
-        if lines == Lines::AreBlanks {
+        if lines == Lines::Ignored {
             self.skip_newlines()?;
         }
         let start = self.token.span.start;
@@ -24,21 +24,21 @@ impl<'t> Parser<'t> {
         if self.operations {
             return self.operations_after(start, term, until.lines);
         }
-        if until.lines == Lines::AreBlanks {
+        if until.lines == Lines::Ignored {
             self.skip_newlines()?;
         }
         let sign = self.text_of(&self.token.span);
         let what = match self.token.kind {
-            Sign::Operator if sign == "?" => What::Conditional,
-            Sign::Operator | Sign::Minus => What::Operator,
-            Sign::Dot | Sign::Open(b'[') => What::Access,
+            Sign::Operator if sign == "?" => Construct::Conditional,
+            Sign::Operator | Sign::Minus => Construct::Operator,
+            Sign::Dot | Sign::Open(b'[') => Construct::Access,
             _ => return Ok(term),
         };
         self.skip(until)?;
         let kind = match term.kind {
             // Report the variable itself, not its traversal.
-            Kind::Variable(name) if what == What::Access => Kind::Variable(name),
-            _ => Kind::Computed(Computed { what, sign }),
+            Kind::Variable(name) if what == Construct::Access => Kind::Variable(name),
+            _ => Kind::Computed(Computed { construct: what, sign }),
         };
         Ok(Expression { kind, span: start..self.end })
     }
@@ -64,7 +64,7 @@ impl<'t> Parser<'t> {
                     self.unary(&Token { kind, span }, until.lines)?
                 } else {
                     self.skip(until)?;
-                    Kind::Computed(Computed { what: What::Operator, sign: self.text_of(&span) })
+                    Kind::Computed(Computed { construct: Construct::Operator, sign: self.text_of(&span) })
                 }
             }
             Sign::Quote => {
@@ -118,7 +118,7 @@ impl<'t> Parser<'t> {
     }
 
     fn parenthesis(&mut self, opening: &Token) -> Result<Expression<'t>> {
-        let inner = self.expression(Lines::AreBlanks)?;
+        let inner = self.expression(Lines::Ignored)?;
         self.closing(b')', Expected::Parenthesis, opening)?;
         Ok(inner)
     }
@@ -154,7 +154,7 @@ impl<'t> Parser<'t> {
             if self.token.kind == Sign::End {
                 return Err(unclosed(opening));
             }
-            items.push(self.expression(Lines::AreBlanks)?);
+            items.push(self.expression(Lines::Ignored)?);
             if !self.take_if(Sign::Comma)? {
                 break;
             }
@@ -186,7 +186,7 @@ impl<'t> Parser<'t> {
                 return Err(self.unexpected(Expected::KeyValue));
             }
             self.take()?;
-            let value = self.expression(Lines::Matter)?;
+            let value = self.expression(Lines::Significant)?;
             entries.push(Entry { key, value, repeated: false });
             match self.token.kind {
                 Sign::Comma | Sign::Newline => self.take().map(drop)?,
@@ -196,7 +196,7 @@ impl<'t> Parser<'t> {
     }
 
     fn key(&mut self) -> Result<Expression<'t>> {
-        let until = Until { lines: Lines::Matter, is_key: true };
+        let until = Until { lines: Lines::Significant, is_key: true };
         let start = self.token.span.start;
         let term = match self.token.kind {
             Sign::Name => {
@@ -206,7 +206,7 @@ impl<'t> Parser<'t> {
                 }
                 self.named(span)?
             }
-            Sign::Broken(_) => return Err(self.unexpected(Expected::Key)),
+            Sign::Invalid(_) => return Err(self.unexpected(Expected::Key)),
             sign if closes(sign) || matches!(sign, Sign::Comma | Sign::Equals | Sign::Colon | Sign::Dot) => {
                 return Err(self.unexpected(Expected::Key));
             }

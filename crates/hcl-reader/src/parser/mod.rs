@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use crate::MAX_DEPTH;
 use crate::error::{Error, ErrorKind, Expected};
 use crate::lexer::{Kind as Sign, Lexer, Token};
-use crate::place::Span;
+use crate::location::Span;
 use crate::tree::{Body, Duplicate, Expression, Word};
 
 type Result<T> = std::result::Result<T, Error>;
@@ -20,8 +20,8 @@ type Result<T> = std::result::Result<T, Error>;
 /// Whether a newline ends an expression. Inside brackets, it does not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Lines {
-    Matter,
-    AreBlanks,
+    Significant,
+    Ignored,
 }
 
 /// An expression's terminators, in addition to a comma or closing bracket.
@@ -64,7 +64,7 @@ impl<'t> Parser<'t> {
 
     /// Parses the input as a single expression.
     pub(crate) fn value(&mut self) -> Result<Expression<'t>> {
-        let value = self.expression(Lines::AreBlanks)?;
+        let value = self.expression(Lines::Ignored)?;
         self.expect(Sign::End, Expected::End)?;
         Ok(value)
     }
@@ -76,7 +76,7 @@ impl<'t> Parser<'t> {
 
     /// Consumes the next token.
     fn take(&mut self) -> Result<Token> {
-        if let Sign::Broken(kind) = self.token.kind {
+        if let Sign::Invalid(kind) = self.token.kind {
             return Err(Error::new(kind, self.token.span.clone()));
         }
         if self.token.kind != Sign::Newline {
@@ -104,7 +104,7 @@ impl<'t> Parser<'t> {
 
     fn unexpected(&self, expected: Expected) -> Error {
         let kind = match self.token.kind {
-            Sign::Broken(kind) => kind,
+            Sign::Invalid(kind) => kind,
             sign => ErrorKind::Expected { expected, found: Self::name_of(sign) },
         };
         Error::new(kind, self.token.span.clone())
@@ -132,7 +132,7 @@ impl<'t> Parser<'t> {
             Sign::Colon => "`:`",
             Sign::Minus => "`-`",
             Sign::Dot => "`.`",
-            Sign::Operator | Sign::Broken(_) => "an operator",
+            Sign::Operator | Sign::Invalid(_) => "an operator",
             Sign::End => "the end of the text",
         }
     }

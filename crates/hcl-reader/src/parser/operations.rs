@@ -21,7 +21,7 @@ impl<'t> Parser<'t> {
         }
         let mark = self.take()?;
         let conditional = self.within(&mark, |parser, _| {
-            let then = parser.expression(Lines::AreBlanks)?;
+            let then = parser.expression(Lines::Ignored)?;
             parser.expect(Sign::Colon, Expected::Colon)?;
             parser.skip_newlines()?;
             Ok(Operation::Conditional { condition, then, otherwise: parser.expression(lines)? })
@@ -47,16 +47,16 @@ impl<'t> Parser<'t> {
     pub(super) fn for_expression(&mut self, opening: &Token) -> Result<Kind<'t>> {
         let mut head = self.loop_head()?;
         self.expect(Sign::Colon, Expected::Colon)?;
-        let first = self.expression(Lines::AreBlanks)?;
+        let first = self.expression(Lines::Ignored)?;
         let (output, bracket) = if opening.kind == Sign::Open(b'[') {
             (Output::List(first), b']')
         } else {
             self.expect_word(Sign::Operator, "=>")?;
-            let value = self.expression(Lines::AreBlanks)?;
+            let value = self.expression(Lines::Ignored)?;
             (Output::Map { key: first, value, grouped: self.take_word(Sign::Operator, "...")? }, b'}')
         };
         if self.take_word(Sign::Name, "if")? {
-            head.filter = Some(self.expression(Lines::AreBlanks)?);
+            head.filter = Some(self.expression(Lines::Ignored)?);
         }
         self.closing(bracket, Expected::Loop, opening)?;
         Ok(Kind::Operation(Box::new(Operation::For(head, output))))
@@ -71,7 +71,7 @@ impl<'t> Parser<'t> {
             false => (None, first),
         };
         self.expect_word(Sign::Name, "in")?;
-        Ok(Loop { key, value, collection: self.expression(Lines::AreBlanks)?, filter: None })
+        Ok(Loop { key, value, collection: self.expression(Lines::Ignored)?, filter: None })
     }
 
     pub(super) fn is_at(&self, sign: Sign, text: &str) -> bool {
@@ -137,7 +137,7 @@ impl<'t> Parser<'t> {
     fn accessed(&mut self, start: usize, value: Expression<'t>, lines: Lines) -> Result<Expression<'t>> {
         let (mut steps, mut splats) = (Vec::new(), 0);
         loop {
-            if lines == Lines::AreBlanks {
+            if lines == Lines::Ignored {
                 self.skip_newlines()?;
             }
             if !matches!(self.token.kind, Sign::Dot | Sign::Open(b'[')) {
@@ -173,7 +173,7 @@ impl<'t> Parser<'t> {
         self.skip_newlines()?;
         let step = match self.take_word(Sign::Operator, "*")? {
             true => Step::Splat,
-            false => Step::Index(self.expression(Lines::AreBlanks)?),
+            false => Step::Index(self.expression(Lines::Ignored)?),
         };
         self.closing(b']', Expected::IndexEnd, opening)?;
         Ok(step)

@@ -1,7 +1,7 @@
 //! Skips unparsed expressions by matching brackets and quotes.
 
 use super::{Lines, Parser, Result, Until, unclosed};
-use crate::error::What;
+use crate::error::Construct;
 use crate::lexer::{Kind as Sign, Token};
 use crate::tree::{Computed, Kind};
 
@@ -16,7 +16,7 @@ impl<'t> Parser<'t> {
                 }
                 sign if closes(sign) => return Ok(()),
                 Sign::End | Sign::Comma => return Ok(()),
-                Sign::Newline if until.lines == Lines::Matter => return Ok(()),
+                Sign::Newline if until.lines == Lines::Significant => return Ok(()),
                 Sign::Equals | Sign::Colon if until.is_key => return Ok(()),
                 _ => self.take()?,
             };
@@ -54,7 +54,7 @@ impl<'t> Parser<'t> {
             return self.for_expression(opening).map(Some);
         }
         self.skip_open(opening)?;
-        Ok(Some(Kind::Computed(Computed { what: What::For, sign })))
+        Ok(Some(Kind::Computed(Computed { construct: Construct::For, sign })))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::directives::Tag;
 use super::{Lines, Parser, Result, unclosed};
-use crate::error::{Error, ErrorKind, Expected, What};
+use crate::error::{Construct, Error, ErrorKind, Expected};
 use crate::lexer::{Kind as Sign, Token};
 use crate::template::{Piece, assemble, heredoc, unescape};
 use crate::tree::{Computed, Expression, Kind, Part};
@@ -62,11 +62,11 @@ impl<'t> Parser<'t> {
             return Ok(value);
         }
         let start = self.token.span.start;
-        let computed = |what, sign| Kind::Computed(Computed { what, sign });
+        let computed = |what, sign| Kind::Computed(Computed { construct: what, sign });
         match self.token.kind {
             Sign::Interpolation { trims } => {
                 self.take()?;
-                let value = self.expression(Lines::AreBlanks)?;
+                let value = self.expression(Lines::Ignored)?;
                 let Sign::TemplateEnd { trims: trims_too } = self.token.kind else {
                     return Err(match self.token.kind {
                         Sign::End => unclosed(opening),
@@ -75,13 +75,15 @@ impl<'t> Parser<'t> {
                 };
                 self.take()?;
                 match trims || trims_too {
-                    true => Ok(Expression { kind: computed(What::TrimMarker, "~"), span: start..self.end }),
+                    true => {
+                        Ok(Expression { kind: computed(Construct::TrimMarker, "~"), span: start..self.end })
+                    }
                     false => Ok(value),
                 }
             }
             Sign::Directive => {
                 self.skip_to_closing()?;
-                Ok(Expression { kind: computed(What::Directive, "%{"), span: start..self.end })
+                Ok(Expression { kind: computed(Construct::Directive, "%{"), span: start..self.end })
             }
             _ => Err(self.unexpected(Expected::Value)),
         }

@@ -44,7 +44,7 @@ impl<'t> Parser<'t> {
 
     fn attribute(&mut self, name: Word<'t>) -> Result<Attribute<'t>> {
         self.expect(Sign::Equals, Expected::EqualsOrBlock)?;
-        Ok(Attribute { name, value: self.expression(Lines::Matter)?, repeated: false })
+        Ok(Attribute { name, value: self.expression(Lines::Significant)?, repeated: false })
     }
 
     fn block(&mut self, kind: Word<'t>) -> Result<Block<'t>> {

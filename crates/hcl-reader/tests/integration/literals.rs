@@ -10,7 +10,7 @@ fn value(text: &str) -> Value {
 }
 
 /// Returns the parse error's line, column and message.
-fn refusal(text: &str) -> String {
+fn parse_error(text: &str) -> String {
     match literal(text, LIMIT) {
         Ok(value) => panic!("{text} is taken as {value}"),
         Err(error) => {
@@ -57,15 +57,15 @@ fn keys_convert_to_strings_like_terraform() {
         json!({"1": 1, "2": 2, "-3": 3, "1.5": 4, "1000": 5, "true": 6, "null": 7, "x": 8})
     );
     assert_eq!(
-        refusal("{ [1] = 1 }"),
+        parse_error("{ [1] = 1 }"),
         "1:3 expected a string as the key, found a list; put the key in quotes"
     );
     assert_eq!(
-        refusal("{ (null) = 1 }"),
+        parse_error("{ (null) = 1 }"),
         "1:3 expected a string as the key, found null; put the key in quotes"
     );
     assert_eq!(
-        refusal("{ (a) = 1 }"),
+        parse_error("{ (a) = 1 }"),
         "1:3 a variable cannot be used here: the value must be a constant; for a string, put it in quotes"
     );
 }
@@ -73,10 +73,10 @@ fn keys_convert_to_strings_like_terraform() {
 #[test]
 fn duplicate_key_reports_second_occurrence() {
     let words = "this key is set twice; remove one of them";
-    assert_eq!(refusal("{ a = 1, \"a\" = 2 }"), format!("1:10 {words}"));
-    assert_eq!(refusal("{\n  1 = 1\n  \"1\" = 2\n}"), format!("3:3 {words}"));
+    assert_eq!(parse_error("{ a = 1, \"a\" = 2 }"), format!("1:10 {words}"));
+    assert_eq!(parse_error("{\n  1 = 1\n  \"1\" = 2\n}"), format!("3:3 {words}"));
     let many: String = (0..100).map(|number| format!("k{number} = 1\n")).collect();
-    assert_eq!(refusal(&format!("{{\n{many}k7 = 2\n}}")), format!("102:1 {words}"));
+    assert_eq!(parse_error(&format!("{{\n{many}k7 = 2\n}}")), format!("102:1 {words}"));
 }
 
 #[test]
@@ -95,9 +95,9 @@ fn decodes_string_escapes() {
         [r#""\q""#, r#""\u12""#, r#""\u12g4""#, r#""\ud800""#, r#""\U00110000""#, r#""\u+123""#, r#""\é""#]
     {
         assert!(
-            refusal(text).starts_with("1:2 there is no such escape in a string; write `\\n`"),
+            parse_error(text).starts_with("1:2 there is no such escape in a string; write `\\n`"),
             "{}",
-            refusal(text)
+            parse_error(text)
         );
     }
     assert_eq!(literal("[\"ab\\q\"]", LIMIT).unwrap_err().span, 4..6);
@@ -126,10 +126,10 @@ fn heredocs_ignore_backslash_escapes() {
 #[test]
 fn inexact_number_reports_location() {
     let words = "this number has too many digits; put it in quotes: terraform turns the string into a number";
-    assert_eq!(refusal("12345678901234567890123"), format!("1:1 {words}"));
-    assert_eq!(refusal("[1,\n  0.1234567890123456789012345]"), format!("2:3 {words}"));
-    assert_eq!(refusal("{ a = { b = -1e400 } }"), format!("1:13 {words}"));
-    assert_eq!(refusal("{ 18446744073709551616 = 1 }"), format!("1:3 {words}"));
+    assert_eq!(parse_error("12345678901234567890123"), format!("1:1 {words}"));
+    assert_eq!(parse_error("[1,\n  0.1234567890123456789012345]"), format!("2:3 {words}"));
+    assert_eq!(parse_error("{ a = { b = -1e400 } }"), format!("1:13 {words}"));
+    assert_eq!(parse_error("{ 18446744073709551616 = 1 }"), format!("1:3 {words}"));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn non_constant_reports_kind_and_location() {
         ("{ 1 + 1 = 1 }", "1:3", "an operator"),
     ] {
         let expected = format!("{place} {what} cannot be used here: the value must be a constant");
-        assert!(refusal(text).starts_with(&expected), "{text}: {}", refusal(text));
+        assert!(parse_error(text).starts_with(&expected), "{text}: {}", parse_error(text));
     }
 }
 
@@ -240,7 +240,7 @@ fn syntax_errors_suggest_fixes() {
         ("1.", "1:1 an index cannot be used here"),
         ("0x10", "1:2 expected nothing more, found a name; write one value: a list or a map holds several"),
     ] {
-        assert!(refusal(text).starts_with(expected), "{text}: {}", refusal(text));
+        assert!(parse_error(text).starts_with(expected), "{text}: {}", parse_error(text));
     }
 }
 
@@ -253,7 +253,7 @@ fn enforces_size_and_depth_limits() {
     for (open, inner, close) in [("[", "1", "]"), ("(", "1", ")"), ("{ a = ", "1", "}")] {
         let nested = |depth| [&open.repeat(depth), inner, &close.repeat(depth)].concat();
         assert!(literal(&nested(MAX_DEPTH), LIMIT).is_ok());
-        let refused = refusal(&nested(MAX_DEPTH + 1));
+        let refused = parse_error(&nested(MAX_DEPTH + 1));
         let place = 1 + open.len() * (MAX_DEPTH + 1) - open.trim_start_matches(['[', '(', '{']).len() - 1;
         assert_eq!(refused, format!("1:{place} nested more than 100 deep; write it with fewer levels"));
     }

@@ -1,6 +1,6 @@
 //! Blocks, attributes, spans and structural errors.
 
-use hcl_reader::{Body, DuplicateOf, Kind, MAX_DEPTH, Part, cut_blocks, parse};
+use hcl_reader::{Body, DuplicateOf, Kind, MAX_DEPTH, Part, extract_blocks, parse};
 
 const LIMIT: usize = 1 << 20;
 
@@ -9,7 +9,7 @@ fn body(text: &str) -> Body<'_> {
 }
 
 /// Returns the parse error's line, column and message.
-fn refusal(text: &str) -> String {
+fn parse_error(text: &str) -> String {
     match parse(text, LIMIT) {
         Ok(document) => panic!("{text} is taken as {document:?}"),
         Err(broken) => {
@@ -125,7 +125,7 @@ fn syntax_errors_suggest_fixes() {
         ("a { b = 1", format!("1:3 this `{{` is not closed; {BRACKETS}")),
         ("a = 1 + (2\n", format!("1:9 this `(` is not closed; {BRACKETS}")),
     ] {
-        assert_eq!(refusal(text), expected, "{text}");
+        assert_eq!(parse_error(text), expected, "{text}");
     }
 }
 
@@ -134,16 +134,16 @@ fn enforces_block_depth_limit() {
     let nested = |depth| ["a {\n".repeat(depth), "}\n".repeat(depth)].concat();
     assert_eq!(body(&nested(MAX_DEPTH)).blocks.len(), 1);
     assert_eq!(
-        refusal(&nested(MAX_DEPTH + 1)),
+        parse_error(&nested(MAX_DEPTH + 1)),
         format!("{}:3 nested more than 100 deep; write it with fewer levels", MAX_DEPTH + 1)
     );
-    assert!(refusal(&nested(100_000)).contains("nested more than 100 deep"));
+    assert!(parse_error(&nested(100_000)).contains("nested more than 100 deep"));
 }
 
 #[test]
 fn extracts_blocks_despite_surrounding_errors() {
     let cut = |text: &str| -> Vec<(String, usize)> {
-        cut_blocks(text, "t").into_iter().map(|block| (block.text.to_owned(), block.start)).collect()
+        extract_blocks(text, "t").into_iter().map(|block| (block.text.to_owned(), block.start)).collect()
     };
     let block = "t {\n  a = \"}\" # }\n  b { c = <<E\n}\nE\n  }\n}";
     for before in [

@@ -12,7 +12,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
 }
 
 /// The history of a run: each state with the event that led there.
-fn live(facts: Facts, events: &[Event]) -> Vec<(Option<Event>, State)> {
+fn replay(facts: Facts, events: &[Event]) -> Vec<(Option<Event>, State)> {
     let mut history = vec![(None, State::Pending)];
     for event in events {
         let state = history[history.len() - 1].1;
@@ -30,7 +30,7 @@ proptest! {
 
     #[test]
     fn apply_requires_confirmation_or_auto_apply(facts in facts(), events in events()) {
-        let history = live(facts, &events);
+        let history = replay(facts, &events);
         if history.iter().any(|(_, state)| *state == APPLYING) {
             let confirmed = history.iter().any(|(event, _)| *event == Some(Event::Confirm));
             prop_assert!(!facts.plan_only);
@@ -40,7 +40,7 @@ proptest! {
 
     #[test]
     fn apply_is_launched_at_most_once(facts in facts(), events in events()) {
-        let launches = live(facts, &events).windows(2).filter(|pair| {
+        let launches = replay(facts, &events).windows(2).filter(|pair| {
             pair[0].1 == State::Applying(Work::Queued) && pair[1].1 == APPLYING
         }).count();
         prop_assert!(launches <= 1);
@@ -48,7 +48,7 @@ proptest! {
 
     #[test]
     fn soft_failure_requires_override(facts in facts(), events in events()) {
-        let history = live(facts, &events);
+        let history = replay(facts, &events);
         if let Some(at) = history.iter().position(|(_, state)| *state == State::PolicyOverride) {
             for (_, state) in &history[at..] {
                 if matches!(state, State::PolicyChecked | State::PlannedAndSaved) {
@@ -60,7 +60,7 @@ proptest! {
 
     #[test]
     fn run_tasks_gate_plan_and_apply(facts in facts(), events in events()) {
-        let history = live(facts, &events);
+        let history = replay(facts, &events);
         let is_first = |state: State, stage| {
             let begun = history.iter().position(|(_, reached)| *reached == state);
             let lets_go = |event: &Option<Event>| {
@@ -82,7 +82,7 @@ proptest! {
 
     #[test]
     fn final_run_never_changes(facts in facts(), events in events(), late in events()) {
-        let last = live(facts, &events).last().unwrap().1;
+        let last = replay(facts, &events).last().unwrap().1;
         if last.is_final() {
             for event in late {
                 prop_assert!(step(last, facts, event).is_err());
@@ -94,7 +94,7 @@ proptest! {
     fn run_is_applied_iff_apply_succeeded(facts in facts(), events in events()) {
         let succeeded = Some(Event::ApplyEnded(ApplyOutcome::Succeeded));
         let mut has_succeeded = false;
-        for (event, state) in live(facts, &events) {
+        for (event, state) in replay(facts, &events) {
             has_succeeded |= event == succeeded;
             let is_applied = matches!(state, State::Applied | State::Tasks(TaskStage::PostApply));
             prop_assert_eq!(is_applied, has_succeeded);
@@ -103,7 +103,7 @@ proptest! {
 
     #[test]
     fn canceled_state_requires_cancel_event(facts in facts(), events in events()) {
-        let history = live(facts, &events);
+        let history = replay(facts, &events);
         if let (_, State::Canceled(_)) = history.last().unwrap() {
             prop_assert!(history.iter().any(|(event, _)| *event == Some(Event::Cancel)));
         }

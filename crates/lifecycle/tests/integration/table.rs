@@ -156,7 +156,7 @@ fn saved_plan_never_auto_applies() {
     for state in State::all() {
         let queued =
             matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply));
-        assert_eq!(facts.is_beside_queue(state), !queued, "{state:?}");
+        assert_eq!(facts.bypasses_queue(state), !queued, "{state:?}");
     }
 }
 

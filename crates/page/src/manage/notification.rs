@@ -7,8 +7,8 @@ use wire::{Notification, NotificationSettings, Patch};
 
 use crate::form::{Deletion, Field, FormPage, Submitted, edited, require_editable};
 use crate::problem::Result;
-use crate::session::Visitor;
-use crate::workspace_head::{Head, ItemPlace};
+use crate::session::CurrentUser;
+use crate::workspace_head::{ItemPath, WorkspaceHeader};
 
 fn fields(notification: Option<&Notification>) -> Vec<Field> {
     let is_new = notification.is_none();
@@ -49,8 +49,11 @@ fn settings(submitted: &Submitted, is_new: bool) -> NotificationSettings {
     }
 }
 
-async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, Option<String>, FormPage)> {
-    let (client, frame, head) = Head::of(visitor, &place.workspace, "settings").await?;
+async fn form(
+    visitor: &CurrentUser,
+    place: &ItemPath,
+) -> Result<(Client, WorkspaceHeader, Option<String>, FormPage)> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, &place.workspace, "settings").await?;
     head.require_admin("change this workspace's notifications")?;
     let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
     let found = edited(all, &place.id, |one| &one.id)?;
@@ -65,13 +68,13 @@ async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, Opt
     Ok((client, head, found.map(|one| one.id), form))
 }
 
-pub(super) async fn edit(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Response> {
+pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
     form(&visitor, &place).await?.3.show()
 }
 
 pub(super) async fn save(
-    visitor: Visitor,
-    Path(place): Path<ItemPlace>,
+    visitor: CurrentUser,
+    Path(place): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, id, form) = form(&visitor, &place).await?;
@@ -80,7 +83,7 @@ pub(super) async fn save(
     form.finish(&submitted, saved.map(|_| head.tab_path()))
 }
 
-pub(super) async fn delete(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Redirect> {
+pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {
     let (client, head, ..) = form(&visitor, &place).await?;
     client.delete_notification(&place.id).await?;
     Ok(Redirect::to(&head.tab_path()))

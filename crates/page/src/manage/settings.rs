@@ -7,16 +7,16 @@ use client::{Client, Grant, LabeledWorkspace, Scope};
 use wire::Notification;
 
 use crate::form::{Field, FormPage, Submitted, lines};
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
-use crate::session::Visitor;
-use crate::workspace_head::{Head, Place};
+use crate::session::CurrentUser;
+use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
 #[derive(Template)]
 #[template(path = "settings.html")]
 struct SettingsPage {
-    frame: Frame,
-    head: Head,
+    frame: Layout,
+    head: WorkspaceHeader,
     project: String,
     tags: Vec<String>,
     /// `None` without admin access.
@@ -25,8 +25,8 @@ struct SettingsPage {
     of_file: wire::FileSettings,
 }
 
-pub(super) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(&visitor, &place, "settings").await?;
+pub(super) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "settings").await?;
     let id = &head.workspace.id;
     let LabeledWorkspace { project, tags, .. } = client.labeled_workspace(id).await?;
     let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
@@ -35,8 +35,11 @@ pub(super) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<H
     page(&SettingsPage { frame, head, project, tags, notifications, grants, of_file })
 }
 
-async fn tags_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
-    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+async fn tags_form(
+    visitor: &CurrentUser,
+    place: &WorkspacePath,
+) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
     head.require_admin("change this workspace's tags")?;
     let tags = Field::area("tags", "Tags", &client.own_tags(&head.workspace).await?.join("\n"))
         .help("One per line: a name, or key=value. Tags of the project are inherited.");
@@ -44,13 +47,13 @@ async fn tags_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, Fo
     Ok((client, head, form))
 }
 
-pub(super) async fn edit_tags(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+pub(super) async fn edit_tags(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Response> {
     tags_form(&visitor, &place).await?.2.show()
 }
 
 pub(super) async fn save_tags(
-    visitor: Visitor,
-    Path(place): Path<Place>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = tags_form(&visitor, &place).await?;
@@ -61,8 +64,11 @@ pub(super) async fn save_tags(
     form.finish(&submitted, saved.map(|()| head.tab_path()))
 }
 
-async fn deletion_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
-    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+async fn deletion_form(
+    visitor: &CurrentUser,
+    place: &WorkspacePath,
+) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
     let may = head.workspace.permissions;
     head.require_api_managed(may.can_destroy, "delete this workspace")?;
     let name = Field::line("confirmation", "Type the workspace's name to confirm", "")
@@ -75,13 +81,16 @@ async fn deletion_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head
     Ok((client, head, form.button("Delete workspace").dangerous()))
 }
 
-pub(super) async fn confirm_deletion(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+pub(super) async fn confirm_deletion(
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+) -> Result<Response> {
     deletion_form(&visitor, &place).await?.2.show()
 }
 
 pub(super) async fn delete(
-    visitor: Visitor,
-    Path(place): Path<Place>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = deletion_form(&visitor, &place).await?;

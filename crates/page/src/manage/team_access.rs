@@ -6,16 +6,16 @@ use client::{ACCESS_LEVELS, Client};
 
 use crate::form::{Deletion, Field, FormPage, NEW, Submitted, edited};
 use crate::problem::Result;
-use crate::session::Visitor;
-use crate::workspace_head::{Head, ItemPlace};
+use crate::session::CurrentUser;
+use crate::workspace_head::{ItemPath, WorkspaceHeader};
 
 fn level(current: &str) -> Field {
     Field::select("access", "Access", current, ACCESS_LEVELS.map(|level| (level, level)))
         .help("plan can start runs, write can also confirm them and change variables, and admin can also change settings.")
 }
 
-async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, FormPage)> {
-    let (client, frame, head) = Head::of(visitor, &place.workspace, "settings").await?;
+async fn form(visitor: &CurrentUser, place: &ItemPath) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, &place.workspace, "settings").await?;
     head.require_api_managed(head.is_admin(), "change this workspace's team access")?;
     let form = match edited(client.grants(&head.workspace.id).await?, &place.id, |grant| &grant.access.id)? {
         Some(grant) => {
@@ -39,13 +39,13 @@ async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, For
     Ok((client, head, form))
 }
 
-pub(super) async fn edit(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Response> {
+pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Response> {
     form(&visitor, &place).await?.2.show()
 }
 
 pub(super) async fn save(
-    visitor: Visitor,
-    Path(place): Path<ItemPlace>,
+    visitor: CurrentUser,
+    Path(place): Path<ItemPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = form(&visitor, &place).await?;
@@ -62,7 +62,7 @@ pub(super) async fn save(
     form.finish(&submitted, saved.map(|()| head.tab_path()))
 }
 
-pub(super) async fn revoke(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Redirect> {
+pub(super) async fn revoke(visitor: CurrentUser, Path(place): Path<ItemPath>) -> Result<Redirect> {
     let (client, head, _) = form(&visitor, &place).await?;
     client.revoke_access(&place.id).await?;
     Ok(Redirect::to(&head.tab_path()))

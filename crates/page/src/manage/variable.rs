@@ -6,16 +6,16 @@ use client::{Client, VariableOwner};
 use serde::Deserialize;
 use wire::{Variable, VariableSettings};
 
-use super::variable_set::{self, SetPlace};
+use super::variable_set::{self, SetPath};
 use crate::form::{Deletion, Field, FormPage, Submitted, edited};
-use crate::frame::Frame;
+use crate::frame::Layout;
 use crate::problem::Result;
-use crate::session::Visitor;
-use crate::workspace_head::{Head, Place};
+use crate::session::CurrentUser;
+use crate::workspace_head::{WorkspaceHeader, WorkspacePath};
 
 /// The path parameters of a variable, with either a workspace or a variable set.
 #[derive(Deserialize)]
-pub(super) struct VariablePlace {
+pub(super) struct VariablePath {
     organization: String,
     workspace: Option<String>,
     set: Option<String>,
@@ -34,11 +34,11 @@ struct Target {
 }
 
 impl Target {
-    async fn of(visitor: &Visitor, place: VariablePlace) -> Result<(Frame, Self)> {
-        let VariablePlace { organization, workspace, set, id } = place;
+    async fn of(visitor: &CurrentUser, place: VariablePath) -> Result<(Layout, Self)> {
+        let VariablePath { organization, workspace, set, id } = place;
         let (client, frame, owner, parent, base) = if let Some(workspace) = workspace {
             let (client, frame, head) =
-                Head::of(visitor, &Place { organization, workspace }, "variables").await?;
+                WorkspaceHeader::of(visitor, &WorkspacePath { organization, workspace }, "variables").await?;
             head.require_api_managed(
                 head.workspace.permissions.can_update_variable,
                 "change this workspace's variables",
@@ -51,7 +51,7 @@ impl Target {
                 head.address,
             )
         } else {
-            let place = SetPlace { organization, set: set.unwrap_or_default() };
+            let place = SetPath { organization, set: set.unwrap_or_default() };
             let (client, frame) = variable_set::as_manager(visitor, &place).await?;
             let set = client.variable_set(&place.set).await?.set;
             (client, frame, VariableOwner::Set(set.id), (set.attributes.name, place.path()), place.path())
@@ -64,7 +64,7 @@ impl Target {
         self.variable.as_ref().is_some_and(|variable| variable.sensitive)
     }
 
-    fn form(&self, frame: Frame, is_sensitive: bool) -> FormPage {
+    fn form(&self, frame: Layout, is_sensitive: bool) -> FormPage {
         let variable = self.variable.as_ref();
         let text = |of: fn(&Variable) -> &str| variable.map_or("", of);
         let categories = [("terraform", "Terraform variable"), ("env", "Environment variable")];
@@ -97,14 +97,14 @@ impl Target {
     }
 }
 
-pub(super) async fn edit(visitor: Visitor, Path(place): Path<VariablePlace>) -> Result<Response> {
+pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Response> {
     let (frame, target) = Target::of(&visitor, place).await?;
     target.form(frame, target.was_sensitive()).show()
 }
 
 pub(super) async fn save(
-    visitor: Visitor,
-    Path(place): Path<VariablePlace>,
+    visitor: CurrentUser,
+    Path(place): Path<VariablePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (frame, target) = Target::of(&visitor, place).await?;
@@ -127,7 +127,7 @@ pub(super) async fn save(
     form.finish(&submitted, saved.map(|_| target.parent.1.clone()))
 }
 
-pub(super) async fn delete(visitor: Visitor, Path(place): Path<VariablePlace>) -> Result<Redirect> {
+pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<VariablePath>) -> Result<Redirect> {
     let id = place.id.clone();
     let (_, target) = Target::of(&visitor, place).await?;
     target.client.delete_variable(&target.owner, &id).await?;

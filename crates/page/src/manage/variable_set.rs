@@ -8,54 +8,54 @@ use serde::Deserialize;
 use wire::{Variable, VariableSet, VariableSetSettings};
 
 use crate::form::{Deletion, Field, FormPage, NEW, Submitted, require, require_editable};
-use crate::frame::{Frame, page};
+use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
-use crate::session::Visitor;
+use crate::session::CurrentUser;
 
-const PART: &str = "variable-sets";
+const SECTION: &str = "variable-sets";
 
 #[derive(Deserialize)]
-pub(super) struct SetPlace {
+pub(super) struct SetPath {
     pub(super) organization: String,
     pub(super) set: String,
 }
 
 fn list_path(organization: &str) -> String {
-    format!("/app/{organization}/{PART}")
+    format!("/app/{organization}/{SECTION}")
 }
 
-impl SetPlace {
+impl SetPath {
     pub(super) fn path(&self) -> String {
         format!("{}/{}", list_path(&self.organization), self.set)
     }
 }
 
 /// Fails if the user may not manage variable sets, or the set is defined in the config file.
-pub(super) async fn as_manager(visitor: &Visitor, place: &SetPlace) -> Result<(Client, Frame)> {
+pub(super) async fn as_manager(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, Layout)> {
     let client = visitor.client.in_organization(&place.organization);
     require(client.can_manage_variable_sets().await?, "change variable sets")?;
     if place.set != NEW {
         require_editable("variable set", client.variable_set(&place.set).await?.set.signalbox.as_ref())?;
     }
-    Ok((client, Frame::new(visitor, &place.organization, PART)))
+    Ok((client, Layout::new(visitor, &place.organization, SECTION)))
 }
 
 #[derive(Template)]
 #[template(path = "variable_sets.html")]
 struct ListPage {
-    frame: Frame,
+    frame: Layout,
     list_path: String,
     /// `None` if the user may not read variable sets.
     sets: Option<Vec<VariableSet>>,
     can_edit: bool,
 }
 
-pub(super) async fn list(visitor: Visitor, Path(organization): Path<String>) -> Result<Html<String>> {
+pub(super) async fn list(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&organization);
     page(&ListPage {
         can_edit: client.can_manage_variable_sets().await?,
         sets: unless_hidden(client.variable_sets().await)?,
-        frame: Frame::new(&visitor, &organization, PART),
+        frame: Layout::new(&visitor, &organization, SECTION),
         list_path: list_path(&organization),
     })
 }
@@ -63,7 +63,7 @@ pub(super) async fn list(visitor: Visitor, Path(organization): Path<String>) -> 
 #[derive(Template)]
 #[template(path = "variable_set.html")]
 struct SetPage {
-    frame: Frame,
+    frame: Layout,
     list_path: String,
     address: String,
     set: VariableSet,
@@ -72,13 +72,13 @@ struct SetPage {
     can_edit: bool,
 }
 
-pub(super) async fn show(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Html<String>> {
+pub(super) async fn show(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Html<String>> {
     let client = visitor.client.in_organization(&place.organization);
     let AttachedSet { set, scopes, .. } = client.variable_set(&place.set).await?;
     page(&SetPage {
         variables: client.variables_in(&VariableOwner::Set(set.id.clone())).await?,
         can_edit: set.signalbox.is_none() && client.can_manage_variable_sets().await?,
-        frame: Frame::new(&visitor, &place.organization, PART),
+        frame: Layout::new(&visitor, &place.organization, SECTION),
         list_path: list_path(&place.organization),
         address: place.path(),
         set,
@@ -86,7 +86,7 @@ pub(super) async fn show(visitor: Visitor, Path(place): Path<SetPlace>) -> Resul
     })
 }
 
-async fn form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)> {
+async fn form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, FormPage)> {
     let (client, frame) = as_manager(visitor, place).await?;
     let set = if place.set == NEW { None } else { Some(client.variable_set(&place.set).await?.set) };
     let set = set.as_ref();
@@ -110,13 +110,13 @@ async fn form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)>
     Ok((client, form.deletion(Some(deletion))))
 }
 
-pub(super) async fn edit(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Response> {
+pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Response> {
     form(&visitor, &place).await?.1.show()
 }
 
 pub(super) async fn save(
-    visitor: Visitor,
-    Path(place): Path<SetPlace>,
+    visitor: CurrentUser,
+    Path(place): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, form) = form(&visitor, &place).await?;
@@ -127,16 +127,16 @@ pub(super) async fn save(
         priority: submitted.toggled("priority"),
     };
     let saved = client.save_variable_set(Some(place.set.as_str()).filter(|id| *id != NEW), &settings).await;
-    form.finish(&submitted, saved.map(|set| SetPlace { set: set.id, ..place }.path()))
+    form.finish(&submitted, saved.map(|set| SetPath { set: set.id, ..place }.path()))
 }
 
-pub(super) async fn delete(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Redirect> {
+pub(super) async fn delete(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Redirect> {
     as_manager(&visitor, &place).await?.0.delete_variable_set(&place.set).await?;
     Ok(Redirect::to(&list_path(&place.organization)))
 }
 
 /// Builds the attach form. The name is a text field, because a list of thousands of workspaces would be unusable.
-async fn attach_form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)> {
+async fn attach_form(visitor: &CurrentUser, place: &SetPath) -> Result<(Client, FormPage)> {
     let (client, frame) = as_manager(visitor, place).await?;
     let parent = (client.variable_set(&place.set).await?.set.attributes.name, place.path());
     let fields = vec![
@@ -151,13 +151,13 @@ async fn attach_form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, For
     Ok((client, FormPage::new(frame, "Attach variable set", parent, fields).button("Attach")))
 }
 
-pub(super) async fn choose_scope(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Response> {
+pub(super) async fn choose_scope(visitor: CurrentUser, Path(place): Path<SetPath>) -> Result<Response> {
     attach_form(&visitor, &place).await?.1.show()
 }
 
 pub(super) async fn attach(
-    visitor: Visitor,
-    Path(place): Path<SetPlace>,
+    visitor: CurrentUser,
+    Path(place): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, form) = attach_form(&visitor, &place).await?;
@@ -181,8 +181,8 @@ pub(super) async fn attach(
 }
 
 pub(super) async fn detach(
-    visitor: Visitor,
-    Path(place): Path<SetPlace>,
+    visitor: CurrentUser,
+    Path(place): Path<SetPath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Redirect> {
     let id = submitted.text("id");

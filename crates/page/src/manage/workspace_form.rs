@@ -6,10 +6,10 @@ use client::{Client, Workspace};
 use wire::{Patch, Project, VcsRepoSettings, WorkspaceSettings};
 
 use crate::form::{Field, FormPage, Submitted, lines, require};
-use crate::frame::Frame;
+use crate::frame::Layout;
 use crate::problem::Result;
-use crate::session::Visitor;
-use crate::workspace_head::{Head, Place, can_create_in};
+use crate::session::CurrentUser;
+use crate::workspace_head::{WorkspaceHeader, WorkspacePath, can_create_in};
 
 /// `projects` are those that the workspace can be put in.
 fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
@@ -100,12 +100,12 @@ fn settings(submitted: &Submitted) -> WorkspaceSettings {
     }
 }
 
-async fn creation_form(visitor: &Visitor, organization: &str) -> Result<(Client, FormPage)> {
+async fn creation_form(visitor: &CurrentUser, organization: &str) -> Result<(Client, FormPage)> {
     let client = visitor.client.in_organization(organization);
     let mut projects = client.projects().await?;
     projects.retain(can_create_in);
     require(!projects.is_empty(), "create workspaces")?;
-    let frame = Frame::new(visitor, organization, "workspaces");
+    let frame = Layout::new(visitor, organization, "workspaces");
     let parent = ("Workspaces".to_owned(), format!("/app/{organization}/workspaces"));
     Ok((
         client,
@@ -113,12 +113,12 @@ async fn creation_form(visitor: &Visitor, organization: &str) -> Result<(Client,
     ))
 }
 
-pub(super) async fn new(visitor: Visitor, Path(organization): Path<String>) -> Result<Response> {
+pub(super) async fn new(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Response> {
     creation_form(&visitor, &organization).await?.1.show()
 }
 
 pub(super) async fn create(
-    visitor: Visitor,
+    visitor: CurrentUser,
     Path(organization): Path<String>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
@@ -131,8 +131,11 @@ pub(super) async fn create(
     )
 }
 
-async fn edit_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
-    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+async fn edit_form(
+    visitor: &CurrentUser,
+    place: &WorkspacePath,
+) -> Result<(Client, WorkspaceHeader, FormPage)> {
+    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "settings").await?;
     head.require_api_managed(head.workspace.permissions.can_update, "change this workspace")?;
     let own = head.workspace.relationships.project.to_one().map(|project| &project.id);
     let mut projects = client.projects().await?;
@@ -142,13 +145,13 @@ async fn edit_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, Fo
     Ok((client, head, form))
 }
 
-pub(super) async fn edit(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+pub(super) async fn edit(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Response> {
     edit_form(&visitor, &place).await?.2.show()
 }
 
 pub(super) async fn update(
-    visitor: Visitor,
-    Path(place): Path<Place>,
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
     Form(submitted): Form<Submitted>,
 ) -> Result<Response> {
     let (client, head, form) = edit_form(&visitor, &place).await?;

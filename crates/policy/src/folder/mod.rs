@@ -13,7 +13,7 @@ use std::{
 };
 
 pub(crate) use self::decode::decode;
-use crate::{LoadError, Mistake};
+use crate::{Diagnostic, LoadError};
 
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 /// The maximum total size of the files read. Parsed data takes many times as much memory.
@@ -45,20 +45,20 @@ impl SetFolder {
     /// # Errors
     ///
     /// If `path` is not a readable directory.
-    pub(super) fn open(path: &Path, policies: &str) -> Result<(Self, Vec<Mistake>), LoadError> {
+    pub(super) fn open(path: &Path, policies: &str) -> Result<(Self, Vec<Diagnostic>), LoadError> {
         let root = fs::canonicalize(path)
             .and_then(|root| match root.is_dir() {
                 true => Ok(root),
                 false => Err(io::Error::new(io::ErrorKind::NotADirectory, "not a folder")),
             })
             .map_err(|e| {
-                Mistake::of_file("", format!("cannot read the policy set {}: {e}", path.display()))
+                Diagnostic::of_file("", format!("cannot read the policy set {}: {e}", path.display()))
                     .help("give the path of a directory with a policies.hcl or a sentinel.hcl")
             })?;
         let policies = policies.trim_matches('/').to_owned();
-        let (mut files, mistakes) = walk::files(&root, &folder_of_set(&root, &policies)?, &policies);
+        let (mut files, diagnostics) = walk::files(&root, &folder_of_set(&root, &policies)?, &policies);
         files.sort();
-        Ok((Self { root, policies, files, read: AtomicU64::new(0) }, mistakes))
+        Ok((Self { root, policies, files, read: AtomicU64::new(0) }, diagnostics))
     }
 
     /// Returns the canonical path of the root directory.
@@ -78,12 +78,12 @@ impl SetFolder {
 
     /// The hidden regular files of the set whose names are `wanted`, unless a symlink in the set leads to them.
     #[cfg(feature = "rego")]
-    pub(crate) fn hidden_files(&self, wanted: fn(&str) -> bool) -> Result<Vec<SetFile>, Mistake> {
+    pub(crate) fn hidden_files(&self, wanted: fn(&str) -> bool) -> Result<Vec<SetFile>, Diagnostic> {
         let listed: std::collections::BTreeSet<&PathBuf> = self.files.iter().map(|file| &file.path).collect();
         let mut found = Vec::new();
         let mut pending = vec![self.name_in_set("")];
         while let Some(prefix) = pending.pop() {
-            let unreadable = |error| Mistake::of_file(&prefix, format!("cannot be read: {error}"));
+            let unreadable = |error| Diagnostic::of_file(&prefix, format!("cannot be read: {error}"));
             let directory = fs::canonicalize(self.root.join(&prefix)).map_err(unreadable)?;
             for entry in fs::read_dir(directory).map_err(unreadable)? {
                 let entry = entry.map_err(unreadable)?;
@@ -118,22 +118,22 @@ impl SetFolder {
     /// # Errors
     ///
     /// If it is missing or cannot be read.
-    pub fn manifest(&self, name: &str) -> Result<(String, String), Mistake> {
+    pub fn manifest(&self, name: &str) -> Result<(String, String), Diagnostic> {
         let name = self.name_in_set(name);
         match self.file(&name) {
             Some(file) => Ok((name, self.read(&file)?)),
-            None => Err(Mistake::of_file(name, "is missing")),
+            None => Err(Diagnostic::of_file(name, "is missing")),
         }
     }
 
     /// Looks up a file by its root-relative path, which may be outside the set's subdirectory.
     pub fn file(&self, name: &str) -> Option<SetFile> {
-        self.files.iter().find(|file| file.name == name).cloned().or_else(|| self.beside(name))
+        self.files.iter().find(|file| file.name == name).cloned().or_else(|| self.unlisted_file(name))
     }
 
     /// Looks up a file outside the set's subdirectory. These are not listed in advance, because the repository may be
     /// large.
-    fn beside(&self, name: &str) -> Option<SetFile> {
+    fn unlisted_file(&self, name: &str) -> Option<SetFile> {
         if name.split('/').any(|part| part.is_empty() || part.starts_with('.')) {
             return None;
         }
@@ -147,17 +147,17 @@ impl SetFolder {
     /// # Errors
     ///
     /// If the file is unreadable, is not UTF-8, or exceeds the per-file or total size limit.
-    pub fn read(&self, file: &SetFile) -> Result<String, Mistake> {
-        let unreadable = |e: io::Error| Mistake::of_file(&file.name, format!("cannot be read: {e}"));
+    pub fn read(&self, file: &SetFile) -> Result<String, Diagnostic> {
+        let unreadable = |e: io::Error| Diagnostic::of_file(&file.name, format!("cannot be read: {e}"));
         let bytes = fs::metadata(&file.path).map_err(unreadable)?.len();
         if bytes > MAX_FILE_BYTES {
-            return Err(Mistake::of_file(&file.name, format!("is {bytes} bytes long"))
+            return Err(Diagnostic::of_file(&file.name, format!("is {bytes} bytes long"))
                 .help(format!("a file of a policy set may have {MAX_FILE_BYTES} bytes")));
         }
         if self.read.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) > MAX_BYTES {
             let message = format!("the files of the set have more than {MAX_BYTES} bytes together");
             return Err(
-                Mistake::of_file(&file.name, message).help("keep data that is this large out of policies")
+                Diagnostic::of_file(&file.name, message).help("keep data that is this large out of policies")
             );
         }
         decode(&file.name, fs::read(&file.path).map_err(unreadable)?)
@@ -170,7 +170,7 @@ fn folder_of_set(root: &Path, policies: &str) -> Result<PathBuf, LoadError> {
         return Ok(root.to_owned());
     }
     let refused = |why: String| {
-        Mistake::of_file("", format!("the folder {policies} of the policy set {} {why}", root.display()))
+        Diagnostic::of_file("", format!("the folder {policies} of the policy set {} {why}", root.display()))
             .help("`policies_path` is the set's location within the directory that `path` names")
             .into()
     };
@@ -190,7 +190,7 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
-    use crate::Place;
+    use crate::Location;
 
     fn names(folder: &SetFolder) -> Vec<&str> {
         folder.files().iter().map(|file| file.name.as_str()).collect()
@@ -204,9 +204,9 @@ mod tests {
         for name in ["z.rego", "lib/deep/a.rego", ".git/config", ".hidden.rego"] {
             fs::write(dir.path().join(name), "x").unwrap();
         }
-        let (folder, mistakes) = SetFolder::open(dir.path(), "").unwrap();
+        let (folder, diagnostics) = SetFolder::open(dir.path(), "").unwrap();
         assert_eq!(names(&folder), ["lib/deep/a.rego", "z.rego"]);
-        assert_eq!(mistakes, []);
+        assert_eq!(diagnostics, []);
     }
 
     #[test]
@@ -221,11 +221,11 @@ mod tests {
         symlink(outside.path().join("secret.rego"), dir.path().join("file.rego")).unwrap();
         symlink(outside.path(), dir.path().join("folder")).unwrap();
         symlink("gone", dir.path().join("gone.rego")).unwrap();
-        let (folder, mut mistakes) = SetFolder::open(dir.path(), "").unwrap();
+        let (folder, mut diagnostics) = SetFolder::open(dir.path(), "").unwrap();
         assert_eq!(names(&folder), ["alias.rego", "lib/a.rego"]);
-        mistakes.sort_by(|a, b| a.file.cmp(&b.file));
+        diagnostics.sort_by(|a, b| a.file.cmp(&b.file));
         let files: Vec<_> =
-            mistakes.iter().map(|m| (m.file.as_str(), m.message.split(':').next().unwrap())).collect();
+            diagnostics.iter().map(|m| (m.file.as_str(), m.message.split(':').next().unwrap())).collect();
         assert_eq!(
             files,
             [
@@ -250,9 +250,9 @@ mod tests {
         {
             symlink(target, dir.path().join(link)).unwrap();
         }
-        let (folder, mistakes) = SetFolder::open(dir.path(), "aws").unwrap();
+        let (folder, diagnostics) = SetFolder::open(dir.path(), "aws").unwrap();
         assert_eq!(names(&folder), ["aws/lib/b.rego", "aws/own/d.rego", "aws/shown/c.rego"]);
-        assert!(mistakes.iter().all(|mistake| mistake.file == "aws/lib/back"), "{mistakes:?}");
+        assert!(diagnostics.iter().all(|diagnostic| diagnostic.file == "aws/lib/back"), "{diagnostics:?}");
     }
 
     #[test]
@@ -266,9 +266,9 @@ mod tests {
         {
             symlink(target, dir.path().join(link)).unwrap();
         }
-        let (_, mut mistakes) = SetFolder::open(dir.path(), "set").unwrap();
-        mistakes.sort_by(|a, b| a.file.cmp(&b.file));
-        let files: Vec<_> = mistakes.iter().map(|mistake| mistake.file.as_str()).collect();
+        let (_, mut diagnostics) = SetFolder::open(dir.path(), "set").unwrap();
+        diagnostics.sort_by(|a, b| a.file.cmp(&b.file));
+        let files: Vec<_> = diagnostics.iter().map(|diagnostic| diagnostic.file.as_str()).collect();
         assert_eq!(files, ["set/one/two/one", "set/up"]);
     }
 
@@ -282,8 +282,8 @@ mod tests {
             fs::write(dir.path().join(name), "x").unwrap();
         }
         symlink("/etc/passwd", dir.path().join("lib/out")).unwrap();
-        let (folder, mistakes) = SetFolder::open(dir.path(), "set/").unwrap();
-        assert_eq!((names(&folder), mistakes), (vec!["set/a.rego"], vec![]));
+        let (folder, diagnostics) = SetFolder::open(dir.path(), "set/").unwrap();
+        assert_eq!((names(&folder), diagnostics), (vec!["set/a.rego"], vec![]));
         let found = |name| folder.file(name).is_some();
         assert!(found("lib/b.rego") && found("set/a.rego"));
         for name in ["lib/out", "lib", ".git/config", "lib/../lib/b.rego", "../x", "/etc/passwd", ""] {
@@ -323,7 +323,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("a.rego"), b"package a\n# \xff").unwrap();
         let (folder, _) = SetFolder::open(dir.path(), "").unwrap();
-        let mistake = folder.read(&folder.files()[0]).unwrap_err();
-        assert_eq!(mistake.place, Some(Place { line: 2, column: 3 }));
+        let diagnostic = folder.read(&folder.files()[0]).unwrap_err();
+        assert_eq!(diagnostic.place, Some(Location { line: 2, column: 3 }));
     }
 }

@@ -9,7 +9,7 @@ use regorus::{
 use super::tokens::{KEYWORDS, MAX_BYTES, MAX_COLUMNS, MAX_LINES, tokens};
 
 /// Whether `error` is regorus rejecting a set rule with several bodies.
-pub(super) fn is_refusal(error: &anyhow::Error) -> bool {
+pub(super) fn is_chained_body_error(error: &anyhow::Error) -> bool {
     error.to_string().contains("error: else cannot be used with set rules")
 }
 
@@ -52,7 +52,7 @@ pub(super) fn parse(name: &str, text: &str, is_v1: bool) -> Result<Module> {
 fn rule(parser: &mut Parser<'_>) -> Result<Rule> {
     let start = parser.clone();
     match parser.parse_rule() {
-        Err(error) if is_refusal(&error) => {
+        Err(error) if is_chained_body_error(&error) => {
             *parser = start;
             let (head, bodies) = (parser.parse_rule_head()?, parser.parse_rule_bodies()?);
             let (RuleHead::Set { span, .. }, Some(body)) = (&head, bodies.last()) else { return Err(error) };

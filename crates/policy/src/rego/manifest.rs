@@ -4,7 +4,7 @@ use std::{collections::HashMap, ops::Range};
 
 use hcl_reader::{Attribute, Block, Body, Constant};
 
-use crate::{EnforcementLevel, Mistake, Place, Policy};
+use crate::{Diagnostic, EnforcementLevel, Location, Policy};
 
 /// The manifest's file name.
 pub(super) const FILE: &str = "policies.hcl";
@@ -13,7 +13,7 @@ pub(super) const FILE: &str = "policies.hcl";
 const MAX_BYTES: usize = 1 << 20;
 
 /// The maximum number of errors reported. Each copies its source line, which would be quadratic for a one-line file.
-const MAX_MISTAKES: usize = 50;
+const MAX_ERRORS: usize = 50;
 
 const POLICY_ARGUMENTS: &[&str] = &["query", "enforcement_level", "description"];
 
@@ -56,65 +56,65 @@ pub(super) struct Manifest {
 }
 
 /// Parses the manifest, and returns its valid parts and all errors.
-pub(super) fn read(name: &str, text: &str) -> (Manifest, Vec<Mistake>) {
-    let mut reader = Reader { name, text, mistakes: Vec::new(), untold: 0 };
+pub(super) fn read(name: &str, text: &str) -> (Manifest, Vec<Diagnostic>) {
+    let mut reader = Reader { name, text, errors: Vec::new(), omitted: 0 };
     let (manifest, duplicates) = match hcl_reader::parse(text, MAX_BYTES) {
         Ok(document) => (reader.manifest(&document.body), document.duplicates),
         Err(broken) => {
             let kind = broken.error.kind;
-            reader.mistake(Some(broken.error.span), kind.to_string(), kind.help());
+            reader.report(Some(broken.error.span), kind.to_string(), kind.help());
             (Manifest::default(), broken.duplicates)
         }
     };
     for twice in duplicates {
         let message = || format!("{} is already set on line {}", twice.name, line(text, &twice.first));
-        reader.mistake_with(Some(twice.again.clone()), message, "remove one of them");
+        reader.report_with(Some(twice.again.clone()), message, "remove one of them");
     }
-    if reader.untold > 0 {
-        let all = reader.mistakes.len() + reader.untold;
-        let message = format!("the file has {all} errors, of which {} are shown", reader.mistakes.len());
-        reader.mistakes.push(Mistake::of_file(name, message).help("mend those first"));
+    if reader.omitted > 0 {
+        let all = reader.errors.len() + reader.omitted;
+        let message = format!("the file has {all} errors, of which {} are shown", reader.errors.len());
+        reader.errors.push(Diagnostic::of_file(name, message).help("mend those first"));
     }
-    (manifest, reader.mistakes)
+    (manifest, reader.errors)
 }
 
 struct Reader<'a> {
     name: &'a str,
     text: &'a str,
-    mistakes: Vec<Mistake>,
+    errors: Vec<Diagnostic>,
     /// The number of errors beyond the limit.
-    untold: usize,
+    omitted: usize,
 }
 
 impl Reader<'_> {
-    fn mistake(&mut self, span: Option<Range<usize>>, message: impl Into<String>, help: impl Into<String>) {
-        self.mistake_with(span, || message.into(), help);
+    fn report(&mut self, span: Option<Range<usize>>, message: impl Into<String>, help: impl Into<String>) {
+        self.report_with(span, || message.into(), help);
     }
 
     /// Reports an error, building its message only if it is within the limit.
-    fn mistake_with(
+    fn report_with(
         &mut self,
         span: Option<Range<usize>>,
         message: impl FnOnce() -> String,
         help: impl Into<String>,
     ) {
-        if self.mistakes.len() == MAX_MISTAKES {
-            self.untold += 1;
+        if self.errors.len() == MAX_ERRORS {
+            self.omitted += 1;
             return;
         }
-        self.mistakes.push(Mistake::at_span(self.name, self.text, span, message()).help(help));
+        self.errors.push(Diagnostic::at_span(self.name, self.text, span, message()).help(help));
     }
 
     fn manifest(&mut self, body: &Body<'_>) -> Manifest {
         let mut manifest = Manifest::default();
         let mut seen: HashMap<String, Range<usize>> = HashMap::new();
         let mut blocks = 0;
-        for attribute in once(body) {
+        for attribute in unique_attributes(body) {
             if attribute.name.as_str() == "rego_version" {
                 manifest.version = self.version(attribute);
                 continue;
             }
-            self.mistake(
+            self.report(
                 Some(attribute.name.span.clone()),
                 format!("unknown argument {}", attribute.name.as_str()),
                 "a policy set has policy blocks and an optional rego_version",
@@ -122,7 +122,7 @@ impl Reader<'_> {
         }
         for block in &body.blocks {
             if block.kind.as_str() != "policy" {
-                self.mistake(
+                self.report(
                     Some(block.kind.span.clone()),
                     format!("unknown block {}", block.kind.as_str()),
                     "write policy \"NAME\" { query = \"data.PACKAGE.RULE\" }",
@@ -137,7 +137,7 @@ impl Reader<'_> {
                 let text = self.text;
                 let message =
                     || format!("policy \"{name}\" is already defined on line {}", line(text, first));
-                self.mistake_with(Some(span), message, "give each policy of a set its own name");
+                self.report_with(Some(span), message, "give each policy of a set its own name");
                 continue;
             }
             seen.insert(name.clone(), span);
@@ -145,7 +145,7 @@ impl Reader<'_> {
         }
         if blocks == 0 {
             // An empty set would pass every plan.
-            self.mistake(
+            self.report(
                 None,
                 "the set has no policy",
                 "write policy \"NAME\" { query = \"data.PACKAGE.RULE\" }",
@@ -160,7 +160,7 @@ impl Reader<'_> {
             "v0" => Some(RegoVersion::V0),
             "v1" => Some(RegoVersion::V1),
             other => {
-                self.mistake(
+                self.report(
                     span,
                     format!("unknown version of Rego \"{other}\""),
                     "write \"v0\" or \"v1\", or leave it out to detect the version of each file",
@@ -174,11 +174,11 @@ impl Reader<'_> {
         let name = match block.labels.as_slice() {
             [label] if !label.as_str().trim().is_empty() => Some(label.as_str().to_owned()),
             [label] => {
-                self.mistake(Some(label.span.clone()), "the policy's name is empty", "write policy \"NAME\"");
+                self.report(Some(label.span.clone()), "the policy's name is empty", "write policy \"NAME\"");
                 None
             }
             labels => {
-                self.mistake(
+                self.report(
                     Some(labels.get(1).unwrap_or(&block.kind).span.clone()),
                     format!("a policy has one name, not {}", labels.len()),
                     "write policy \"NAME\"",
@@ -187,7 +187,7 @@ impl Reader<'_> {
             }
         };
         let (mut query, mut level, mut description) = (None, Some(EnforcementLevel::default()), None);
-        for attribute in once(&block.body) {
+        for attribute in unique_attributes(&block.body) {
             match attribute.name.as_str() {
                 "query" => query = Some(self.query(attribute)),
                 "enforcement_level" => level = self.level(attribute),
@@ -197,10 +197,10 @@ impl Reader<'_> {
         }
         for inner in &block.body.blocks {
             let message = format!("unknown block {}", inner.kind.as_str());
-            self.mistake(Some(inner.kind.span.clone()), message, known_arguments());
+            self.report(Some(inner.kind.span.clone()), message, known_arguments());
         }
         if query.is_none() {
-            self.mistake(
+            self.report(
                 Some(block.kind.span.clone()),
                 "the policy has no query",
                 "add query = \"data.PACKAGE.RULE\" with the rule that gives the set of violations",
@@ -220,7 +220,7 @@ impl Reader<'_> {
         let (query, span) = self.string(attribute)?;
         let query = query.trim();
         if query.is_empty() {
-            self.mistake(span, "the query is empty", "write the path of a rule, such as data.terraform.deny");
+            self.report(span, "the query is empty", "write the path of a rule, such as data.terraform.deny");
             return None;
         }
         Some((query.to_owned(), span))
@@ -231,7 +231,7 @@ impl Reader<'_> {
         match word.parse::<EnforcementLevel>() {
             Ok(level) => Some(level),
             Err(_) => {
-                self.mistake(
+                self.report(
                     span,
                     format!("unknown enforcement level \"{word}\""),
                     "write \"advisory\", \"soft-mandatory\" (or \"mandatory\") or \"hard-mandatory\"",
@@ -246,7 +246,7 @@ impl Reader<'_> {
             Some(near) => format!("did you mean {near}?"),
             None => known_arguments(),
         };
-        self.mistake(span, format!("unknown argument {name}"), help);
+        self.report(span, format!("unknown argument {name}"), help);
     }
 
     /// The value of an attribute that has to be a string without interpolation.
@@ -258,18 +258,18 @@ impl Reader<'_> {
             return Some((if is_heredoc { text.trim() } else { text }.to_owned(), span));
         }
         let name = attribute.name.as_str();
-        self.mistake(span, format!("{name} is not a plain string"), format!("write {name} = \"…\""));
+        self.report(span, format!("{name} is not a plain string"), format!("write {name} = \"…\""));
         None
     }
 }
 
 /// Returns the line number of `span`, in linear time.
 fn line(text: &str, span: &Range<usize>) -> u32 {
-    Place::at(text, span.start).line
+    Location::at(text, span.start).line
 }
 
 /// Iterates over a body's attributes, skipping duplicates, which are reported separately.
-fn once<'b, 't>(body: &'b Body<'t>) -> impl Iterator<Item = &'b Attribute<'t>> {
+fn unique_attributes<'b, 't>(body: &'b Body<'t>) -> impl Iterator<Item = &'b Attribute<'t>> {
     body.attributes.iter().filter(|attribute| !attribute.repeated)
 }
 
@@ -292,7 +292,7 @@ mod tests {
 
     #[test]
     fn parses_policies_levels_and_descriptions() {
-        let (manifest, mistakes) = read(
+        let (manifest, diagnostics) = read(
             FILE,
             r#"
             rego_version = "v0"
@@ -311,7 +311,7 @@ mod tests {
             }
             "#,
         );
-        assert_eq!(mistakes, []);
+        assert_eq!(diagnostics, []);
         assert_eq!(manifest.version, Some(RegoVersion::V0));
         let entries: Vec<_> = manifest
             .entries
@@ -356,12 +356,12 @@ policy "g" {
   rule {}
 }
 "#;
-        let (_, mut mistakes) = read(FILE, text);
-        mistakes.sort_by_key(|m| m.place);
-        let found: Vec<String> = mistakes
+        let (_, mut diagnostics) = read(FILE, text);
+        diagnostics.sort_by_key(|m| m.place);
+        let found: Vec<String> = diagnostics
             .iter()
             .map(|m| {
-                let Place { line, column } = m.place.unwrap();
+                let Location { line, column } = m.place.unwrap();
                 format!("{line}:{column} {}; {}", m.message, m.help.as_deref().unwrap())
             })
             .collect();
@@ -370,10 +370,10 @@ policy "g" {
 
     #[test]
     fn duplicate_argument_is_reported_at_second_use() {
-        let (_, mistakes) = read(FILE, "policy \"a\" {\n  query = \"data.a.b\"\n  query = 5\n}\n");
-        assert_eq!(mistakes.len(), 1);
-        assert_eq!(mistakes[0].message, "query is already set on line 2");
-        assert_eq!(mistakes[0].place, Some(Place { line: 3, column: 3 }));
+        let (_, diagnostics) = read(FILE, "policy \"a\" {\n  query = \"data.a.b\"\n  query = 5\n}\n");
+        assert_eq!(diagnostics.len(), 1);
+        assert_eq!(diagnostics[0].message, "query is already set on line 2");
+        assert_eq!(diagnostics[0].place, Some(Location { line: 3, column: 3 }));
     }
 
     #[test]
@@ -386,9 +386,9 @@ policy "g" {
             ("x = 1\n".repeat(100_000), 100_001),
             ("policy \"a\" { query = \"a\" }\n".repeat(30_000), 29_999),
         ] {
-            let (_, mistakes) = read(FILE, &text);
-            assert_eq!(mistakes.len(), MAX_MISTAKES + 1);
-            let last = &mistakes[MAX_MISTAKES];
+            let (_, diagnostics) = read(FILE, &text);
+            assert_eq!(diagnostics.len(), MAX_ERRORS + 1);
+            let last = &diagnostics[MAX_ERRORS];
             assert_eq!(last.message, format!("the file has {all} errors, of which 50 are shown"));
             assert_eq!(last.place, None);
         }
@@ -396,16 +396,16 @@ policy "g" {
 
     #[test]
     fn invalid_or_empty_manifest_is_rejected() {
-        let (_, mistakes) = read(FILE, "policy \"a\" {\n  query = \n}\n");
-        assert_eq!(mistakes.len(), 1);
-        assert_eq!(mistakes[0].place.unwrap().line, 2);
+        let (_, diagnostics) = read(FILE, "policy \"a\" {\n  query = \n}\n");
+        assert_eq!(diagnostics.len(), 1);
+        assert_eq!(diagnostics[0].place.unwrap().line, 2);
         let endless = format!("policy \"a\" {{\n  query = {}1{}\n}}\n", "!(".repeat(60), ")".repeat(60));
-        let (_, mistakes) = read(FILE, &endless);
-        assert_eq!(mistakes[0].message, "query is not a plain string");
-        assert_eq!(mistakes[0].place, Some(Place { line: 2, column: 11 }));
-        let (_, mistakes) = read(FILE, &"policy {\n".repeat(100_000));
-        assert_eq!(mistakes[0].message, "nested more than 100 deep");
-        let (_, mistakes) = read(FILE, "# nothing yet\n");
-        assert_eq!(mistakes[0].message, "the set has no policy");
+        let (_, diagnostics) = read(FILE, &endless);
+        assert_eq!(diagnostics[0].message, "query is not a plain string");
+        assert_eq!(diagnostics[0].place, Some(Location { line: 2, column: 11 }));
+        let (_, diagnostics) = read(FILE, &"policy {\n".repeat(100_000));
+        assert_eq!(diagnostics[0].message, "nested more than 100 deep");
+        let (_, diagnostics) = read(FILE, "# nothing yet\n");
+        assert_eq!(diagnostics[0].message, "the set has no policy");
     }
 }

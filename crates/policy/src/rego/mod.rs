@@ -47,8 +47,8 @@ use self::{
     source::{RegoFile, SourceFile},
 };
 use crate::{
-    CompiledSet, EngineKind, Evaluation, Input, Limits, LoadError, Mistake, Policy, PolicyEngine, SetFolder,
-    SetSettings, Verdict, engine::out_of_time, truncate,
+    CompiledSet, Diagnostic, EngineKind, Evaluation, Input, Limits, LoadError, Policy, PolicyEngine,
+    SetFolder, SetSettings, Verdict, engine::out_of_time, truncate,
 };
 
 /// The engine for sets of Rego policies.
@@ -66,31 +66,31 @@ impl PolicyEngine for RegoEngine {
 
     fn load(&self, folder: &SetFolder, settings: &SetSettings) -> Result<Arc<dyn CompiledSet>, LoadError> {
         let (manifest_name, manifest_text) = folder.manifest(manifest::FILE)?;
-        let (manifest, mut mistakes) = manifest::read(&manifest_name, &manifest_text);
-        let files = source::read(folder, &mut mistakes);
+        let (manifest, mut diagnostics) = manifest::read(&manifest_name, &manifest_text);
+        let files = source::read(folder, &mut diagnostics);
         let no_rule = |entry: &Entry, files: &[RegoFile]| {
             let message = format!("the query {} names no rule of the set", entry.query);
-            Mistake::at_span(&manifest_name, &manifest_text, entry.span.clone(), message)
+            Diagnostic::at_span(&manifest_name, &manifest_text, entry.span.clone(), message)
                 .help(source::nearest_rule(files, &entry.rule))
         };
-        let mut warnings = without_effect(settings);
+        let mut warnings = unused_setting_warnings(settings);
         let backend = match &settings.opa {
             Some(program) => {
-                let path = |entry| path_of(entry).ok_or_else(|| mistakes.push(no_rule(entry, &[]))).ok();
+                let path = |entry| path_of(entry).ok_or_else(|| diagnostics.push(no_rule(entry, &[]))).ok();
                 let paths = manifest.entries.iter().filter_map(path).collect();
-                refuse_any(mistakes)?;
+                ensure_no_errors(diagnostics)?;
                 Backend::Opa(Opa::load(program, &files, manifest.version)?, paths)
             }
             None => {
-                let (files, data) = parse(files, manifest.version, mistakes)?;
+                let (files, data) = parse(files, manifest.version, diagnostics)?;
                 let (program, deferred) = compile::compile(&files, data).map_err(LoadError::new)?;
                 warnings.extend(deferred);
-                let mut mistakes = recursion::find(&files);
+                let mut diagnostics = recursion::find(&files);
                 let rule = |entry| {
-                    rule_of(entry, &program).ok_or_else(|| mistakes.push(no_rule(entry, &files))).ok()
+                    rule_of(entry, &program).ok_or_else(|| diagnostics.push(no_rule(entry, &files))).ok()
                 };
                 let rules = manifest.entries.iter().filter_map(rule).collect();
-                refuse_any(mistakes)?;
+                ensure_no_errors(diagnostics)?;
                 Backend::Embedded(program, rules)
             }
         };
@@ -99,15 +99,15 @@ impl PolicyEngine for RegoEngine {
     }
 }
 
-fn refuse_any(mistakes: Vec<Mistake>) -> Result<(), LoadError> {
-    if mistakes.is_empty() { Ok(()) } else { Err(LoadError::new(mistakes)) }
+fn ensure_no_errors(diagnostics: Vec<Diagnostic>) -> Result<(), LoadError> {
+    if diagnostics.is_empty() { Ok(()) } else { Err(LoadError::new(diagnostics)) }
 }
 
 /// Parses the Rego files and merges the data files. Fails on any error, including those passed in.
 fn parse(
     files: Vec<SourceFile>,
     version: Option<RegoVersion>,
-    mut mistakes: Vec<Mistake>,
+    mut diagnostics: Vec<Diagnostic>,
 ) -> Result<(Vec<RegoFile>, Value), LoadError> {
     let (mut parsed, mut data) = (Vec::new(), Value::new_object());
     for file in files {
@@ -115,11 +115,12 @@ fn parse(
             true => data::add(&mut data, &file.name, &file.path, &file.text),
             false => source::parse_file(file, version).map(|file| parsed.push(file)),
         };
-        mistakes.extend(result.err());
+        diagnostics.extend(result.err());
     }
     // Report errors in test files only if the policies have none.
-    let (in_tests, others) = mistakes.into_iter().partition(|mistake| mistake.file.ends_with("_test.rego"));
-    refuse_any(others).and(refuse_any(in_tests))?;
+    let (in_tests, others) =
+        diagnostics.into_iter().partition(|diagnostic| diagnostic.file.ends_with("_test.rego"));
+    ensure_no_errors(others).and(ensure_no_errors(in_tests))?;
     Ok((parsed, data))
 }
 
@@ -146,7 +147,7 @@ struct RegoSet {
 }
 
 /// Returns warnings for settings that do not apply to Rego.
-fn without_effect(settings: &SetSettings) -> Vec<String> {
+fn unused_setting_warnings(settings: &SetSettings) -> Vec<String> {
     let mut warnings = Vec::new();
     if !settings.http_hosts.is_empty() {
         warnings.push("http_hosts has no effect: policies in Rego have no http.send here".to_owned());
@@ -191,7 +192,7 @@ fn evaluate_embedded(program: &Program, rule: NodeId, input: &Input, limits: Lim
     };
     let evaluator = Evaluator::new(program, Instant::now().checked_add(limits.time));
     let verdict = match evaluator.evaluate(rule, input) {
-        Ok(answer) => judge(&answer.unwrap_or(Value::Undefined)),
+        Ok(answer) => to_verdict(&answer.unwrap_or(Value::Undefined)),
         Err(Stop::OutOfTime) => out_of_time(limits),
         Err(Stop::Error(error)) => Verdict::Errored { error },
         Err(Stop::Enough) => Verdict::Errored { error: "the evaluation stopped early".to_owned() },
@@ -203,7 +204,7 @@ fn evaluate_embedded(program: &Program, rule: NodeId, input: &Input, limits: Lim
 fn evaluate_with_opa(opa: &Opa, path: &[Value], input: &Input, limits: Limits) -> Evaluation {
     let mut prints = Vec::new();
     let verdict = match opa.evaluate(path, input, limits.time, &mut prints) {
-        Ok(answer) => judge(&answer.unwrap_or(Value::Undefined)),
+        Ok(answer) => to_verdict(&answer.unwrap_or(Value::Undefined)),
         Err(OpaError::OutOfTime) => out_of_time(limits),
         Err(error) => Verdict::Errored { error: format!("{}: {error}", opa.program.display()) },
     };
@@ -211,7 +212,7 @@ fn evaluate_with_opa(opa: &Opa, path: &[Value], input: &Input, limits: Limits) -
 }
 
 /// Converts a rule's value to a verdict.
-fn judge(answer: &Value) -> Verdict {
+fn to_verdict(answer: &Value) -> Verdict {
     let messages: Vec<String> = match answer {
         Value::Set(elements) => elements.iter_sorted().map(value::show).collect(),
         Value::Array(elements) => elements.iter().map(value::show).collect(),

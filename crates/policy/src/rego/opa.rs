@@ -23,7 +23,7 @@ use super::{
     source::{self, SourceFile},
     value::{entries, from_json, show},
 };
-use crate::{Input, Mistake};
+use crate::{Diagnostic, Input};
 
 /// The time limit of each command that loads a set.
 const LOAD_TIME: Duration = Duration::from_secs(60);
@@ -59,7 +59,7 @@ impl Opa {
         program: &Path,
         files: &[SourceFile],
         version: Option<RegoVersion>,
-    ) -> Result<Self, Mistake> {
+    ) -> Result<Self, Diagnostic> {
         let load = || {
             let directory = tempfile::Builder::new().prefix("signalbox-opa-").tempdir()?;
             let opa = Self { program: program.to_owned(), directory };
@@ -69,7 +69,7 @@ impl Opa {
             opa.run(&check, Stdio::null(), LOAD_TIME, &mut Vec::new())?;
             Ok(opa)
         };
-        load().map_err(|error: OpaError| Mistake::of_file("", format!("{}: {error}", program.display())))
+        load().map_err(|error: OpaError| Diagnostic::of_file("", format!("{}: {error}", program.display())))
     }
 
     fn bundle(&self) -> PathBuf {

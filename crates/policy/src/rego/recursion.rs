@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use regorus::unstable::{Expr, Literal, Module, Query, Rule, RuleHead, Span};
 
 use super::source::{RegoFile, path_of};
-use crate::{Mistake, Place};
+use crate::{Diagnostic, Location};
 
 /// A call inside a function.
 struct Call {
     to: String,
     file: String,
-    place: Place,
+    place: Location,
 }
 
 /// The call graph, keyed by function path.
 type Calls = BTreeMap<String, Vec<Call>>;
 
 /// Returns one error per cycle of functions, located at one of its calls.
-pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
+pub(super) fn find(files: &[RegoFile]) -> Vec<Diagnostic> {
     let mut calls = Calls::new();
     for RegoFile { module, .. } in files {
         let package =
@@ -30,7 +30,7 @@ pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
                 let mut collect = |call: &Expr, span: &Span| {
                     let Some(path) = path_of(call) else { return };
                     let (file, place) =
-                        (span.source.get_path().to_owned(), Place { line: span.line, column: span.col });
+                        (span.source.get_path().to_owned(), Location { line: span.line, column: span.col });
                     own.push(Call { to: absolute(&path, &package, module), file, place });
                 };
                 if let RuleHead::Func { assign: Some(assign), .. } = head {
@@ -43,7 +43,7 @@ pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
             }
         }
     }
-    circles(&calls)
+    find_cycles(&calls)
         .into_iter()
         .map(|(function, call)| {
             let message = match call.to == function {
@@ -51,8 +51,8 @@ pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
                 false => format!("the function {function} calls itself by way of {}", call.to),
             };
             match files.iter().find(|file| file.name == call.file) {
-                Some(file) => Mistake::at(&call.file, &file.text, call.place, message),
-                None => Mistake::of_file(&call.file, message),
+                Some(file) => Diagnostic::at(&call.file, &file.text, call.place, message),
+                None => Diagnostic::of_file(&call.file, message),
             }
             .help("Rego has no recursion: use a comprehension, walk or graph.reachable")
         })
@@ -60,7 +60,7 @@ pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
 }
 
 /// Returns the first function of each cycle, and its call that continues the cycle.
-fn circles(calls: &Calls) -> Vec<(&str, &Call)> {
+fn find_cycles(calls: &Calls) -> Vec<(&str, &Call)> {
     let mut known = BTreeSet::new();
     let mut circles = Vec::new();
     for (function, own) in calls {

@@ -12,7 +12,7 @@ use super::{
     manifest::RegoVersion,
     tokens::{KEYWORDS, MAX_BYTES, MAX_COLUMNS, MAX_LINES, keyword_without_import, tokens},
 };
-use crate::{Mistake, Place, SetFolder};
+use crate::{Diagnostic, Location, SetFolder};
 
 /// A Rego or data file of a set.
 pub(super) struct SourceFile {
@@ -31,18 +31,20 @@ pub(super) struct RegoFile {
 }
 
 /// Reads the files that `opa eval --bundle` loads. These include tests and hidden files, which can add to any rule.
-pub(super) fn read(folder: &SetFolder, mistakes: &mut Vec<Mistake>) -> Vec<SourceFile> {
+pub(super) fn read(folder: &SetFolder, diagnostics: &mut Vec<Diagnostic>) -> Vec<SourceFile> {
     let is_loaded = |name: &str| name.ends_with(".rego") || is_data_file(name);
-    let hidden = folder.hidden_files(is_loaded).map_err(|mistake| mistakes.push(mistake)).unwrap_or_default();
+    let hidden =
+        folder.hidden_files(is_loaded).map_err(|diagnostic| diagnostics.push(diagnostic)).unwrap_or_default();
     let files: Vec<_> = folder.files().iter().filter(|file| is_loaded(&file.name)).chain(&hidden).collect();
     if files.iter().all(|file| is_data_file(&file.name)) {
-        mistakes.push(
-            Mistake::of_file("", "the set has no .rego file").help("add the file with the policies' rules"),
+        diagnostics.push(
+            Diagnostic::of_file("", "the set has no .rego file")
+                .help("add the file with the policies' rules"),
         );
     }
     let prefix = folder.name_in_set("");
     let read = files.into_iter().filter_map(|file| {
-        let text = folder.read(file).map_err(|mistake| mistakes.push(mistake)).ok()?;
+        let text = folder.read(file).map_err(|diagnostic| diagnostics.push(diagnostic)).ok()?;
         let path = file.name.strip_prefix(&prefix).unwrap_or(&file.name).to_owned();
         Some(SourceFile { name: file.name.clone(), path, text })
     });
@@ -50,12 +52,13 @@ pub(super) fn read(folder: &SetFolder, mistakes: &mut Vec<Mistake>) -> Vec<Sourc
 }
 
 /// Parses a file as `version`, or detects the version if that is `None`.
-pub(super) fn parse_file(file: SourceFile, version: Option<RegoVersion>) -> Result<RegoFile, Mistake> {
+pub(super) fn parse_file(file: SourceFile, version: Option<RegoVersion>) -> Result<RegoFile, Diagnostic> {
     let SourceFile { name, text, .. } = file;
     let module = match version {
         Some(version) => parse(&name, &text, version)?,
-        None => parse(&name, &text, RegoVersion::V1)
-            .or_else(|as_v1| parse(&name, &text, RegoVersion::V0).map_err(|as_v0| meant(as_v1, as_v0)))?,
+        None => parse(&name, &text, RegoVersion::V1).or_else(|as_v1| {
+            parse(&name, &text, RegoVersion::V0).map_err(|as_v0| most_likely_error(as_v1, as_v0))
+        })?,
     };
     // The parser accepts any keyword, but one that it does not know changes the meaning of the file.
     for import in &module.imports {
@@ -63,9 +66,9 @@ pub(super) fn parse_file(file: SourceFile, version: Option<RegoVersion>) -> Resu
             && future == "future"
             && !KEYWORDS.contains(&keyword.as_str())
         {
-            let place = Place { line: import.span.line, column: import.span.col };
+            let place = Location { line: import.span.line, column: import.span.col };
             let message = format!("the embedded engine does not support future.keywords.{keyword}");
-            return Err(Mistake::at(name, &text, place, message).help("set `opa` in the policy_set block"));
+            return Err(Diagnostic::at(name, &text, place, message).help("set `opa` in the policy_set block"));
         }
     }
     Ok(RegoFile { name, text, module })
@@ -124,7 +127,7 @@ pub(super) fn nearest_rule(files: &[RegoFile], query: &str) -> String {
 }
 
 /// Picks the parse error of the Rego version that the file was most likely written in.
-fn meant(as_v1: Mistake, as_v0: Mistake) -> Mistake {
+fn most_likely_error(as_v1: Diagnostic, as_v0: Diagnostic) -> Diagnostic {
     let misses_keyword = as_v1.message.contains("keyword is required");
     match misses_keyword || as_v0.place > as_v1.place {
         true => as_v0,
@@ -132,12 +135,12 @@ fn meant(as_v1: Mistake, as_v0: Mistake) -> Mistake {
     }
 }
 
-fn parse(name: &str, text: &str, version: RegoVersion) -> Result<Ref<Module>, Mistake> {
+fn parse(name: &str, text: &str, version: RegoVersion) -> Result<Ref<Module>, Diagnostic> {
     if version == RegoVersion::V0
         && let Some((word, span)) = keyword_without_import(&tokens(name, text))
     {
         let message = format!("the keyword {word} is not imported (read as Rego v0)");
-        return Err(Mistake::at_span(name, text, Some(span), message)
+        return Err(Diagnostic::at_span(name, text, Some(span), message)
             .help(format!("add import future.keywords.{word}, or have the file read as Rego v1")));
     }
     let mut engine = Engine::new();
@@ -148,23 +151,23 @@ fn parse(name: &str, text: &str, version: RegoVersion) -> Result<Ref<Module>, Mi
     });
     engine.set_rego_v0(version == RegoVersion::V0);
     let module = match engine.add_policy(name.to_owned(), text.to_owned()) {
-        Err(error) if chained::is_refusal(&error) => {
+        Err(error) if chained::is_chained_body_error(&error) => {
             chained::parse(name, text, version == RegoVersion::V1).map(Ref::new)
         }
         added => added.and_then(|_| engine.get_modules().first().cloned().context("the file has no package")),
     };
     let module = module.map_err(|error| {
         let message = format!("{} (read as Rego {})", message_of(&error), version.as_str());
-        match place_in(&error) {
-            Some(place) => Mistake::at(name, text, place, message),
-            None => Mistake::of_file(name, message),
+        match error_location(&error) {
+            Some(place) => Diagnostic::at(name, text, place, message),
+            None => Diagnostic::of_file(name, message),
         }
     })?;
     // The parser accepts the v0 rule `deny["message"]` in v1 too.
     let is_old_set = |rule: &&Ref<Rule>| matches!(rule.as_ref(), Rule::Spec { head: RuleHead::Set { refr, .. }, .. } if text[refr.span().end as usize..].starts_with('['));
     if let Some(rule) = module.policy.iter().find(is_old_set).filter(|_| version == RegoVersion::V1) {
-        let place = Place { line: rule.span().line, column: rule.span().col };
-        return Err(Mistake::at(
+        let place = Location { line: rule.span().line, column: rule.span().col };
+        return Err(Diagnostic::at(
             name,
             text,
             place,
@@ -187,13 +190,13 @@ fn head_of(rule: &Rule) -> &Expr {
 const ARROW: &str = "\n--> ";
 
 /// Extracts the location from a regorus error.
-fn place_in(error: &anyhow::Error) -> Option<Place> {
+fn error_location(error: &anyhow::Error) -> Option<Location> {
     let text = error.to_string();
     let (_, after) = text.split_once(ARROW)?;
     let mut parts = after.lines().next()?.rsplitn(3, ':');
     let column = parts.next()?.parse().ok()?;
     let line = parts.next()?.parse().ok()?;
-    Some(Place { line, column })
+    Some(Location { line, column })
 }
 
 /// Returns an error's message without the source snippet.

@@ -23,8 +23,8 @@ use ::sentinel::{Data, Error, Key, Outcome, Secrets};
 pub use self::network::{PolicyHost, fetch_source};
 use self::source::FolderFiles;
 use crate::{
-    CompiledSet, EnforcementLevel, EngineKind, Evaluation, Input, Limits, LoadError, Mistake, Policy,
-    PolicyEngine, SetFolder, SetSettings, Verdict, diagnostics::not_read, truncate,
+    CompiledSet, Diagnostic, EnforcementLevel, EngineKind, Evaluation, Input, Limits, LoadError, Policy,
+    PolicyEngine, SetFolder, SetSettings, Verdict, diagnostics::ignored_file_warning, truncate,
 };
 
 const MANIFEST: &str = "sentinel.hcl";
@@ -44,28 +44,28 @@ impl PolicyEngine for SentinelEngine {
 
     fn load(&self, folder: &SetFolder, settings: &SetSettings) -> Result<Arc<dyn CompiledSet>, LoadError> {
         let (manifest, text) = folder.manifest(MANIFEST)?;
-        let mistake = |error: &Error| source::mistake(error, folder);
-        let mut config = Config::parse(&manifest, &text).map_err(|error| mistake(&error))?;
+        let diagnostic = |error: &Error| source::to_diagnostic(error, folder);
+        let mut config = Config::parse(&manifest, &text).map_err(|error| diagnostic(&error))?;
         if config.policies.is_empty() {
             // An empty set would pass every plan.
-            return Err(Mistake::of_file(manifest, "the set has no policy")
+            return Err(Diagnostic::of_file(manifest, "the set has no policy")
                 .help("write policy \"NAME\" { source = \"./NAME.sentinel\" }")
                 .into());
         }
-        let mut warnings = without_what_is_not_used(&mut config, &manifest);
-        warnings.extend(files_that_are_not_read(folder));
+        let mut warnings = strip_ignored_blocks(&mut config, &manifest);
+        warnings.extend(ignored_file_warnings(folder));
         if settings.opa.is_some() {
             warnings.push("opa has no effect: the set is written in Sentinel".to_owned());
         }
         let set = ::sentinel::set::PolicySet::of(config, &FolderFiles(folder), folder.policies());
         let parameters: Vec<&str> = settings.parameters.keys().map(String::as_str).collect();
-        let mistakes = set.mistakes(&IMPORTS, &parameters);
-        let mistakes: Vec<Mistake> = mistakes.iter().map(mistake).collect();
-        if !mistakes.is_empty() {
-            return Err(LoadError::new(mistakes));
+        let diagnostics = set.validate(&IMPORTS, &parameters);
+        let diagnostics: Vec<Diagnostic> = diagnostics.iter().map(diagnostic).collect();
+        if !diagnostics.is_empty() {
+            return Err(LoadError::new(diagnostics));
         }
-        let unused = set.surplus_params().chain(set.unused_params());
-        warnings.extend(unused.map(|error| source::words(&error)));
+        let unused = set.undeclared_params().chain(set.unused_params());
+        warnings.extend(unused.map(|error| source::format_error(&error)));
         warnings.extend(parameters.iter().filter(|name| !set.may_have_param(name)).map(|name| {
             format!("the parameter `{name}` of the configuration has no effect: no policy of the set has it")
         }));
@@ -92,7 +92,7 @@ impl PolicyEngine for SentinelEngine {
 }
 
 /// Removes the parts of the manifest that do not apply to runs, and returns a warning for each.
-fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> {
+fn strip_ignored_blocks(config: &mut Config, manifest: &str) -> Vec<String> {
     let mut warnings: Vec<String> =
         config.warnings.iter().map(|warning| format!("{manifest}: {warning}")).collect();
     let mocks = std::mem::take(&mut config.mocks);
@@ -114,12 +114,12 @@ fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> 
 }
 
 /// Returns warnings for `.hcl` files next to the manifest, which the Sentinel CLI reads but runs ignore.
-fn files_that_are_not_read(folder: &SetFolder) -> Vec<String> {
+fn ignored_file_warnings(folder: &SetFolder) -> Vec<String> {
     let manifest = folder.name_in_set(MANIFEST);
     let at_root = |name: &&str| *name == folder.name_in_set(name.rsplit('/').next().unwrap_or(name));
     let names = folder.files().iter().map(|file| file.name.as_str()).filter(at_root);
     let others = names.filter(|name| name.ends_with(".hcl") && *name != manifest);
-    others.map(|name| not_read(name, MANIFEST)).collect()
+    others.map(|name| ignored_file_warning(name, MANIFEST)).collect()
 }
 
 const fn level_of(level: Level) -> EnforcementLevel {
@@ -176,7 +176,7 @@ impl CompiledSet for SentinelSet {
         };
         let evaluation = evaluated.evaluation.masked(&self.secrets);
         Evaluation {
-            verdict: judge(&evaluation.outcome),
+            verdict: to_verdict(&evaluation.outcome),
             prints: truncate::lines(evaluation.trace.print.lines().map(str::to_owned).collect()),
             trace: String::new(),
             rules: truncate::rules(evaluation.trace.rules),
@@ -185,9 +185,9 @@ impl CompiledSet for SentinelSet {
 }
 
 /// Converts the outcome of `main` to a verdict. A failing non-boolean value supplies the messages.
-fn judge(outcome: &Outcome) -> Verdict {
+fn to_verdict(outcome: &Outcome) -> Verdict {
     if let Some(error) = outcome.error() {
-        return Verdict::Errored { error: source::words(error) };
+        return Verdict::Errored { error: source::format_error(error) };
     }
     let messages = match outcome.value() {
         _ if outcome.passed() => return Verdict::Passed,

@@ -13,14 +13,14 @@ use url::Url;
 
 const MAX_REDIRECTS: usize = 10;
 /// The maximum response body size for the `http` import.
-const MAX_ANSWER: usize = 16 << 20;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 /// The maximum size of a remote source, in bytes.
 const MAX_SOURCE: usize = 4 << 20;
 /// The total timeout for fetching a remote source.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The delay before the first retry. It doubles with each further retry.
-const FIRST_WAIT: Duration = Duration::from_secs(1);
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
 /// The host interface for one evaluation: the system clock, and HTTP access to allowed hosts.
 pub struct PolicyHost<'h> {
@@ -37,7 +37,7 @@ impl<'h> PolicyHost<'h> {
         Self { hosts, deadline: now.checked_add(time).unwrap_or(now), wait }
     }
 
-    fn left(&self) -> Duration {
+    fn remaining(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 }
@@ -52,10 +52,10 @@ impl Host for PolicyHost<'_> {
         if let Some(proxy) = &request.proxy {
             allowed(proxy, self.hosts)?;
         }
-        on_its_own(|| async {
+        block_on_thread(|| async {
             let client = client(request, self.hosts)?;
             for attempt in 0.. {
-                let time = Duration::from_secs(request.timeout).min(self.left());
+                let time = Duration::from_secs(request.timeout).min(self.remaining());
                 if time.is_zero() {
                     return Err("the policy reached its time limit".to_owned());
                 }
@@ -66,7 +66,7 @@ impl Host for PolicyHost<'_> {
                     Err(Failure::Timeout(why)) if last => return Err(why),
                     Ok(_) | Err(Failure::Timeout(_)) => {}
                 }
-                tokio::time::sleep((self.wait)(attempt + 1).min(self.left())).await;
+                tokio::time::sleep((self.wait)(attempt + 1).min(self.remaining())).await;
             }
             Err("there was no attempt".to_owned())
         })
@@ -77,7 +77,7 @@ impl Host for PolicyHost<'_> {
 /// Returns the retry delay after `failed` attempts.
 fn wait(failed: u64) -> Duration {
     let doubled = u32::try_from(failed.saturating_sub(1)).ok().and_then(|times| 2u32.checked_pow(times));
-    doubled.map_or(LONGEST_WAIT, |factor| FIRST_WAIT.saturating_mul(factor).min(LONGEST_WAIT))
+    doubled.map_or(MAX_BACKOFF, |factor| INITIAL_BACKOFF.saturating_mul(factor).min(MAX_BACKOFF))
 }
 
 /// Whether a response with this status should be retried.
@@ -177,7 +177,7 @@ async fn send(
     let answer = sent.send().await?;
     let status = answer.status().as_u16();
     let headers = joined(answer.headers());
-    Ok(HttpResponse { status, headers, body: body(answer, MAX_ANSWER).await? })
+    Ok(HttpResponse { status, headers, body: body(answer, MAX_RESPONSE_BYTES).await? })
 }
 
 /// Converts headers to a map, joining repeated values with commas.
@@ -189,11 +189,11 @@ fn joined(headers: &HeaderMap) -> BTreeMap<String, String> {
     headers.keys().map(|name| (name.as_str().to_owned(), values(name))).collect()
 }
 
-async fn body(mut answer: reqwest::Response, most: usize) -> Result<Vec<u8>, Failure> {
+async fn body(mut answer: reqwest::Response, max: usize) -> Result<Vec<u8>, Failure> {
     let mut body = Vec::new();
     while let Some(chunk) = answer.chunk().await? {
-        if body.len() + chunk.len() > most {
-            return Err(Failure::Final(format!("the response is longer than {most} bytes")));
+        if body.len() + chunk.len() > max {
+            return Err(Failure::Final(format!("the response is longer than {max} bytes")));
         }
         body.extend_from_slice(&chunk);
     }
@@ -210,7 +210,7 @@ pub fn fetch_source(url: &str) -> Result<Vec<u8>, String> {
 }
 
 fn get(url: &str, configure: impl Fn(ClientBuilder) -> ClientBuilder + Sync) -> Result<Vec<u8>, String> {
-    on_its_own(|| async {
+    block_on_thread(|| async {
         let client = http_client::build(|builder| configure(builder.no_proxy().timeout(SOURCE_TIMEOUT)));
         let client = client.map_err(|error| text::innermost(&error))?;
         let answer = client.get(url).send().await.and_then(reqwest::Response::error_for_status);
@@ -222,7 +222,7 @@ fn get(url: &str, configure: impl Fn(ClientBuilder) -> ClientBuilder + Sync) -> 
 }
 
 /// Blocks on a future in a separate thread, because the calling thread may already belong to a runtime.
-fn on_its_own<T, F>(work: impl FnOnce() -> F + Send) -> Result<T, String>
+fn block_on_thread<T, F>(work: impl FnOnce() -> F + Send) -> Result<T, String>
 where
     T: Send,
     F: Future<Output = Result<T, String>>,

@@ -6,7 +6,7 @@ use ::sentinel::set::Files;
 use ::sentinel::{Error, ErrorKind, HostError};
 
 use super::network;
-use crate::{Mistake, Place, SetFolder, folder::decode};
+use crate::{Diagnostic, Location, SetFolder, folder::decode};
 
 /// The files of a set, and remote sources over https.
 pub(super) struct FolderFiles<'f>(pub(super) &'f SetFolder);
@@ -15,7 +15,7 @@ impl Files for FolderFiles<'_> {
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {
         let missing = || io::Error::new(io::ErrorKind::NotFound, "there is no such file in the policy set");
         let file = self.0.file(path).ok_or_else(missing)?;
-        let text = self.0.read(&file).map_err(|mistake| io::Error::other(problem(&mistake)))?;
+        let text = self.0.read(&file).map_err(|diagnostic| io::Error::other(problem(&diagnostic)))?;
         Ok(text.into_bytes())
     }
 
@@ -37,45 +37,48 @@ impl Files for FolderFiles<'_> {
 
     fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
         let bytes = network::fetch_source(url)?;
-        decode(url, bytes.clone()).map_err(|mistake| HostError::from(problem(&mistake)))?;
+        decode(url, bytes.clone()).map_err(|diagnostic| HostError::from(problem(&diagnostic)))?;
         Ok(bytes)
     }
 }
 
 /// Formats a diagnostic without its file name, which the caller reports.
-fn problem(mistake: &Mistake) -> String {
-    let line = mistake.place.map(|place| format!(" (line {})", place.line)).unwrap_or_default();
-    let help = mistake.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
-    format!("{}{line}{help}", mistake.message)
+fn problem(diagnostic: &Diagnostic) -> String {
+    let line = diagnostic.place.map(|place| format!(" (line {})", place.line)).unwrap_or_default();
+    let help = diagnostic.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+    format!("{}{line}{help}", diagnostic.message)
 }
 
 /// Formats an error with its location, if any.
-pub(super) fn words(error: &Error) -> String {
-    mistake_of_file("", error).to_string()
+pub(super) fn format_error(error: &Error) -> String {
+    diagnostic_in_file("", error).to_string()
 }
 
 /// Converts a Sentinel error to a diagnostic. An error without a location is attributed to the manifest.
-pub(super) fn mistake(error: &Error, folder: &SetFolder) -> Mistake {
-    let mistake = mistake_of_file(&folder.name_in_set(super::MANIFEST), error);
+pub(super) fn to_diagnostic(error: &Error, folder: &SetFolder) -> Diagnostic {
+    let diagnostic = diagnostic_in_file(&folder.name_in_set(super::MANIFEST), error);
     match error.kind() {
-        ErrorKind::Outside => mistake.help(
+        ErrorKind::Outside => diagnostic.help(
             "set `path` to the directory that holds everything the set uses, and `policies_path` to the set's location in it",
         ),
-        _ => mistake,
+        _ => diagnostic,
     }
 }
 
-pub(super) fn mistake_of_file(file: &str, error: &Error) -> Mistake {
-    let mistake = match error.place() {
-        None => Mistake::of_file(file, error.message()),
+pub(super) fn diagnostic_in_file(file: &str, error: &Error) -> Diagnostic {
+    let diagnostic = match error.location() {
+        None => Diagnostic::of_file(file, error.message()),
         Some(place) => {
             let position = &place.position;
             let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
             // Sentinel columns count bytes, but diagnostics count characters.
             let before = place.line.get(..position.column.saturating_sub(1)).unwrap_or(&place.line);
-            Mistake {
+            Diagnostic {
                 file: position.filename.clone(),
-                place: Some(Place { line: count(position.line), column: count(before.chars().count() + 1) }),
+                place: Some(Location {
+                    line: count(position.line),
+                    column: count(before.chars().count() + 1),
+                }),
                 source_line: Some(place.line.clone()),
                 message: error.message().to_owned(),
                 help: None,
@@ -83,7 +86,7 @@ pub(super) fn mistake_of_file(file: &str, error: &Error) -> Mistake {
         }
     };
     match error.notes() {
-        [] => mistake,
-        notes => mistake.help(notes.join("; ")),
+        [] => diagnostic,
+        notes => diagnostic.help(notes.join("; ")),
     }
 }

@@ -3,7 +3,7 @@
 
 use std::{os::unix::fs::symlink, path::Path};
 
-use crate::common::{folder, mistakes, write};
+use crate::common::{folder, load_error, write};
 use policy::{PolicySet, SetSettings};
 
 const POLICY: &str = "policy \"p\" { query = \"data.test.deny\" }\n";
@@ -32,23 +32,23 @@ fn unknown_query_suggests_nearest_rule() {
     let manifest = "policy \"a\" { query = \"data.test.dney\" }\npolicy \"b\" { query = \"test.deny\" }\n\
                     policy \"c\" { query = \"data.elsewhere.completely\" }\npolicy \"d\" { query = \"data.test\" }\n\
                     policy \"e\" { query = \"count(data.test.deny)\" }\n";
-    insta::assert_snapshot!(mistakes(&[("policies.hcl", manifest), ("a.rego", REGO)]).to_string());
+    insta::assert_snapshot!(load_error(&[("policies.hcl", manifest), ("a.rego", REGO)]).to_string());
 }
 
 #[test]
 fn non_set_query_is_rejected() {
     for rego in ["deny[\"x\"] := 1", "deny.x := 1"] {
-        let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", &format!("package test\n{rego}\n"))]);
-        assert_eq!(error.mistakes()[0].file, "policies.hcl", "{error}");
+        let error = load_error(&[("policies.hcl", POLICY), ("a.rego", &format!("package test\n{rego}\n"))]);
+        assert_eq!(error.diagnostics()[0].file, "policies.hcl", "{error}");
     }
 }
 
 #[test]
 fn unsafe_variable_error_has_location() {
     let unsafe_variable = "package test\n\ndeny contains \"x\" if {\n  input.plan.x == y\n}\n";
-    let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", unsafe_variable), ("b.rego", REGO)]);
-    let mistake = &error.mistakes()[0];
-    assert_eq!((mistake.file.as_str(), mistake.place.unwrap().line), ("a.rego", 4), "{error}");
+    let error = load_error(&[("policies.hcl", POLICY), ("a.rego", unsafe_variable), ("b.rego", REGO)]);
+    let diagnostic = &error.diagnostics()[0];
+    assert_eq!((diagnostic.file.as_str(), diagnostic.place.unwrap().line), ("a.rego", 4), "{error}");
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn recursive_functions_are_rejected() {
                 deny contains \"x\" if fine([1])\n";
     let lib = "package lib\n\nh(x) := y if {\n  some y in [data.test.g(x)]\n}\n";
     insta::assert_snapshot!(
-        mistakes(&[("policies.hcl", POLICY), ("a.rego", rego), ("lib.rego", lib)]).to_string()
+        load_error(&[("policies.hcl", POLICY), ("a.rego", rego), ("lib.rego", lib)]).to_string()
     );
 }
 
@@ -65,7 +65,7 @@ fn recursive_functions_are_rejected() {
 fn invalid_v1_is_not_misread_as_v0() {
     // Without `if`, this is invalid in v1. In v0, `contains` would be a separate rule, and `deny` would be true.
     let rego = "package test\n\ndeny contains \"x\" {\n  input.plan.x\n}\n";
-    let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", rego)]).to_string();
+    let error = load_error(&[("policies.hcl", POLICY), ("a.rego", rego)]).to_string();
     assert!(error.starts_with("a.rego:3:"), "{error}");
 }
 
@@ -82,7 +82,7 @@ fn rego_version_applies_to_every_file() {
             Err(error) => {
                 assert!(!good, "{error}");
                 assert!(error.to_string().contains(&format!("read as Rego {version}")), "{error}");
-                assert!(error.mistakes()[0].place.is_some());
+                assert!(error.diagnostics()[0].place.is_some());
             }
         }
     }
@@ -90,7 +90,7 @@ fn rego_version_applies_to_every_file() {
 
 #[test]
 fn conflicting_manifests_are_rejected() {
-    let error = mistakes(&[
+    let error = load_error(&[
         ("policies.hcl", POLICY),
         ("a.rego", REGO),
         ("sentinel.hcl", "policy \"a\" {}\n"),
@@ -115,9 +115,9 @@ fn invalid_set_directories_are_rejected() {
             .to_string()
             .contains("not a folder")
     );
-    assert!(mistakes(&[("a.rego", REGO)]).to_string().contains("holds no policies.hcl"));
-    assert!(mistakes(&[("policies.hcl", POLICY)]).to_string().contains("the set has no .rego file"));
-    assert!(mistakes(&[("policies.json", "{}")]).to_string().contains("write it as policies.hcl"));
+    assert!(load_error(&[("a.rego", REGO)]).to_string().contains("holds no policies.hcl"));
+    assert!(load_error(&[("policies.hcl", POLICY)]).to_string().contains("the set has no .rego file"));
+    assert!(load_error(&[("policies.json", "{}")]).to_string().contains("write it as policies.hcl"));
 }
 
 #[test]
@@ -173,10 +173,10 @@ fn oversized_set_is_rejected() {
 #[test]
 fn invalid_metadata_is_rejected_when_used() {
     let rego = "package test\n\n# METADATA\n# title: [\ndeny contains rego.metadata.rule().title\n";
-    let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", rego)]);
-    let mistake = &error.mistakes()[0];
+    let error = load_error(&[("policies.hcl", POLICY), ("a.rego", rego)]);
+    let diagnostic = &error.diagnostics()[0];
     assert_eq!(
-        (mistake.message.as_str(), mistake.place.unwrap().line),
+        (diagnostic.message.as_str(), diagnostic.place.unwrap().line),
         ("the metadata is not a YAML mapping", 3)
     );
 }
@@ -220,7 +220,7 @@ fn conflicting_definitions_are_rejected() {
     ] {
         let files =
             [("policies.hcl", POLICY), ("a.rego", REGO), ("limits/data.yaml", "size: 1"), (name, text)];
-        let error = mistakes(&files).to_string();
+        let error = load_error(&files).to_string();
         assert!(error.contains(cause), "{text}: {error}");
     }
 }

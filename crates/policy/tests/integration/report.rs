@@ -10,7 +10,7 @@ use std::{
 };
 
 use policy::{
-    CheckRequest, Counts, EnforcementLevel, EngineKind, LoadError, Mistake, Place, PolicyOutcome,
+    CheckRequest, Counts, Diagnostic, EnforcementLevel, EngineKind, LoadError, Location, PolicyOutcome,
     PolicyReport, PolicyResult, REPORT_FORMAT, REQUEST_FORMAT, SetReport, SetRequest, SetSettings, Verdict,
     check, render_text, run_check,
 };
@@ -61,13 +61,13 @@ fn mixed() -> PolicyReport {
 }
 
 fn not_loaded() -> SetReport {
-    let mistake =
-        Mistake::at("policies.hcl", "policy \"a\" {", Place { line: 1, column: 12 }, "unexpected {")
+    let diagnostic =
+        Diagnostic::at("policies.hcl", "policy \"a\" {", Location { line: 1, column: 12 }, "unexpected {")
             .help("write query = …");
     SetReport {
         name: "broken".into(),
         engine: None,
-        error: Some(LoadError::from(mistake)),
+        error: Some(LoadError::from(diagnostic)),
         warnings: vec![],
         policies: vec![],
     }

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::common::{error_of, evaluate, failed, folder, mistakes};
+use crate::common::{error_of, evaluate, failed, folder, load_error};
 use policy::{
     EnforcementLevel, EngineKind, Input, Limits, Parameter, PolicyOutcome, PolicyReport, PolicyResult,
     PolicySet, SetReport, SetSettings, Verdict, outcome, render_text,
@@ -295,7 +295,7 @@ import "static" "data" {
   format = "json"
 }
 "#;
-    let error = mistakes(&[
+    let error = load_error(&[
         ("sentinel.hcl", manifest),
         ("broken.sentinel", "# ü\nmain = rule { \"ü\" is }\n"),
         ("unlinked.sentinel", "import \"tfplan/v3\" as tfplan\nimport \"lib\"\nparam most\nmain = true\n"),
@@ -313,10 +313,10 @@ fn manifest_errors_have_locations() {
         ("policy \"a\" {\n  sorce = \"x\"\n}\n", "did you mean `source`?"),
         ("# nothing\n", "the set has no policy"),
     ] {
-        let error = mistakes(&[("sentinel.hcl", manifest), ("a.sentinel", "main = true\n")]).to_string();
+        let error = load_error(&[("sentinel.hcl", manifest), ("a.sentinel", "main = true\n")]).to_string();
         assert!(error.contains(words), "{error}");
     }
-    let error = mistakes(&[("sentinel.json", "{}")]).to_string();
+    let error = load_error(&[("sentinel.json", "{}")]).to_string();
     assert!(error.contains("write it as sentinel.hcl"), "{error}");
 }
 
@@ -351,7 +351,7 @@ sentinel { features = { x = true } }
     let result =
         results(&[("sentinel.hcl", manifest), ("p.sentinel", sentinel), ("plan.json", "{}")]).remove(0);
     assert_eq!(result.prints, ["1 false"]);
-    let error = mistakes(&[
+    let error = load_error(&[
         ("sentinel.hcl", "policy \"p\" {}\nmock \"people\" { data = {} }\n"),
         ("p.sentinel", "import \"people\"\nmain = true\n"),
     ]);
@@ -410,7 +410,7 @@ fn server(answers: Vec<String>) -> (u16, std::thread::JoinHandle<Vec<String>>) {
     (port, served)
 }
 
-fn answer(status: &str, headers: &str, body: &str) -> String {
+fn http_response(status: &str, headers: &str, body: &str) -> String {
     let length = body.len();
     format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {length}\r\n{headers}\r\n{body}")
 }
@@ -424,8 +424,8 @@ fn with_hosts(hosts: &[String], sentinel: &str) -> PolicyResult {
 
 #[test]
 fn http_enforces_host_allowlist() {
-    let ok = answer("200 OK", "x-kind: fruit\r\n", r#"{"name": "apple"}"#);
-    let away = answer("302 Found", "location: http://example.com:81/\r\n", "");
+    let ok = http_response("200 OK", "x-kind: fruit\r\n", r#"{"name": "apple"}"#);
+    let away = http_response("302 Found", "location: http://example.com:81/\r\n", "");
     let (port, served) = server(vec![ok, away]);
     let host = format!("127.0.0.1:{port}");
     let get = |url: &str| {

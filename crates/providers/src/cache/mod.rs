@@ -99,7 +99,7 @@ impl<'c> Slot<'c> {
     }
 
     /// Records that this source delivered the package. A receipt that a crash truncates only costs a download.
-    pub(crate) fn remember(&self, entry: &Entry) -> io::Result<()> {
+    pub(crate) fn write_receipt(&self, entry: &Entry) -> io::Result<()> {
         fs::write(&self.receipt, &entry.digest)
     }
 

@@ -90,7 +90,7 @@ impl From<json::Node> for Node {
                 Self::Object(members.into_iter().map(|(key, value)| (key, value.into())).collect())
             }
             json::Node::Array(items) => Self::List(items.into_iter().map(Self::from).collect()),
-            json::Node::Nothing | json::Node::Scalar => Self::Other,
+            json::Node::Null | json::Node::Scalar => Self::Other,
         }
     }
 }

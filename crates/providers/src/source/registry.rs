@@ -3,7 +3,7 @@
 use cli_config::CliConfig;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use toolchain::{PublicKey, Refused};
+use toolchain::{PublicKey, VerifyError};
 use url::Url;
 use versions::Version;
 
@@ -88,7 +88,7 @@ impl Registry<'_> {
             return Ok(());
         }
         let signature = self.http.get(&document.link(&package.shasums_signature_url)?, None)?.body;
-        let mut refusal = Refused::NotSigned;
+        let mut refusal = VerifyError::NotSigned;
         for key in keys {
             match PublicKey::read(key.as_bytes()).and_then(|key| key.verify(&sums, &signature)) {
                 Ok(()) => return Ok(()),

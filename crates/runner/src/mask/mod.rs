@@ -8,7 +8,7 @@
 //! of JSON, and indented, prefixed, coloured or wrapped lines (`spelling`, `secret`).
 //!
 //! Masking is best effort. It misses values that are hashed, split or otherwise transformed, and ignores those shorter
-//! than `LEAST` bytes, which would match too much.
+//! than `MIN_SECRET_BYTES` bytes, which would match too much.
 
 mod secret;
 mod spelling;
@@ -20,14 +20,14 @@ use std::os::unix::fs::FileExt as _;
 
 use aho_corasick::{AhoCorasick, Match, MatchKind};
 
-use secret::{Followed, Secret};
+use secret::{MatchResult, Secret};
 pub use spelling::leaves;
 use spelling::spellings;
 
 /// The minimum length of a masked value or line, excluding whitespace.
-const LEAST: usize = 6;
+const MIN_SECRET_BYTES: usize = 6;
 /// The chunk size for masking a file.
-const PIECE: usize = 1024 * 1024;
+const CHUNK_BYTES: usize = 1024 * 1024;
 
 /// Finds and masks a set of secrets in logs and JSON documents.
 pub struct Mask {
@@ -56,7 +56,7 @@ impl Mask {
     /// Builds a mask, or returns `None` if no value is long enough to mask.
     pub fn of(texts: &[String]) -> Option<Self> {
         let spelled = texts.iter().flat_map(|text| spellings(text));
-        let mut secrets: Vec<Secret> = spelled.flat_map(|text| Secret::of(&text, LEAST)).collect();
+        let mut secrets: Vec<Secret> = spelled.flat_map(|text| Secret::of(&text, MIN_SECRET_BYTES)).collect();
         secrets.sort_unstable();
         secrets.dedup();
         let longest = secrets.iter().map(Secret::longest).max()?;
@@ -74,17 +74,17 @@ impl Mask {
         self.longest - 1
     }
 
-    fn follow(&self, bytes: &[u8], begins: Match, more: bool) -> Followed {
+    fn follow(&self, bytes: &[u8], begins: Match, more: bool) -> MatchResult {
         let secret = self.secrets.get(begins.pattern().as_usize());
-        secret.map_or(Followed::No, |secret| secret.follow(bytes, begins.range(), more))
+        secret.map_or(MatchResult::No, |secret| secret.follow(bytes, begins.range(), more))
     }
 
     /// Returns the byte ranges of all matches.
     fn find(&self, bytes: &[u8]) -> Vec<Range<usize>> {
         let found = self.beginnings.find_overlapping_iter(bytes);
         let found = found.filter_map(|begins| match self.follow(bytes, begins, false) {
-            Followed::Found(places) => Some(places),
-            Followed::No | Followed::Unfinished => None,
+            MatchResult::Found(places) => Some(places),
+            MatchResult::No | MatchResult::Unfinished => None,
         });
         found.flatten().collect()
     }
@@ -121,7 +121,7 @@ impl Mask {
             let next = strings.partition_point(|string| string.end <= range.start);
             match strings.get(next).filter(|string| string.start <= range.start) {
                 Some(string) => json[range.start..range.end.min(string.end)].fill(b'*'),
-                None => no_number(json, range.start),
+                None => nullify_number(json, range.start),
             }
         }
         true
@@ -134,7 +134,7 @@ impl Mask {
         };
         let words = self.secrets.iter().filter_map(|secret| begun(secret.first())).max().unwrap_or(0);
         let mut begins = self.beginnings.find_overlapping_iter(tail);
-        let followed = begins.find(|begins| self.follow(tail, *begins, true) == Followed::Unfinished);
+        let followed = begins.find(|begins| self.follow(tail, *begins, true) == MatchResult::Unfinished);
         words.max(followed.map_or(0, |begins| tail.len() - begins.start()))
     }
 
@@ -144,13 +144,14 @@ impl Mask {
         let mut offset = 0;
         let mut piece = Vec::new();
         while offset < length {
-            let wanted = usize::try_from(length - offset).unwrap_or(usize::MAX).min(PIECE + self.margin());
+            let wanted =
+                usize::try_from(length - offset).unwrap_or(usize::MAX).min(CHUNK_BYTES + self.margin());
             piece.resize(wanted, 0);
             file.read_exact_at(&mut piece, offset)?;
             if self.apply(&mut piece) {
                 file.write_all_at(&piece, offset)?;
             }
-            offset += PIECE as u64;
+            offset += CHUNK_BYTES as u64;
         }
         Ok(())
     }
@@ -177,7 +178,7 @@ fn strings(json: &[u8]) -> Vec<Range<usize>> {
 }
 
 /// Replaces the number containing offset `at` with `null`, if that fits.
-fn no_number(json: &mut [u8], at: usize) {
+fn nullify_number(json: &mut [u8], at: usize) {
     let of_a_number = |byte: &u8| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E');
     let start = json[..at].iter().rposition(|byte| !of_a_number(byte)).map_or(0, |before| before + 1);
     let end = json[at..].iter().position(|byte| !of_a_number(byte)).map_or(json.len(), |after| at + after);
@@ -337,7 +338,7 @@ mod tests {
     fn masks_file_in_place() {
         for before in 0..9 {
             let file = tempfile::tempfile().unwrap();
-            let mut content = vec![b'x'; PIECE - before];
+            let mut content = vec![b'x'; CHUNK_BYTES - before];
             content.extend_from_slice(b"hunter2 hunter2");
             file.write_all_at(&content, 0).unwrap();
             mask(&["hunter2"]).rewrite(&file).unwrap();

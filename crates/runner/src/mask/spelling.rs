@@ -5,14 +5,14 @@ use base64::prelude::BASE64_STANDARD_NO_PAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 
-use super::{LEAST, length};
+use super::{MIN_SECRET_BYTES, length};
 
 /// The minimum number of alphanumeric characters for a line to be matched alone. Lines such as `}` and `---` are too
 /// common.
-const LEAST_TELLING: usize = 4;
+const MIN_ALPHANUMERIC_CHARS: usize = 4;
 
 /// The characters that `urlencode` escapes.
-const PLAIN_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+const URL_ESCAPE_SET: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// Returns the raw, JSON-quoted, HCL-quoted, base64 and URL-encoded forms of `text`. Also includes its lines and, for
 /// JSON, its leaves, because Terraform prints those separately.
@@ -23,7 +23,7 @@ pub(super) fn spellings(text: &str) -> Vec<String> {
     }
     let mut all = Vec::new();
     // Skip short values even if their encodings would be long enough.
-    for text in texts.iter().filter(|text| length(text) >= LEAST) {
+    for text in texts.iter().filter(|text| length(text) >= MIN_SECRET_BYTES) {
         all.extend(parts(text).iter().flat_map(|part| quoted(part)));
         all.extend(quoted(text.trim()));
         all.extend(encoded(text));
@@ -45,7 +45,8 @@ pub fn leaves(value: &Value, texts: &mut Vec<String>) {
 /// Splits `text` into lines, joining those that are too generic with their neighbours.
 fn parts(text: &str) -> Vec<String> {
     let tells = |part: &str| {
-        length(part) >= LEAST && part.chars().filter(|char| char.is_alphanumeric()).count() >= LEAST_TELLING
+        length(part) >= MIN_SECRET_BYTES
+            && part.chars().filter(|char| char.is_alphanumeric()).count() >= MIN_ALPHANUMERIC_CHARS
     };
     let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let joined = |at: usize| {
@@ -72,7 +73,7 @@ fn quoted(text: &str) -> [String; 5] {
 
 /// Returns the `urlencode` and `base64encode` forms of `text`, including as a substring of the encoded input.
 fn encoded(text: &str) -> Vec<String> {
-    let url = percent_encode(text.as_bytes(), PLAIN_IN_URLS).to_string();
+    let url = percent_encode(text.as_bytes(), URL_ESCAPE_SET).to_string();
     let mut all = vec![url.replace("%20", "+"), url];
     // Try all three base64 alignments, dropping the edge characters that depend on adjacent bytes.
     for before in 0..3 {

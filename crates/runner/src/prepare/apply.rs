@@ -3,7 +3,7 @@
 use executor::{FileDigest, Spec, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
-use source::{StateKept, TakeReport};
+use source::{DetectedStorage, FetchReport};
 use versions::Engine;
 
 use super::commands::Commands;
@@ -37,18 +37,18 @@ pub(super) async fn apply(
             if settings.has_machine_credentials {
                 passed::provide(runner, owner, &run_dir, &mut settings.environment)?;
             }
-            let steps = install::again(runner, job, &settings.terraform())?.into_iter().collect();
+            let steps = install::reinstall_step(runner, job, &settings.terraform())?.into_iter().collect();
             Prepared { settings, steps, notes: String::new() }
         }
     };
-    let place = run_dir.place()?;
+    let place = run_dir.workdir()?;
     let confinement =
-        confinement::of_terraform(runner, &run_dir, &place, &settings.environment, settings.relocated);
+        confinement::for_terraform(runner, &run_dir, &place, &settings.environment, settings.relocated);
     if settings.relocated && confinement.is_none() {
         let why = "isolation was turned off after this plan was saved; create a new plan";
-        return Err(StageError::Impossible(why.to_owned()));
+        return Err(StageError::Permanent(why.to_owned()));
     }
-    let report: Option<TakeReport> = read_json(&run_dir.take_report())?;
+    let report: Option<FetchReport> = read_json(&run_dir.fetch_report())?;
     let terraform = settings.terraform();
     let commands = Commands { run_dir: &run_dir, stages: &settings };
     let mut step = Step { confinement: confinement.clone(), ..commands.apply(&apply.engine_version) };
@@ -65,7 +65,7 @@ pub(super) async fn apply(
     spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply));
     spec.steps.push(step);
     // OpenTofu may encrypt the state.
-    if report.as_ref().is_none_or(|report| report.state != StateKept::ByDaemon)
+    if report.as_ref().is_none_or(|report| report.state != DetectedStorage::ByDaemon)
         || terraform.engine == Engine::Tofu
     {
         let mut pull = Step { confinement, ..commands.pull() };
@@ -78,7 +78,7 @@ pub(super) async fn apply(
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;
-    spec.reserve = Some(reserve::of_apply(&runner.data_dir, &regular, &run_dir.plan()));
+    spec.reserve = Some(reserve::for_apply(&runner.data_dir, &regular, &run_dir.plan()));
     spec.salvage = vec![settings.root.join(ERRORED_STATE), regular];
     spec.environment = settings.environment;
     Ok(spec)

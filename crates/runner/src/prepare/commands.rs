@@ -13,7 +13,7 @@ use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
 use crate::stage_settings::{Options, StageSettings};
 use crate::steps::{APPLY, GET, INIT, PLAN, PULL, SHOW};
-use crate::terraform::is_since;
+use crate::terraform::is_at_least;
 
 /// Turns the workspace's settings into arguments. Backend values go into a file, because command lines are public.
 pub(super) fn options(settings: &Setup, run_dir: &RunDir, base: &Path) -> Result<Options, StageError> {
@@ -23,7 +23,7 @@ pub(super) fn options(settings: &Setup, run_dir: &RunDir, base: &Path) -> Result
     // The last option wins: `TFE_PARALLELISM`, `TF_CLI_ARGS`, `TF_CLI_ARGS_plan`, then the settings.
     for (name, value) in &settings.access.environment {
         let parsed =
-            cli_args::parse(name, value).map_err(|why| StageError::Impossible(format!("{name}: {why}")))?;
+            cli_args::parse(name, value).map_err(|why| StageError::Permanent(format!("{name}: {why}")))?;
         for (command, argument) in parsed {
             match command {
                 Command::Init => options.init.push(argument),
@@ -101,11 +101,12 @@ impl Commands<'_> {
     /// optional: the credentials may allow access to that workspace alone.
     pub(super) fn create_workspace(&self, name: &str, init: Step) -> [Step; 2] {
         let init = Step { name: format!("{INIT} (default workspace)"), ..init };
-        let mut create = if self.stages.terraform().version.is_none_or(|version| is_since(&version, (1, 4))) {
-            self.command("terraform workspace select", &["-or-create"], self.backend_variables())
-        } else {
-            self.command("terraform workspace new", &[], false)
-        };
+        let mut create =
+            if self.stages.terraform().version.is_none_or(|version| is_at_least(&version, (1, 4))) {
+                self.command("terraform workspace select", &["-or-create"], self.backend_variables())
+            } else {
+                self.command("terraform workspace new", &[], false)
+            };
         create.arguments.push(name.to_owned());
         [init, create].map(|step| Step {
             optional: true,
@@ -168,7 +169,7 @@ impl Commands<'_> {
 /// Newer engines need variables again to apply a saved plan: for ephemeral values, and in OpenTofu for encryption keys. Older
 /// ones refuse them.
 fn takes_variables(engine: Engine, version: &str) -> bool {
-    is_since(version, if engine == Engine::Tofu { (1, 9) } else { (1, 10) })
+    is_at_least(version, if engine == Engine::Tofu { (1, 9) } else { (1, 10) })
 }
 
 #[cfg(test)]

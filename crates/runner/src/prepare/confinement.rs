@@ -14,12 +14,12 @@ use executor::{Confinement, Relocation};
 use super::environment::{SSH_AGENT, minimal};
 use super::passed;
 use crate::machine::Runner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::secret_files::whole_volumes;
+use crate::workdir::Workdir;
 
 /// World-writable temporary directories.
-const OF_EVERYBODY: [&str; 2] = ["/tmp", "/var/tmp"];
+const SHARED_TEMP_DIRS: [&str; 2] = ["/tmp", "/var/tmp"];
 
 /// Sockets of services that can read files or start processes on a client's behalf, bypassing the sandbox.
 const SERVICES: [&str; 13] = [
@@ -66,19 +66,19 @@ fn home_in_data_dir(runner: &Runner) -> Vec<PathBuf> {
 
 /// Builds the sandbox for Terraform commands, which run untrusted code. If `relocated`, `place` is mounted at the
 /// workspace's main path.
-pub(super) fn of_terraform(
+pub(super) fn for_terraform(
     runner: &Runner,
     run_dir: &RunDir,
-    place: &Place,
+    place: &Workdir,
     environment: &BTreeMap<String, String>,
     relocated: bool,
 ) -> Option<Confinement> {
     let own = vec![place.directory().to_owned(), run_dir.exchange(), run_dir.temporary()];
     // The Terraform binary may be in one of the toolchain directories.
-    let installed = runner.programs().toolchain.places().iter().cloned();
+    let installed = runner.programs().toolchain.directories().iter().cloned();
     let visible = installed.chain([run_dir.providers()]).chain(ssh_agent(environment)).collect();
     let relocated =
-        relocated.then(|| Relocation { from: place.directory().to_owned(), to: place.usual_directory() });
+        relocated.then(|| Relocation { from: place.directory().to_owned(), to: place.main_directory() });
     let mut confinement = Confinement { relocated, ..confinement(runner, visible, own)? };
     let (used, unused) = passed::files(runner, environment);
     confinement.visible.extend(used.into_iter().filter(|file| file.starts_with(&runner.data_dir)));
@@ -95,7 +95,7 @@ pub(super) async fn can_relocate(runner: &Runner) -> bool {
 }
 
 /// Returns the paths that the daemon and its unconfined steps may read on behalf of a run.
-pub(super) fn read_scope(runner: &Runner, run_dir: &RunDir, place: &Place) -> ReadScope {
+pub(super) fn read_scope(runner: &Runner, run_dir: &RunDir, place: &Workdir) -> ReadScope {
     let hidden =
         [runner.data_dir.clone()].into_iter().chain(hidden_files(runner)).chain(SERVICES.map(PathBuf::from));
     let mut visible = home_in_data_dir(runner);
@@ -113,10 +113,10 @@ pub(super) fn ssh_agent(environment: &BTreeMap<String, String>) -> impl Iterator
 }
 
 /// Builds the sandbox for Signalbox's internal steps. `visible` lists their inputs elsewhere in the data directory.
-pub(super) fn of_our_own(
+pub(super) fn for_internal_step(
     runner: &Runner,
     run_dir: &RunDir,
-    place: Option<&Place>,
+    place: Option<&Workdir>,
     visible: Vec<PathBuf>,
 ) -> Option<Confinement> {
     let place = place.map(|place| place.directory().to_owned());
@@ -124,9 +124,9 @@ pub(super) fn of_our_own(
 }
 
 /// Builds the sandbox for installing an engine into the given directories.
-pub(super) fn of_installing(runner: &Runner, run_dir: &RunDir, places: Vec<PathBuf>) -> Option<Confinement> {
+pub(super) fn for_install(runner: &Runner, run_dir: &RunDir, places: Vec<PathBuf>) -> Option<Confinement> {
     let own = places.into_iter().chain([run_dir.root().to_owned()]).collect();
-    confinement(runner, runner.programs().toolchain.places().to_vec(), own)
+    confinement(runner, runner.programs().toolchain.directories().to_vec(), own)
 }
 
 /// Returns the canonical paths of the config file and of secret, key and token files. They are also excluded from
@@ -146,7 +146,7 @@ fn confinement(runner: &Runner, mut visible: Vec<PathBuf>, own: Vec<PathBuf>) ->
     }
     let hidden = [runner.data_dir.clone()].into_iter().chain(hidden_files(runner)).collect();
     visible.extend(home_in_data_dir(runner));
-    let of_everybody = OF_EVERYBODY.into_iter().map(PathBuf::from);
+    let of_everybody = SHARED_TEMP_DIRS.into_iter().map(PathBuf::from);
     let unreachable = SERVICES.into_iter().map(PathBuf::from).collect();
     let writable = own.into_iter().chain(of_everybody).chain(settings.writable_paths.clone()).collect();
     Some(Confinement { hidden, visible, unreachable, writable, relocated: None })

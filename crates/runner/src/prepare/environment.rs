@@ -17,7 +17,7 @@ pub const WORKSPACE: &str = "TF_WORKSPACE";
 pub(super) const SSH_AGENT: &str = "SSH_AUTH_SOCK";
 
 /// The whole environment of a run's terraform, git and provisioners.
-pub(super) fn of_run(
+pub(super) fn for_run(
     host: &HostEnvironment,
     run_dir: &RunDir,
     setup: &Setup,
@@ -27,13 +27,13 @@ pub(super) fn of_run(
     let stack = rustix::process::getrlimit(rustix::process::Resource::Stack).current;
     // The kernel's limit for all arguments and variables together.
     let limit = (stack.unwrap_or(u64::MAX) / 4).clamp(128 << 10, 6 << 20);
-    check_size(&environment, limit).map_err(StageError::Impossible)?;
+    check_size(&environment, limit).map_err(StageError::Permanent)?;
     Ok(environment)
 }
 
 /// Builds the environment of the step that fetches the configuration. The daemon trusts its output, so API-set
 /// variables are passed only if they cannot make Git or the loader run a program.
-pub(super) fn of_source(
+pub(super) fn for_source(
     host: &HostEnvironment,
     run_dir: &RunDir,
     access: &Access,

@@ -7,12 +7,12 @@ use lifecycle::{Stage, StageError};
 use super::confinement;
 use crate::exports::{READ_EXPORTS, VARIABLE};
 use crate::machine::Runner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
 use crate::stage_settings::StageSettings;
 use crate::state_files::{REGULAR_STATE, WORKSPACE_STATES};
 use crate::steps;
+use crate::workdir::Workdir;
 
 const SHELL: &str = "/bin/sh";
 
@@ -20,7 +20,7 @@ const SHELL: &str = "/bin/sh";
 pub(super) struct Hooks<'a> {
     pub(super) runner: &'a Runner,
     pub(super) run_dir: &'a RunDir,
-    pub(super) place: &'a Place,
+    pub(super) place: &'a Workdir,
     pub(super) stages: &'a StageSettings,
 }
 
@@ -46,7 +46,7 @@ impl Hooks<'_> {
         environment
             .extend(paths.into_iter().map(|(name, path)| (name.to_owned(), path.display().to_string())));
         let mut confinement =
-            confinement::of_terraform(runner, run_dir, place, &environment, stages.relocated);
+            confinement::for_terraform(runner, run_dir, place, &environment, stages.relocated);
         if let Some(confinement) = &mut confinement {
             confinement.writable.retain(|path| !fixed.contains(path));
             confinement.visible.extend_from_slice(&fixed);

@@ -16,7 +16,7 @@ use crate::steps::INSTALL;
 use crate::terraform::{IS_TERRAGRUNT, Terraform, install_command};
 
 /// The engine resolved for a run.
-pub(super) struct Provided {
+pub(super) struct ResolvedEngine {
     pub(super) terraform: Terraform,
     /// The step that installs the engine, which must run before any engine command.
     pub(super) install: Option<Step>,
@@ -28,20 +28,20 @@ pub(super) async fn provide(
     runner: &Runner,
     job: &JobSpec,
     settings: &EngineSettings,
-) -> Result<Provided, StageError> {
+) -> Result<ResolvedEngine, StageError> {
     if let Some(terraform) = runner.programs().find(settings, runner.host()).await {
         if terraform.version.is_none()
             && runner.programs().known(settings, runner.host()).is_err_and(|why| why == IS_TERRAGRUNT)
         {
-            return Err(StageError::Impossible(IS_TERRAGRUNT.to_owned()));
+            return Err(StageError::Permanent(IS_TERRAGRUNT.to_owned()));
         }
-        return Ok(Provided { terraform, install: None });
+        return Ok(ResolvedEngine { terraform, install: None });
     }
     let engine = settings.engine;
     let wanted = settings.terraform_version.as_ref();
     let config = may_install(&job.installation, engine, wanted)?;
     let refused = |error: toolchain::Error| {
-        StageError::Impossible(format!("{settings} is not installed here, and can't be: {error}"))
+        StageError::Permanent(format!("{settings} is not installed here, and can't be: {error}"))
     };
     let publisher = Publisher::new(engine, config.mirror.as_ref(), config.key.as_deref().map(str::as_bytes));
     let newest = Toolchain::newest_release(&publisher.map_err(refused)?, wanted).await;
@@ -49,11 +49,11 @@ pub(super) async fn provide(
     let program = runner.programs().toolchain.program(engine, &version);
     let install = step(runner, job, engine, version.to_string(), config)?;
     let terraform = Terraform { engine, program, version: Some(version.to_string()) };
-    Ok(Provided { terraform, install: Some(install) })
+    Ok(ResolvedEngine { terraform, install: Some(install) })
 }
 
 /// Returns a step that reinstalls the plan's engine version if it has since been removed.
-pub(super) fn again(
+pub(super) fn reinstall_step(
     runner: &Runner,
     job: &JobSpec,
     terraform: &Terraform,
@@ -61,7 +61,8 @@ pub(super) fn again(
     let Some(version) = terraform.version.as_deref().and_then(|version| Version::parse(version).ok()) else {
         return Ok(None);
     };
-    let ours = runner.programs().toolchain.places().iter().any(|place| terraform.program.starts_with(place));
+    let ours =
+        runner.programs().toolchain.directories().iter().any(|place| terraform.program.starts_with(place));
     if !ours || terraform.program.exists() {
         return Ok(None);
     }
@@ -82,7 +83,7 @@ fn may_install(
         return Ok(of_engine.clone());
     }
     let what = wanted.map_or_else(|| engine.to_string(), |wanted| format!("{engine} {wanted}"));
-    Err(StageError::Impossible(format!(
+    Err(StageError::Permanent(format!(
         "{what} is not installed here, and `install` is off in the config file: {}",
         install_command(engine, wanted, &installation.config_file)
     )))
@@ -96,7 +97,7 @@ fn step(
     config: Releases,
 ) -> Result<Step, StageError> {
     let run_dir = &runner.run_dir(job.run);
-    let places = runner.programs().toolchain.places();
+    let places = runner.programs().toolchain.directories();
     let request = InstallRequest {
         engine,
         version,
@@ -116,7 +117,7 @@ fn step(
     step.working_dir = Some(run_dir.root().to_owned());
     // All workspaces share the installed engines, so this step gets no workspace variables.
     step.environment = Some(super::environment::minimal(runner.host()));
-    step.confinement = confinement::of_installing(runner, run_dir, place);
+    step.confinement = confinement::for_install(runner, run_dir, place);
     step.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
     Ok(step)
 }

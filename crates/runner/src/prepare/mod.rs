@@ -1,6 +1,7 @@
 //! Writes the files that a job needs, and builds its steps.
 
 mod apply;
+mod checkout;
 mod commands;
 mod confinement;
 mod environment;
@@ -11,7 +12,6 @@ mod plan;
 mod provider_cache;
 mod restore;
 mod setup;
-mod take;
 mod unit;
 
 use executor::{Confinement, Spec};
@@ -40,7 +40,7 @@ impl Runner {
 
     /// The isolation of a step that uses only the run's directory and the `visible` files.
     pub fn confinement(&self, run_dir: &RunDir, visible: Vec<PathBuf>) -> Option<Confinement> {
-        confinement::of_our_own(self, run_dir, None, visible)
+        confinement::for_internal_step(self, run_dir, None, visible)
     }
 
     /// The environment of a step that gets no workspace variable.

@@ -9,18 +9,18 @@ use lifecycle::{Stage, StageError};
 use super::commands::Commands;
 use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
-use super::install::{self, Provided, warning_about_state};
+use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{confinement, provider_cache, take, unit};
+use super::{checkout, confinement, provider_cache, unit};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
 use crate::steps::SHOW;
 use crate::terraform::preamble;
+use crate::workdir::Workdir;
 
 /// Builds the spec that fetches the configuration ahead of the plan.
 pub(super) async fn fetch(
@@ -30,12 +30,12 @@ pub(super) async fn fetch(
     owner: &impl Owner,
 ) -> Result<Spec, StageError> {
     let run_dir = runner.run_dir(job.run);
-    let place = runner.places.take(&run_dir, job, owner).await?;
+    let place = runner.workdirs.acquire(&run_dir, job, owner).await?;
     let mut spec = spec(job, &place);
     // A missing engine is installed when the plan starts.
     spec.preamble = preamble(&runner.programs().expected(&fetch.engine, runner.host()).await);
     spec.log = Some(shared_log(&run_dir)?);
-    let mut take = take::step(runner, &run_dir, &place, &fetch.take, &fetch.access, owner).await?;
+    let mut take = checkout::step(runner, &run_dir, &place, &fetch.take, &fetch.access, owner).await?;
     take.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
     spec.steps = vec![take];
     Ok(spec)
@@ -48,11 +48,11 @@ pub(super) async fn plan(
     owner: &impl Owner,
 ) -> Result<Spec, StageError> {
     let run_dir = runner.run_dir(job.run);
-    let Provided { terraform, install } = install::provide(runner, job, &plan.setup.engine).await?;
+    let ResolvedEngine { terraform, install } = install::provide(runner, job, &plan.setup.engine).await?;
     let place = match plan.configuration {
-        Configuration::Fetched => run_dir.place()?,
+        Configuration::Fetched => run_dir.workdir()?,
         Configuration::Take(_) | Configuration::Snapshot(_) => {
-            runner.places.take(&run_dir, job, owner).await?
+            runner.workdirs.acquire(&run_dir, job, owner).await?
         }
     };
     let mut spec = spec(job, &place);
@@ -66,7 +66,7 @@ pub(super) async fn plan(
         }
         Configuration::Take(take) => {
             spec.preamble = preamble(&terraform);
-            spec.steps.push(take::step(runner, &run_dir, &place, take, &plan.setup.access, owner).await?);
+            spec.steps.push(checkout::step(runner, &run_dir, &place, take, &plan.setup.access, owner).await?);
         }
     }
     spec.preamble += &plan.notes;
@@ -102,12 +102,12 @@ fn terraform_steps(
     runner: &Runner,
     plan: &Plan,
     run_dir: &RunDir,
-    place: &Place,
+    place: &Workdir,
     stages: &StageSettings,
     providers: Option<Step>,
 ) -> Vec<Step> {
     let confined = |step: Step, environment: &Environment| Step {
-        confinement: confinement::of_terraform(runner, run_dir, place, environment, stages.relocated),
+        confinement: confinement::for_terraform(runner, run_dir, place, environment, stages.relocated),
         environment: Some(environment.clone()),
         ..step
     };
@@ -145,7 +145,7 @@ fn terraform_steps(
 }
 
 /// A spec without steps.
-fn spec(job: &JobSpec, place: &Place) -> Spec {
+fn spec(job: &JobSpec, place: &Workdir) -> Spec {
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Plan), place.directory());
     // A plan lost in a power failure can safely run again.
     spec.repeatable = true;

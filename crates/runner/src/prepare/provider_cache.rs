@@ -14,7 +14,7 @@ use crate::run_dir::RunDir;
 use crate::run_files::write_private;
 use crate::stage_settings::{StageSettings, bypasses_provider_cache};
 use crate::steps::PROVIDERS;
-use crate::terraform::{Terraform, is_since};
+use crate::terraform::{Terraform, is_at_least};
 
 fn cache_dir(runner: &Runner) -> PathBuf {
     runner.data_dir.join("providers")
@@ -66,7 +66,7 @@ pub(super) fn without_hashing(mut step: Step, file: PathBuf, terraform: &Terrafo
     if terraform
         .version
         .as_deref()
-        .is_some_and(|version| is_since(version, first) && !is_since(version, untested))
+        .is_some_and(|version| is_at_least(version, first) && !is_at_least(version, untested))
     {
         step.extra_environment = Some(file);
     }

@@ -5,7 +5,7 @@ use lifecycle::StageError;
 use versions::{Constraint, Version};
 
 use super::commands::Commands;
-use super::install::{self, Provided};
+use super::install::{self, ResolvedEngine};
 use super::setup::{self, Ready};
 use super::{confinement, environment, provider_cache, unit};
 use crate::job::{Apply, JobSpec, Restore};
@@ -33,9 +33,9 @@ pub(super) async fn prepare(
     let run_dir = runner.run_dir(job.run);
     let mut engine = restore.setup.engine.clone();
     engine.terraform_version = Version::parse(&apply.engine_version).ok().as_ref().map(Constraint::from);
-    let Provided { terraform, install } = install::provide(runner, job, &engine).await?;
+    let ResolvedEngine { terraform, install } = install::provide(runner, job, &engine).await?;
     if terraform.version.as_ref() != Some(&apply.engine_version) {
-        return Err(StageError::Impossible(format!(
+        return Err(StageError::Permanent(format!(
             "the plan was made with version {}, and {} on this agent is {}; install the same version on every agent of the \
              pool, or set `terraform_version` instead of `terraform`",
             apply.engine_version,
@@ -43,7 +43,7 @@ pub(super) async fn prepare(
             terraform.version.as_deref().unwrap_or("missing")
         )));
     }
-    let place = runner.places.take(&run_dir, job, owner).await?;
+    let place = runner.workdirs.acquire(&run_dir, job, owner).await?;
     let (restored, plan) = tokio::join!(
         restore.snapshot.restore(&run_dir, &place, owner),
         owner.input(&apply.plan_digest, run_dir.plan())
@@ -68,7 +68,7 @@ pub(super) async fn prepare(
         init = provider_cache::without_hashing(init, file, &stages.terraform());
     }
     let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
-    init.confinement = confinement::of_terraform(runner, &run_dir, &place, &downloads, false);
+    init.confinement = confinement::for_terraform(runner, &run_dir, &place, &downloads, false);
     init.environment = Some(downloads);
     let mut steps: Vec<Step> = variables.into_iter().chain(providers).chain([init]).collect();
     steps.iter_mut().for_each(|step| step.limit_time(job.limits.plan, "plan_time_limit in the server block"));

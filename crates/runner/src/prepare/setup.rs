@@ -13,12 +13,12 @@ use crate::identity;
 use crate::job::{Access, JobSpec, Setup};
 use crate::machine::Runner;
 use crate::owner::Owner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::{write_private, write_private_text};
 use crate::stage_settings::StageSettings;
 use crate::terraform::Terraform;
 use crate::variables::{Values, WRITE_STEP, WriteRequest};
+use crate::workdir::Workdir;
 
 pub(super) const CLI_CONFIG: &str = "TF_CLI_CONFIG_FILE";
 const GIT_SSH: &str = "GIT_SSH_COMMAND";
@@ -38,7 +38,7 @@ pub(super) async fn write(
     job: &JobSpec,
     setup: &Setup,
     terraform: Terraform,
-    place: &Place,
+    place: &Workdir,
     owner: &impl Owner,
 ) -> Result<Ready, StageError> {
     let run_dir = runner.run_dir(job.run);
@@ -46,7 +46,7 @@ pub(super) async fn write(
         "" => place.directory().to_owned(),
         folder => place.directory().join(folder),
     };
-    let mut environment = environment::of_run(runner.host(), &run_dir, setup)?;
+    let mut environment = environment::for_run(runner.host(), &run_dir, setup)?;
     provide_ssh_key(&run_dir, &setup.access, &mut environment)?;
     identity::provide(&job.identity, &run_dir, &mut environment)?;
     let relocated = job.beside && confinement::can_relocate(runner).await;
@@ -54,7 +54,7 @@ pub(super) async fn write(
     let base = match (setup.command_options.terragrunt, relocated) {
         (false, _) => PathBuf::new(),
         (true, false) => root.clone(),
-        (true, true) => place.usual_directory().join(&setup.working_directory),
+        (true, true) => place.main_directory().join(&setup.working_directory),
     };
     let options = commands::options(setup, &run_dir, &base)?;
     let mut stages = StageSettings::new(
@@ -134,7 +134,7 @@ fn write_cli_config(
         &stages.root,
         scope,
     );
-    let mut config = loaded.map_err(|error| StageError::Impossible(error.to_string()))?;
+    let mut config = loaded.map_err(|error| StageError::Permanent(error.to_string()))?;
     // Match by token value, because the daemon may have other hostnames.
     config.retain_credentials(|_, token| !owner.is_daemon_token(token.trim()));
     let mut warnings = config.warnings().to_vec();
@@ -168,7 +168,7 @@ fn write_variables(
     }
     stages.options.has_run_variables = true;
     let request = WriteRequest {
-        report: run_dir.take_report(),
+        report: run_dir.fetch_report(),
         values: values.unevaluated,
         file: run_dir.run_variables(),
     };

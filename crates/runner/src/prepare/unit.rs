@@ -2,24 +2,24 @@
 
 use executor::Step;
 use lifecycle::{Stage, StageError};
-use source::TakeReport;
+use source::FetchReport;
 
 use super::{confinement, environment};
 use crate::job::Plan;
 use crate::machine::Runner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::{read_json, write_private};
 use crate::stage_settings::StageSettings;
 use crate::steps::{INSPECT_UNIT, PREPARE_UNIT};
 use crate::terragrunt::{InspectRequest, PrepareRequest, WRAPPER};
+use crate::workdir::Workdir;
 
 /// The steps that generate and inspect the root module.
 pub(super) fn steps(
     runner: &Runner,
     plan: &Plan,
     run_dir: &RunDir,
-    place: &Place,
+    place: &Workdir,
     stages: &StageSettings,
 ) -> Result<[Step; 2], StageError> {
     let engine = stages.terraform();
@@ -35,7 +35,7 @@ pub(super) fn steps(
     };
     write_private(&inspect_request, &request)?;
     let request = PrepareRequest {
-        work: if stages.relocated { place.usual_directory() } else { place.directory().to_owned() },
+        work: if stages.relocated { place.main_directory() } else { place.directory().to_owned() },
         scratch: run_dir.temporary().join("terragrunt"),
         result,
         engine_version: engine.version.map(|version| format!("{} v{version}", engine.engine.title())),
@@ -53,14 +53,14 @@ pub(super) fn steps(
     Ok([
         Step {
             working_dir: stages.options.unit.clone(),
-            confinement: confinement::of_terraform(runner, run_dir, place, &downloads, stages.relocated),
+            confinement: confinement::for_terraform(runner, run_dir, place, &downloads, stages.relocated),
             environment: Some(downloads),
             interrupts_group: true,
             ..prepare
         },
         Step {
             working_dir: Some(run_dir.root().to_owned()),
-            confinement: confinement::of_our_own(runner, run_dir, Some(place), Vec::new()),
+            confinement: confinement::for_internal_step(runner, run_dir, Some(place), Vec::new()),
             environment: Some(environment::Environment::new()),
             ..inspect
         },
@@ -81,8 +81,8 @@ pub(super) fn wrap(runner: &Runner, stages: &StageSettings, stage: Stage, steps:
 
 /// Replaces the link to the root module with the directory that the plan used.
 pub(super) fn resolve_root(stages: &mut StageSettings, run_dir: &RunDir) -> Result<(), StageError> {
-    let report = read_json::<TakeReport>(&run_dir.take_report())?.filter(TakeReport::is_complete);
-    let missing = || StageError::Impossible("the unit's module is missing; start a new run".to_owned());
+    let report = read_json::<FetchReport>(&run_dir.fetch_report())?.filter(FetchReport::is_complete);
+    let missing = || StageError::Permanent("the unit's module is missing; start a new run".to_owned());
     stages.root = report.ok_or_else(missing)?.root;
     Ok(())
 }

@@ -113,7 +113,7 @@ impl Supervisor {
             Ok(exited) => exited.map_err(stage_error),
             Err(_) if is_forced => self.destroy(directory).await.map_err(stage_error),
             Err(_) => {
-                Err(StageError::NotNow("its result exists, but its executor has not exited".to_owned()))
+                Err(StageError::Transient("its result exists, but its executor has not exited".to_owned()))
             }
         };
         if request.has_given_up { Ok(()) } else { exited }
@@ -130,7 +130,7 @@ impl Supervisor {
                 () = caller.request_changed() => {}
             },
             Ok(None) => {}
-            Err(StageError::Impossible(why)) => {
+            Err(StageError::Permanent(why)) => {
                 if self.revoke(directory).await.map_err(stage_error)? {
                     return Ok(Turn::Refused(why));
                 }
@@ -181,7 +181,8 @@ impl Supervisor {
         request: Request,
         error: executor::Error,
     ) -> Result<Turn, StageError> {
-        let may_be_alive = self.executor.is_alive(directory).await.unwrap_or_else(|error| error.can_pass());
+        let may_be_alive =
+            self.executor.is_alive(directory).await.unwrap_or_else(|error| error.is_transient());
         if !decide::may_abandon(request, may_be_alive) {
             return Err(stage_error(error));
         }
@@ -195,9 +196,9 @@ impl Supervisor {
 }
 
 fn stage_error(error: executor::Error) -> StageError {
-    if error.can_pass() {
-        StageError::NotNow(error.to_string())
+    if error.is_transient() {
+        StageError::Transient(error.to_string())
     } else {
-        StageError::Impossible(error.to_string())
+        StageError::Permanent(error.to_string())
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn unsupported(what: impl Into<String>, fix: &'static str) -> Error {
 
 /// Reads a JSON file that an earlier process must have written.
 pub(super) fn read<T: DeserializeOwned>(path: &Path) -> Result<T, Error> {
-    Ok(read_json(path)?.ok_or_else(|| StageError::Impossible(format!("{} is missing", path.display())))?)
+    Ok(read_json(path)?.ok_or_else(|| StageError::Permanent(format!("{} is missing", path.display())))?)
 }
 
 /// Writes a line to the run's log.

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
-use source::{Dialect, StateKept, TakeReport};
+use source::{DetectedStorage, Dialect, FetchReport};
 
 use super::commands::{self, Commands};
 use super::error::{Error, exit_code, log, read};
@@ -38,9 +38,9 @@ fn inspect(request: &InspectRequest) -> Result<(), Error> {
     secret_files::add(&run_dir, secrets, Vec::new())?;
     let resolved = work.join(root).canonicalize()?;
     let root = work.join(resolved.strip_prefix(work.canonicalize()?).map_err(|_| Error::Outside)?);
-    let mut report: TakeReport = read(&run_dir.take_report())?;
+    let mut report: FetchReport = read(&run_dir.fetch_report())?;
     source::inspect_unit(&mut report, &root, request.dialect)?;
-    if let StateKept::ByBackend { kind } = &report.state {
+    if let DetectedStorage::ByBackend { kind } = &report.state {
         log(&format!("State: stored in the backend \"{kind}\"."));
     }
     if !source::may_download_modules(work, &root, request.dialect) {
@@ -51,5 +51,5 @@ fn inspect(request: &InspectRequest) -> Result<(), Error> {
     }
     files::remove(&run_dir.unit_module())?;
     std::os::unix::fs::symlink(&root, run_dir.unit_module())?;
-    Ok(write_private(&run_dir.take_report(), &report)?)
+    Ok(write_private(&run_dir.fetch_report(), &report)?)
 }

@@ -49,7 +49,7 @@ impl Outputs {
 pub fn run_recorder(link: &Path, arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let mut arguments = arguments.map(|argument| argument.to_string_lossy().into_owned());
     let command = arguments.next().unwrap_or_default();
-    exit_code(Recorder(link.with_file_name("")).answer(&command, arguments.collect()))
+    exit_code(Recorder(link.with_file_name("")).handle(&command, arguments.collect()))
 }
 
 impl Recorder {
@@ -89,7 +89,7 @@ impl Recorder {
         self.0.join("init").join(digest(directory.as_os_str().as_encoded_bytes()))
     }
 
-    fn answer(&self, command: &str, mut arguments: Vec<String>) -> Result<(), Error> {
+    fn handle(&self, command: &str, mut arguments: Vec<String>) -> Result<(), Error> {
         let is_marked = arguments.iter().any(|argument| argument == MARK);
         arguments.retain(|argument| argument != MARK);
         let call = Call {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use lifecycle::StageError;
-use source::TakeReport;
+use source::FetchReport;
 
 use super::file::{MAX_FILE_BYTES, Outgoing, open_within};
 use crate::run_dir::RunDir;
@@ -37,13 +37,13 @@ pub struct StateFile {
 impl StateFile {
     /// Locates a prepared apply's state file. Returns `None` if a backend stores the state.
     pub fn of(run_dir: &RunDir) -> Result<Option<Self>, StageError> {
-        let report = run_dir.take_report();
-        let Some(path) = read_json::<TakeReport>(&report)?.and_then(|report| report.state_file) else {
+        let report = run_dir.fetch_report();
+        let Some(path) = read_json::<FetchReport>(&report)?.and_then(|report| report.state_file) else {
             return Ok(None);
         };
         let prepared_at = report.metadata().and_then(|report| report.modified());
         let prepared_at = prepared_at.map_err(|error| StageError::file("read", &report, &error))?;
-        Ok(Some(Self { work: run_dir.place()?.directory().to_owned(), path, prepared_at }))
+        Ok(Some(Self { work: run_dir.workdir()?.directory().to_owned(), path, prepared_at }))
     }
 
     /// Returns the file's revision once the apply has written to it.

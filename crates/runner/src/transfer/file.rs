@@ -10,7 +10,7 @@ use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
 use crate::run_dir::RunDir;
-use crate::run_files::{create_directory, open_own};
+use crate::run_files::{create_directory, open_optional};
 
 /// The size limit of a transferred file.
 pub const MAX_FILE_BYTES: u64 = 4 << 30;
@@ -57,7 +57,7 @@ impl Write for Checksum {
 impl FileId {
     fn of(Checksum { sha256, size }: Checksum) -> Result<Self, StageError> {
         if size > MAX_FILE_BYTES {
-            return Err(StageError::Impossible(format!(
+            return Err(StageError::Permanent(format!(
                 "a file of this run has {}, and agents transfer at most {}; make the working directory smaller",
                 text::bytes(size),
                 text::bytes(MAX_FILE_BYTES)
@@ -168,7 +168,7 @@ impl Write for Incoming {
 }
 
 /// Joins an untrusted relative path to `base`, rejecting path traversal.
-pub(super) fn below(base: &Path, relative: &Path) -> Result<PathBuf, StageError> {
+pub(super) fn safe_join(base: &Path, relative: &Path) -> Result<PathBuf, StageError> {
     let mut path = base.to_owned();
     for part in relative.components() {
         match part {
@@ -180,20 +180,20 @@ pub(super) fn below(base: &Path, relative: &Path) -> Result<PathBuf, StageError>
     Ok(path)
 }
 
-/// The inverse of [`below`].
+/// The inverse of [`safe_join`].
 pub(super) fn relative(base: &Path, path: &Path) -> Result<PathBuf, StageError> {
     path.strip_prefix(base).map(Path::to_owned).map_err(|_| outside(path))
 }
 
 /// Opens a file of a working directory, in which the run may have replaced a directory with a link.
 pub(super) fn open_within(work: &Path, path: &Path) -> Result<Option<File>, StageError> {
-    let Some(file) = open_own(path)? else { return Ok(None) };
+    let Some(file) = open_optional(path)? else { return Ok(None) };
     let real = path.canonicalize().map_err(|error| StageError::file("resolve", path, &error))?;
     if real.starts_with(work) { Ok(Some(file)) } else { Err(outside(path)) }
 }
 
 fn outside(path: &Path) -> StageError {
-    StageError::Impossible(format!("{} is outside the working directory", path.display()))
+    StageError::Permanent(format!("{} is outside the working directory", path.display()))
 }
 
 #[cfg(test)]
@@ -203,10 +203,10 @@ mod tests {
     #[test]
     fn rejects_path_traversal() {
         let base = Path::new("/data/work");
-        assert_eq!(below(base, Path::new("./a/b")).unwrap(), base.join("a/b"));
-        assert_eq!(below(base, Path::new("")).unwrap(), base);
+        assert_eq!(safe_join(base, Path::new("./a/b")).unwrap(), base.join("a/b"));
+        assert_eq!(safe_join(base, Path::new("")).unwrap(), base);
         for path in ["/etc/passwd", "../a", "a/../../b"] {
-            assert!(below(base, Path::new(path)).is_err(), "{path}");
+            assert!(safe_join(base, Path::new(path)).is_err(), "{path}");
         }
         assert!(FileId::try_from("a".repeat(64)).is_ok());
         assert!(FileId::try_from(format!("../{}", "a".repeat(61))).is_err());

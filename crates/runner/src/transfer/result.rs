@@ -8,16 +8,16 @@ use lifecycle::job::Evidence;
 use lifecycle::{Stage, StageError};
 use serde::{Deserialize, Serialize};
 
-use super::file::{FileId, Outgoing, below, open_within, relative};
-use super::snapshot::{Snapshot, Taken};
+use super::file::{FileId, Outgoing, open_within, relative, safe_join};
+use super::snapshot::{FetchMetadata, Snapshot};
 use crate::ended::Ended;
 use crate::mask::Mask;
-use crate::place::Place;
 use crate::printed_state;
 use crate::run_dir::RunDir;
-use crate::run_files::{create_directory, open_needed, open_own, read_bytes, write_private};
+use crate::run_files::{create_directory, open_optional, open_required, read_bytes, write_private};
 use crate::secret_files;
 use crate::state_files::{BACKEND_RECORD, local_states};
+use crate::workdir::Workdir;
 
 /// How a job ended. It is stored, so later releases must be able to read it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl JobResult {
 pub struct Executed {
     /// The outcome, with relative paths.
     ended: Ended,
-    taken: Option<Taken>,
+    taken: Option<FetchMetadata>,
     outputs: BTreeMap<Output, FileId>,
     /// States and the backend's record, by their paths in the working directory.
     work_files: BTreeMap<PathBuf, FileId>,
@@ -108,10 +108,10 @@ impl Executed {
         std::thread::scope(|scope| {
             let packing = std::thread::Builder::new().spawn_scoped(scope, || Snapshot::take(run_dir, false));
             let packing =
-                packing.map_err(|error| StageError::NotNow(format!("cannot start a thread: {error}")))?;
+                packing.map_err(|error| StageError::Transient(format!("cannot start a thread: {error}")))?;
             let (mut result, mut uploads) = Self::open_files(run_dir, stage, ended)?;
             let snapshot = packing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-            uploads.push(Outgoing::File(open_needed(&snapshot.archive.path(run_dir))?));
+            uploads.push(Outgoing::File(open_required(&snapshot.archive.path(run_dir))?));
             result.snapshot = Some(snapshot.archive);
             Ok((result, uploads))
         })
@@ -123,7 +123,7 @@ impl Executed {
             return Ok((result, uploads));
         }
         let (original, work) = working_directory(run_dir, &result.ended)?;
-        result.taken = Taken::read(run_dir, &original)?;
+        result.taken = FetchMetadata::read(run_dir, &original)?;
         for file in result.ended.salvaged_mut() {
             file.path = relative(&original, &file.path)?;
         }
@@ -152,7 +152,7 @@ impl Executed {
         }
         for output in outputs {
             let path = output.path(run_dir);
-            if let Some(file) = open_own(&path)? {
+            if let Some(file) = open_optional(&path)? {
                 result.outputs.insert(*output, add(Outgoing::File(file), &path)?);
             }
         }
@@ -189,11 +189,11 @@ impl Executed {
             link(&id.path(run_dir), &output.path(run_dir))?;
         }
         for (path, id) in &self.work_files {
-            link(&id.path(run_dir), &below(&work, path)?)?;
+            link(&id.path(run_dir), &safe_join(&work, path)?)?;
         }
         let mut ended = self.ended.clone();
         for file in ended.salvaged_mut() {
-            file.path = below(&work, &file.path)?;
+            file.path = safe_join(&work, &file.path)?;
         }
         if let Some(result) = ended.result() {
             write_private(&executor::result_path(&run_dir.execution(stage)), result)?;
@@ -217,10 +217,10 @@ fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
 fn working_directory(run_dir: &RunDir, ended: &Ended) -> Result<(PathBuf, PathBuf), StageError> {
     let has_moved = run_dir.work().symlink_metadata().is_ok_and(|work| work.is_dir());
     let original =
-        ended.salvaged().first().and_then(|file| Place::containing(run_dir.data_dir(), &file.path));
+        ended.salvaged().first().and_then(|file| Workdir::containing(run_dir.data_dir(), &file.path));
     match original.filter(|_| has_moved) {
         Some(place) => Ok((place.directory().to_owned(), run_dir.work())),
-        None => run_dir.place().map(|place| (place.directory().to_owned(), place.directory().to_owned())),
+        None => run_dir.workdir().map(|place| (place.directory().to_owned(), place.directory().to_owned())),
     }
 }
 

@@ -8,19 +8,19 @@ use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use lifecycle::{Stage, StageError};
 use serde::{Deserialize, Serialize};
-use source::TakeReport;
+use source::FetchReport;
 
-use super::file::{FileId, Incoming, below, relative};
+use super::file::{FileId, Incoming, relative, safe_join};
 use crate::owner::Owner;
-use crate::place::Place;
 use crate::run_dir::RunDir;
-use crate::run_files::{blocking, open_needed, read_json, write_private, write_private_text};
+use crate::run_files::{blocking, open_required, read_json, write_private, write_private_text};
+use crate::workdir::Workdir;
 
 /// The fetch report and markers, which are stored outside the working directory.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Taken {
+pub(super) struct FetchMetadata {
     /// The fetch report, with relative paths.
-    report: TakeReport,
+    report: FetchReport,
     no_modules: bool,
     no_backend: bool,
     /// Whether the plan's hooks exported variables.
@@ -28,9 +28,9 @@ pub(super) struct Taken {
     has_exports: bool,
 }
 
-impl Taken {
+impl FetchMetadata {
     pub(super) fn read(run_dir: &RunDir, work: &Path) -> Result<Option<Self>, StageError> {
-        let Some(mut report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(None) };
+        let Some(mut report) = read_json::<FetchReport>(&run_dir.fetch_report())? else { return Ok(None) };
         report.root = relative(work, &report.root)?;
         report.state_file = report.state_file.map(|path| relative(work, &path)).transpose()?;
         let (no_modules, no_backend) =
@@ -40,8 +40,8 @@ impl Taken {
 
     pub(super) fn write(&self, run_dir: &RunDir, work: &Path) -> Result<(), StageError> {
         let mut report = self.report.clone();
-        report.root = below(work, &report.root)?;
-        report.state_file = report.state_file.map(|path| below(work, &path)).transpose()?;
+        report.root = safe_join(work, &report.root)?;
+        report.state_file = report.state_file.map(|path| safe_join(work, &path)).transpose()?;
         for (exists, marker) in
             [(self.no_modules, run_dir.no_modules_marker()), (self.no_backend, run_dir.no_backend_marker())]
         {
@@ -49,7 +49,7 @@ impl Taken {
                 write_private_text(&marker, "")?;
             }
         }
-        write_private(&run_dir.take_report(), &report)
+        write_private(&run_dir.fetch_report(), &report)
     }
 
     /// The directory in which the engine runs, relative to the working directory.
@@ -63,21 +63,21 @@ impl Taken {
 pub struct Snapshot {
     /// The digest of the `.tar.gz` archive.
     pub archive: FileId,
-    pub(super) taken: Taken,
+    pub(super) taken: FetchMetadata,
 }
 
 impl Snapshot {
     /// Packs the run's working directory into its transfers. Blocks.
     pub fn take(run_dir: &RunDir, durable: bool) -> Result<Self, StageError> {
-        let place = run_dir.place()?;
+        let place = run_dir.workdir()?;
         let work = place.directory();
         let missing = || {
-            StageError::Impossible(format!(
+            StageError::Permanent(format!(
                 "{} is missing; queue the run again",
-                run_dir.take_report().display()
+                run_dir.fetch_report().display()
             ))
         };
-        let taken = Taken::read(run_dir, work)?.ok_or_else(missing)?;
+        let taken = FetchMetadata::read(run_dir, work)?.ok_or_else(missing)?;
         let mut file = Incoming::begin(run_dir)?;
         pack(work, &taken.root().join(".terraform/providers"), &mut file)
             .map_err(|error| StageError::file("pack", work, &error))?;
@@ -98,13 +98,14 @@ impl Snapshot {
     pub(crate) async fn restore(
         &self,
         run_dir: &RunDir,
-        place: &Place,
+        place: &Workdir,
         owner: &impl Owner,
     ) -> Result<(), StageError> {
-        let path = owner.input(self.archive.as_str(), run_dir.copies().join("snapshot.tar.gz")).await?;
+        let path =
+            owner.input(self.archive.as_str(), run_dir.plaintext_copies().join("snapshot.tar.gz")).await?;
         let work = place.directory().to_owned();
         blocking(move || {
-            let mut archive = tar::Archive::new(GzDecoder::new(BufReader::new(open_needed(&path)?)));
+            let mut archive = tar::Archive::new(GzDecoder::new(BufReader::new(open_required(&path)?)));
             archive.unpack(&work).map_err(|error| StageError::file("unpack", &path, &error))
         })
         .await?;

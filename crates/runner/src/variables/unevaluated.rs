@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use lifecycle::StageError;
 use serde::{Deserialize, Serialize};
-use source::{Declaration, TakeReport};
+use source::{Declaration, FetchReport};
 
 use super::literal::check_expression;
 use crate::run_files::{read_json, write_private_text};
@@ -29,7 +29,7 @@ pub(crate) struct Unevaluated {
 /// The input of the step. Holds secrets.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct WriteRequest {
-    /// The [`TakeReport`], which has the declarations.
+    /// The [`FetchReport`], which has the declarations.
     pub(crate) report: PathBuf,
     pub(crate) values: BTreeMap<String, Unevaluated>,
     /// The file to write.
@@ -48,12 +48,12 @@ pub fn run_write_variables(request: &Path) -> ExitCode {
 }
 
 fn write(path: &Path) -> Result<(), StageError> {
-    let missing = |path: &Path| StageError::Impossible(format!("{} is missing", path.display()));
+    let missing = |path: &Path| StageError::Permanent(format!("{} is missing", path.display()));
     let request: WriteRequest = read_json(path)?.ok_or_else(|| missing(path))?;
-    let report: TakeReport = read_json(&request.report)?.ok_or_else(|| missing(&request.report))?;
+    let report: FetchReport = read_json(&request.report)?.ok_or_else(|| missing(&request.report))?;
     write_private_text(
         &request.file,
-        &tfvars(&request.values, &report.variables).map_err(StageError::Impossible)?,
+        &tfvars(&request.values, &report.variables).map_err(StageError::Permanent)?,
     )
 }
 

@@ -17,7 +17,7 @@ use triomphe::ThinArc;
 
 pub use key::Key;
 pub use str::Str;
-pub(crate) use str::{STRING, Spare};
+pub(crate) use str::{STRING_OVERHEAD, Spare};
 
 use crate::memory::Counted;
 
@@ -48,7 +48,7 @@ pub struct DataList(ThinArc<Counted, Data>);
 
 impl From<Vec<Data>> for DataList {
     fn from(items: Vec<Data>) -> Self {
-        let bytes = Counted::new(SHARED + items.len() * size_of::<Data>());
+        let bytes = Counted::new(COLLECTION_OVERHEAD + items.len() * size_of::<Data>());
         DataList(ThinArc::from_header_and_iter(bytes, items.into_iter()))
     }
 }
@@ -66,7 +66,7 @@ impl Deref for DataList {
 pub struct DataMap(ThinArc<Counted, (Key, Data)>);
 
 /// The memory overhead of an immutable list or map, in bytes.
-const SHARED: usize = 24;
+const COLLECTION_OVERHEAD: usize = 24;
 
 /// Up to this many entries, a scan is faster than a binary search, because it skips most keys by their length.
 const MAX_SCANNED: usize = 16;
@@ -85,7 +85,7 @@ impl DataMap {
             }
             entries = unique;
         }
-        let bytes = Counted::new(SHARED + entries.len() * size_of::<(Key, Data)>());
+        let bytes = Counted::new(COLLECTION_OVERHEAD + entries.len() * size_of::<(Key, Data)>());
         DataMap(ThinArc::from_header_and_iter(bytes, entries.into_iter()))
     }
 

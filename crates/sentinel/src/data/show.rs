@@ -10,30 +10,30 @@ use crate::stack;
 pub(crate) const MAX_LENGTH: usize = 4 << 20;
 
 /// The maximum length of a value quoted in an error message.
-pub(crate) const EXCERPT: usize = 200;
+pub(crate) const MAX_EXCERPT: usize = 200;
 
 /// The maximum depth to format. Deeper values, including cycles, appear as `...`.
 pub(crate) const MAX_DEPTH: usize = 64;
 
 /// The separator between list elements.
 #[derive(Clone, Copy)]
-pub(crate) struct Between(pub(crate) &'static str);
+pub(crate) struct Separator(pub(crate) &'static str);
 
 /// The separator in list literals.
-pub(crate) const NOTATION: Between = Between(", ");
+pub(crate) const NOTATION: Separator = Separator(", ");
 
 /// Truncates text for an error message.
 pub(crate) fn excerpt_of(text: &str) -> String {
-    cut(text, EXCERPT)
+    truncate(text, MAX_EXCERPT)
 }
 
 /// The truncation marker. Masking uses it to find truncated secrets.
-pub(crate) const CUT: &str = " ...";
+pub(crate) const TRUNCATION_MARKER: &str = " ...";
 
-/// Truncates text after about `most` bytes, appending [`CUT`] if anything was removed.
-pub(crate) fn cut(text: &str, most: usize) -> String {
-    match text.char_indices().map(|(at, _)| at).find(|at| *at >= most) {
-        Some(at) => format!("{}{CUT}", &text[..at]),
+/// Truncates text after about `max` bytes, appending [`TRUNCATION_MARKER`] if anything was removed.
+pub(crate) fn truncate(text: &str, max: usize) -> String {
+    match text.char_indices().map(|(at, _)| at).find(|at| *at >= max) {
+        Some(at) => format!("{}{TRUNCATION_MARKER}", &text[..at]),
         None => text.to_owned(),
     }
 }
@@ -50,13 +50,13 @@ pub(crate) fn full(out: &mut String) -> bool {
     if out.len() < MAX_LENGTH {
         return false;
     }
-    if !out.ends_with(CUT) {
-        out.push_str(CUT);
+    if !out.ends_with(TRUNCATION_MARKER) {
+        out.push_str(TRUNCATION_MARKER);
     }
     true
 }
 
-pub(crate) fn write_data(out: &mut String, data: &Data, depth: usize, between: Between) {
+pub(crate) fn write_data(out: &mut String, data: &Data, depth: usize, between: Separator) {
     if full(out) {
         return;
     }
@@ -121,10 +121,10 @@ pub(crate) fn write_key(out: &mut String, key: &Key) {
 pub(crate) const TOO_LARGE: &str = "(too large to be shown)";
 
 /// The maximum [`size`] of a displayed value.
-pub(crate) const SHOWABLE: usize = 250_000;
+pub(crate) const MAX_DISPLAY_SIZE: usize = 250_000;
 
-/// Estimates the display size: one unit per element and per sixteen bytes of text. Returns `None` above `most`.
-pub(crate) fn size(data: &Data, most: usize) -> Option<usize> {
+/// Estimates the display size: one unit per element and per sixteen bytes of text. Returns `None` above `max`.
+pub(crate) fn size(data: &Data, max: usize) -> Option<usize> {
     fn take(data: &Data, left: &mut usize) -> bool {
         let text = |bytes: usize| 1 + bytes / 16;
         let size = match data {
@@ -144,8 +144,8 @@ pub(crate) fn size(data: &Data, most: usize) -> Option<usize> {
             }
         }
     }
-    let mut left = most;
-    stack::deeper(|| take(data, &mut left)).then(|| most - left)
+    let mut left = max;
+    stack::maybe_grow(|| take(data, &mut left)).then(|| max - left)
 }
 
 /// The text of a key without quotes.

@@ -26,49 +26,49 @@ struct Head {
 pub(crate) enum Spare {
     None,
     /// Doubles the capacity, so that repeated appends take amortized linear time.
-    AsMuchAgain,
+    Double,
 }
 
 /// The memory overhead of a string, in bytes.
-pub(crate) const STRING: usize = 32;
+pub(crate) const STRING_OVERHEAD: usize = 32;
 
 thread_local! {
-    static SHORT: RefCell<HashSet<Str>> = RefCell::default();
+    static INTERNED: RefCell<HashSet<Str>> = RefCell::default();
 }
 
 /// The maximum length of an interned string.
-const SHORT_LENGTH: usize = 32;
-const SHORT_COUNT: usize = 4096;
+const MAX_INTERNED_LENGTH: usize = 32;
+const MAX_INTERNED_COUNT: usize = 4096;
 
 impl Str {
     /// Interns short strings per thread. Documents repeat a few names thousands of times, so sharing them improves
     /// cache use and speeds up comparisons.
     pub(crate) fn shared(bytes: &[u8]) -> Str {
-        if bytes.len() > SHORT_LENGTH {
+        if bytes.len() > MAX_INTERNED_LENGTH {
             return Str::from(bytes);
         }
-        SHORT.with(|known| {
+        INTERNED.with(|known| {
             let mut known = known.borrow_mut();
             if let Some(found) = known.get(bytes) {
                 return found.clone();
             }
-            if known.len() >= SHORT_COUNT {
+            if known.len() >= MAX_INTERNED_COUNT {
                 known.clear();
             }
-            let made = Str::from(bytes);
-            known.insert(made.clone());
-            made
+            let created = Str::from(bytes);
+            known.insert(created.clone());
+            created
         })
     }
 
     fn new(bytes: &[u8], length: usize) -> Str {
-        let head = Head { length, _counted: Counted::new(STRING + bytes.len()) };
+        let head = Head { length, _counted: Counted::new(STRING_OVERHEAD + bytes.len()) };
         Str(ThinArc::from_header_and_slice(head, bytes))
     }
 
     /// Appends `more`, in place if the string is uniquely owned and has enough capacity.
     /// Otherwise, calls `charge` with the new capacity before allocating.
-    pub(crate) fn with<E>(
+    pub(crate) fn concat<E>(
         mut self,
         more: &[u8],
         spare: Spare,
@@ -89,7 +89,7 @@ impl Str {
             return Ok(self);
         }
         let room = match spare {
-            Spare::AsMuchAgain if is_own => whole.saturating_mul(2),
+            Spare::Double if is_own => whole.saturating_mul(2),
             _ => whole,
         };
         charge(room)?;
@@ -213,13 +213,13 @@ mod tests {
         let mut text = Str::from("a");
         let mut places = HashSet::new();
         for _ in 0..10_000 {
-            text = text.with(b"b", Spare::AsMuchAgain, |bytes| meter.text(bytes)).unwrap();
+            text = text.concat(b"b", Spare::Double, |bytes| meter.text(bytes)).unwrap();
             places.insert(text.as_bytes().as_ptr());
         }
         assert_eq!(text.len(), 10_001);
         assert!(places.len() < 20, "it was copied {} times", places.len());
         let held = text.clone();
-        let longer = text.with(b"c", Spare::AsMuchAgain, |bytes| meter.text(bytes)).unwrap();
+        let longer = text.concat(b"c", Spare::Double, |bytes| meter.text(bytes)).unwrap();
         assert_eq!((held.len(), longer.len()), (10_001, 10_002), "who holds it sees it as it was");
     }
 

@@ -68,7 +68,7 @@ impl Piece<'_> {
     }
 
     /// Whether this token continues the statement on the next line. Binary operators are handled separately.
-    fn goes_on(&self) -> bool {
+    fn continues_line(&self) -> bool {
         match &self.tok {
             Some(Tok::Op(
                 Op::Assign
@@ -160,7 +160,7 @@ fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
     let mut right_sides: Vec<(u32, u32)> = Vec::new();
     let code = code_of(pieces);
     let mut at = 0;
-    let mut goes_on = false;
+    let mut is_continued = false;
     // The last non-comment token on an earlier line.
     let mut before = None;
     while at < pieces.len() {
@@ -184,7 +184,7 @@ fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
                 right_sides.push((starts, *end));
             }
         } else if !closes
-            && !goes_on
+            && !is_continued
             && !is_in_empty
             && !first.is_some_and(|first| first.is(Op::Dot))
             && let Some(open) = open.last_mut()
@@ -198,7 +198,7 @@ fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
         let mut indent = open[..inner].iter().map(Open::indent).sum::<usize>() + right_sides.len();
         if is_clause {
             indent = indent.saturating_sub(1);
-        } else if first.is_some_and(|first| first.is(Op::Dot)) || goes_on && !closes {
+        } else if first.is_some_and(|first| first.is(Op::Dot)) || is_continued && !closes {
             indent += 1;
         }
         let last = (at..end).rev().find(|at| pieces[*at].tok.is_some());
@@ -213,7 +213,8 @@ fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
                 open.pop();
             }
         }
-        goes_on = line.iter().rev().find(|piece| piece.tok.is_some()).map_or(goes_on, Piece::goes_on);
+        is_continued =
+            line.iter().rev().find(|piece| piece.tok.is_some()).map_or(is_continued, Piece::continues_line);
         at = end;
     }
     lines

@@ -20,13 +20,14 @@ const GROUP: &str = "SENTINEL_GROUP";
 
 /// The allowed growth in peak memory. Covers allocator and test overhead, and a few copies of the largest argument,
 /// which is unmetered host data.
-const PEAK: usize = 2 << 20;
+const MAX_RSS_GROWTH: usize = 2 << 20;
 
 /// The time limit per call. Metered calls finish well within it; unmetered work far exceeds it.
 const TIME: Duration = Duration::from_secs(10);
 
 /// The functions that accept three arguments.
-const THREE: [&str; 6] = ["range", "print", "strings.replace", "collection.reduce", "maps.get", "maps.set"];
+const TERNARY_FUNCTIONS: [&str; 6] =
+    ["range", "print", "strings.replace", "collection.reduce", "maps.get", "maps.set"];
 
 /// Builds worst-case arguments of various shapes.
 fn arguments() -> Vec<(&'static str, Data)> {
@@ -113,7 +114,7 @@ fn expressions(member: &str, names: &[&str]) -> Vec<String> {
                     } else if !function.contains("(") {
                         calls.push(format!("{function}({b}, {a})"));
                     }
-                    if THREE.contains(&function) {
+                    if TERNARY_FUNCTIONS.contains(&function) {
                         calls.push(format!("{function}({a}, {b}, {a})"));
                     }
                 }
@@ -168,7 +169,7 @@ fn group_respects_limits() {
         let unit = compile("p.sentinel", policy(&expression, &names)).unwrap();
         let start = Instant::now();
         let (result, grown) = grown(|| evaluator.evaluate(&unit));
-        assert!(grown < PEAK, "{expression} took {} MiB", grown >> 20);
+        assert!(grown < MAX_RSS_GROWTH, "{expression} took {} MiB", grown >> 20);
         assert!(start.elapsed() < TIME, "{expression} took {:?}", start.elapsed());
         if let Outcome::Errored(error) = result.outcome {
             assert!(error.kind() != ErrorKind::Limit(Limit::Time), "{expression} is not counted");

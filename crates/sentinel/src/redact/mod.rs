@@ -27,20 +27,20 @@ use crate::data::{Data, Key, show};
 pub const MASK: &str = "(sensitive value)";
 
 /// Shorter secrets are masked only as a whole value.
-const SHORTEST: usize = 4;
+const MIN_SECRET_LENGTH: usize = 4;
 
 /// Shorter prefixes of truncated secrets are not masked, because they would match ordinary words.
-const SHORTEST_CUT: usize = 8;
+const MIN_PREFIX_LENGTH: usize = 8;
 
 /// Shorter lines of a secret are not masked individually.
-const SHORTEST_LINE: usize = 8;
+const MIN_LINE_LENGTH: usize = 8;
 
 /// Shorter keys of a sensitive map are not masked.
-const SHORTEST_KEY: usize = 8;
+const MIN_KEY_LENGTH: usize = 8;
 
 /// Whether a key of a sensitive map looks like data rather than an attribute name.
 pub(crate) fn is_secret_key(key: &str) -> bool {
-    key.chars().count() >= SHORTEST_KEY && !key.chars().all(|c| c.is_ascii_alphabetic() || "_-".contains(c))
+    key.chars().count() >= MIN_KEY_LENGTH && !key.chars().all(|c| c.is_ascii_alphabetic() || "_-".contains(c))
 }
 
 /// A set of strings to mask. Cheap to clone.
@@ -48,7 +48,7 @@ pub(crate) fn is_secret_key(key: &str) -> bool {
 pub struct Secrets {
     /// The original secrets, longest first.
     texts: Arc<[String]>,
-    as_they_are: Patterns,
+    verbatim: Patterns,
     /// Patterns matched against text with its backslashes removed.
     bare: Patterns,
 }
@@ -59,25 +59,25 @@ impl Secrets {
         let mut texts: Vec<String> = texts.into_iter().filter(|text| !text.is_empty()).collect();
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         texts.dedup();
-        let mut as_they_are = Vec::new();
+        let mut verbatim = Vec::new();
         let mut bare = Vec::new();
         for part in texts.iter().flat_map(|text| parts(text)) {
-            as_they_are.push(part.to_owned());
+            verbatim.push(part.to_owned());
             // Quoting again only adds backslashes, except for DEL, which JSON does not escape.
             let json = quoted_as_json(part);
             for once in [quoted(part), quoted(&json), json] {
                 let left = without_backslashes(&once).text;
-                if left.len() >= SHORTEST {
+                if left.len() >= MIN_SECRET_LENGTH {
                     bare.push(left);
                 } else {
                     // The remainder would match too often, so support only two levels of quoting.
-                    as_they_are.extend([quoted(&once), once]);
+                    verbatim.extend([quoted(&once), once]);
                 }
             }
         }
-        let as_they_are = Patterns::new(as_they_are, None);
-        let bare = Patterns::new(bare, Some(&as_they_are));
-        Secrets { texts: texts.into(), as_they_are, bare }
+        let verbatim = Patterns::new(verbatim, None);
+        let bare = Patterns::new(bare, Some(&verbatim));
+        Secrets { texts: texts.into(), verbatim, bare }
     }
 
     /// Appends the secrets in fully sensitive `data` to `texts`: its values, and keys that do not look like attribute
@@ -115,7 +115,7 @@ impl Secrets {
     pub(crate) fn mask_message(&self, text: &str) -> String {
         self.mask_found(text, |patterns, text| {
             let mut found = patterns.find(text);
-            found.extend(patterns.find_cut(text));
+            found.extend(patterns.find_truncated(text));
             found
         })
     }
@@ -124,7 +124,7 @@ impl Secrets {
         if self.texts.is_empty() {
             return text.to_owned();
         }
-        let mut found = find(&self.as_they_are, text);
+        let mut found = find(&self.verbatim, text);
         if text.contains('\\') {
             let bare = without_backslashes(text);
             found.extend(find(&self.bare, &bare.text).into_iter().map(|range| bare.origin(range)));
@@ -227,7 +227,7 @@ mod tests {
     fn masks_without_automaton() {
         let mut secrets = secrets(&["hunter2", "hunter", "a\"bc"]);
         let texts: Vec<String> = ["hunter2", "hunter", "a\"bc"].map(str::to_owned).to_vec();
-        secrets.as_they_are = Patterns { texts: texts.clone().into(), automaton: None };
+        secrets.verbatim = Patterns { texts: texts.clone().into(), automaton: None };
         secrets.bare = Patterns { texts: texts.into(), automaton: None };
         assert_eq!(secrets.mask("x hunter2 y a\\\"bc z a\"bc"), format!("x {MASK} y {MASK} z {MASK}"));
     }
@@ -290,7 +290,7 @@ mod tests {
                 });
                 let masked = secrets.mask(&format!("x{text}y"));
                 // Only two levels of quoting are guaranteed for a secret that is mostly backslashes.
-                if quoting.len() <= 2 || without_backslashes(secret).text.len() >= SHORTEST {
+                if quoting.len() <= 2 || without_backslashes(secret).text.len() >= MIN_SECRET_LENGTH {
                     let around = masked.split(MASK).collect::<Vec<_>>();
                     assert_eq!(around.len(), 2, "{quoting} {text} {masked}");
                     let quotes = |part: &str| part.trim_matches(['\\', '"']).to_owned();
@@ -379,7 +379,7 @@ mod tests {
         fn arbitrary_quoted_secrets_are_masked(secret in "[a-n\\\\\"\n\té]{6,12}", before in "[a-n\\\\\"\n]{0,4}", after in "[a-n\\\\\"\n]{0,4}", quoting in proptest::collection::vec(proptest::bool::ANY, 0..4)) {
             let text = quoting.iter().fold(format!("{before}{secret}{after}"), |text, as_json| if *as_json { json(&text) } else { literal(&text) });
             let mask = secrets(&[&secret]);
-            proptest::prop_assume!(without_backslashes(&secret).text.len() >= SHORTEST);
+            proptest::prop_assume!(without_backslashes(&secret).text.len() >= MIN_SECRET_LENGTH);
             proptest::prop_assert!(mask.mask(&text).contains(MASK), "{secret:?} in {text:?}");
             // Only backslashes and the surrounding text remain.
             let left: String = mask.mask(&text).split(MASK).collect();

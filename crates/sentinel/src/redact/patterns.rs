@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
 
-use super::{MASK, SHORTEST, SHORTEST_CUT, SHORTEST_LINE};
-use crate::data::show::CUT;
+use super::{MASK, MIN_LINE_LENGTH, MIN_PREFIX_LENGTH, MIN_SECRET_LENGTH};
+use crate::data::show::TRUNCATION_MARKER;
 
 /// Returns the search patterns for a secret: its full text and its lines.
 pub(super) fn parts(text: &str) -> impl Iterator<Item = &str> {
-    let lines = text.lines().map(str::trim).filter(move |line| line.len() >= SHORTEST_LINE && *line != text);
-    std::iter::once(text).filter(|text| text.len() >= SHORTEST).chain(lines)
+    let lines =
+        text.lines().map(str::trim).filter(move |line| line.len() >= MIN_LINE_LENGTH && *line != text);
+    std::iter::once(text).filter(|text| text.len() >= MIN_SECRET_LENGTH).chain(lines)
 }
 
 /// A set of strings, searched with leftmost-longest matching.
@@ -49,21 +50,21 @@ impl Patterns {
     }
 
     /// Returns the pattern prefixes that end at a truncation marker, ordered by position.
-    pub(super) fn find_cut(&self, text: &str) -> Vec<Range<usize>> {
+    pub(super) fn find_truncated(&self, text: &str) -> Vec<Range<usize>> {
         let longest = self.texts.iter().map(String::len).max().unwrap_or(0);
         let mut found: Vec<Range<usize>> = Vec::new();
-        for (cut, _) in text.match_indices(CUT) {
-            let Some(last) = cut.checked_sub(SHORTEST_CUT) else { continue };
+        for (cut, _) in text.match_indices(TRUNCATION_MARKER) {
+            let Some(last) = cut.checked_sub(MIN_PREFIX_LENGTH) else { continue };
             let mut starts = cut.saturating_sub(longest)..=last;
             // The earliest start gives the longest prefix.
-            let start = starts.find(|at| text.is_char_boundary(*at) && self.begin_with(&text[*at..cut]));
+            let start = starts.find(|at| text.is_char_boundary(*at) && self.has_prefix(&text[*at..cut]));
             found.extend(start.map(|start| start..cut));
         }
         found
     }
 
     /// Whether any pattern starts with `beginning`.
-    fn begin_with(&self, beginning: &str) -> bool {
+    fn has_prefix(&self, beginning: &str) -> bool {
         // The patterns are sorted, so a match must be at the insertion point.
         let at = self.texts.partition_point(|known| known.as_str() < beginning);
         self.texts.get(at).is_some_and(|known| known.starts_with(beginning))

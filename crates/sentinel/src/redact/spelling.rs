@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 /// Shorter representations of a number are not masked, because they would match inside other numbers.
-const SHORTEST_NUMBER: usize = 6;
+const MIN_NUMBER_LENGTH: usize = 6;
 
 /// Formats a float as policies might: in decimal, in scientific notation, and with the six decimals of Sentinel's
 /// `string`.
@@ -21,9 +21,9 @@ pub(super) fn other_spellings(float: f64) -> Vec<String> {
     all.retain(|text| match text.split_once('.') {
         Some((_, decimals)) if !text.contains('e') => {
             let zeros = decimals.len() - decimals.trim_end_matches('0').len();
-            text.len() - zeros > SHORTEST_NUMBER
+            text.len() - zeros > MIN_NUMBER_LENGTH
         }
-        _ => text.len() >= SHORTEST_NUMBER,
+        _ => text.len() >= MIN_NUMBER_LENGTH,
     });
     all
 }

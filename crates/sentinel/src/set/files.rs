@@ -195,8 +195,8 @@ mod tests {
     #[test]
     fn rejects_non_regular_files() {
         let root = tempfile::tempdir().unwrap();
-        let made = std::process::Command::new("mkfifo").arg(root.path().join("pipe")).status().unwrap();
-        assert!(made.success());
+        let created = std::process::Command::new("mkfifo").arg(root.path().join("pipe")).status().unwrap();
+        assert!(created.success());
         fs::create_dir(root.path().join("folder")).unwrap();
         let files = DirFiles::new(root.path()).unwrap();
         for path in ["pipe", "folder"] {

@@ -11,14 +11,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::data::Data;
-use crate::error::{Error, ErrorKind, Place, nearest};
+use crate::error::{Error, ErrorKind, Location, nearest};
 use crate::host::{Host, Import};
 use crate::language::compile::Policy;
 use crate::language::eval::{Environment, Trace};
 use crate::limits::Limits;
 use crate::policy::{Evaluation, Outcome, evaluate};
 use crate::redact::Secrets;
-use crate::set::threads::on_threads;
+use crate::set::threads::parallel_map;
 
 pub use config::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
 pub use files::{DirFiles, Files, LocalFiles, normalize};
@@ -32,7 +32,7 @@ pub struct PolicySet {
     environment: Environment,
     params: Vec<(String, Data)>,
     /// The location of each `param` block.
-    param_blocks_at: HashMap<String, Place>,
+    param_blocks_at: HashMap<String, Location>,
     warnings: Vec<String>,
 }
 
@@ -43,7 +43,7 @@ struct SetPolicy {
     unit: Result<Arc<Policy>, Error>,
     params: Vec<(String, Data)>,
     /// The location of `params` in the configuration.
-    params_at: Option<Place>,
+    params_at: Option<Location>,
 }
 
 /// The per-run inputs to a policy set.
@@ -68,7 +68,7 @@ impl PolicySet {
         let name = ["sentinel.hcl", "sentinel.json"].into_iter().find(|name| names.iter().any(|n| n == name));
         let name = name.ok_or_else(|| no_configuration(&folder))?;
         let mut config = read_config(files, &join(&folder, name))?;
-        config.warnings.extend(json_that_is_not_read(&names, name));
+        config.warnings.extend(ignored_json_warning(&names, name));
         Ok(PolicySet::of(config, files, &folder))
     }
 
@@ -85,7 +85,7 @@ impl PolicySet {
             .map(|policy| SetPolicy {
                 unit: sources
                     .compile(folder, &policy.source)
-                    .map_err(|error| error.at_place(named_at.get(&policy.source))),
+                    .map_err(|error| error.at_location(named_at.get(&policy.source))),
                 params_at: params_at.remove(&policy.name),
                 name: policy.name,
                 level: policy.enforcement_level,
@@ -112,11 +112,11 @@ impl PolicySet {
     /// parameters. `given` and `params` name the imports and parameters that runs will supply.
     ///
     /// A set with errors is still safe to evaluate; callers decide whether to reject it.
-    pub fn mistakes(&self, given: &[&str], params: &[&str]) -> Vec<Error> {
+    pub fn validate(&self, given: &[&str], params: &[&str]) -> Vec<Error> {
         let policies = self.policies.iter().filter_map(|policy| policy.unit.as_ref().err());
-        let mut mistakes: Vec<Error> = policies.chain(self.environment.missing(given)).cloned().collect();
+        let mut diagnostics: Vec<Error> = policies.chain(self.environment.missing(given)).cloned().collect();
         for unit in self.units() {
-            mistakes.extend(self.environment.unlinked(unit, given));
+            diagnostics.extend(self.environment.unlinked(unit, given));
         }
         for policy in &self.policies {
             let Ok(unit) = &policy.unit else { continue };
@@ -124,27 +124,27 @@ impl PolicySet {
                 let mut own = self.params.iter().chain(&policy.params);
                 params.contains(&name) || own.any(|(known, _)| known == name)
             };
-            mistakes.extend(unit.unset_params(has));
+            diagnostics.extend(unit.unset_params(has));
         }
         // A file used by several policies or modules produces duplicate errors.
-        mistakes.sort_by_cached_key(ToString::to_string);
-        mistakes.dedup_by_key(|mistake| mistake.to_string());
-        mistakes
+        diagnostics.sort_by_cached_key(ToString::to_string);
+        diagnostics.dedup_by_key(|diagnostic| diagnostic.to_string());
+        diagnostics
     }
 
     /// Returns an error for each configured parameter that its policy does not declare, usually a typo that leaves the
-    /// default in effect. These are separate from [`PolicySet::mistakes`] so that authoring tools can reject them
+    /// default in effect. These are separate from [`PolicySet::validate`] so that authoring tools can reject them
     /// without breaking deployed sets.
-    pub fn surplus_params(&self) -> impl Iterator<Item = Error> {
+    pub fn undeclared_params(&self) -> impl Iterator<Item = Error> {
         self.policies.iter().flat_map(|policy| {
             let names = policy.params.iter().map(|(name, _)| name.as_str());
             let errors = policy.unit.as_ref().ok().map(|unit| unknown_params(unit, names));
-            errors.into_iter().flatten().map(|error| error.at_place(policy.params_at.as_ref()))
+            errors.into_iter().flatten().map(|error| error.at_location(policy.params_at.as_ref()))
         })
     }
 
     /// Returns an error for each `param` block that no policy declares, provided all policies compiled. Like
-    /// [`PolicySet::surplus_params`], these do not invalidate the set.
+    /// [`PolicySet::undeclared_params`], these do not invalidate the set.
     pub fn unused_params(&self) -> Vec<Error> {
         let units: Option<Vec<&Policy>> =
             self.policies.iter().map(|policy| policy.unit.as_deref().ok()).collect();
@@ -207,7 +207,7 @@ impl PolicySet {
     ) -> SetOutcome {
         let environment = self.environment_for(inputs);
         let evaluate = |at: usize| self.evaluate_in(&self.policies[at], &environment, inputs, limits, host);
-        SetOutcome { policies: on_threads(threads, self.policies.len(), evaluate) }
+        SetOutcome { policies: parallel_map(threads, self.policies.len(), evaluate) }
     }
 
     /// Evaluates the policy at `index`, or returns `None` if it is out of range.
@@ -261,11 +261,11 @@ impl PolicySet {
 
 impl Config {
     /// Returns an error for each parameter that the `policy` block sets but `unit` does not declare; see
-    /// [`PolicySet::surplus_params`].
-    pub fn surplus_params(&self, policy: &PolicyConfig, unit: &Policy) -> Vec<Error> {
+    /// [`PolicySet::undeclared_params`].
+    pub fn undeclared_params(&self, policy: &PolicyConfig, unit: &Policy) -> Vec<Error> {
         let names = policy.params.iter().map(|(name, _)| name.as_str());
         let errors = unknown_params(unit, names).into_iter();
-        errors.map(|error| error.at_place(self.params_at.get(&policy.name))).collect()
+        errors.map(|error| error.at_location(self.params_at.get(&policy.name))).collect()
     }
 
     /// Returns an error for each `param` block that none of `units` declares; see [`PolicySet::unused_params`].
@@ -292,7 +292,7 @@ pub(crate) fn unknown_params<'n>(unit: &Policy, given: impl IntoIterator<Item = 
 /// Returns an error for each parameter that none of `units` declares.
 fn unused_params(
     params: &[(String, Data)],
-    blocks_at: &HashMap<String, Place>,
+    blocks_at: &HashMap<String, Location>,
     units: &[&Policy],
 ) -> Vec<Error> {
     let known: Vec<&str> = units.iter().flat_map(|unit| unit.params()).map(|(name, _)| name).collect();
@@ -303,7 +303,7 @@ fn unused_params(
             Some(near) => error.note(format!("did you mean `{near}`?")),
             None => error,
         };
-        error.at_place(blocks_at.get(name))
+        error.at_location(blocks_at.get(name))
     };
     unused.map(error).collect()
 }
@@ -336,7 +336,7 @@ pub fn find_config(files: &dyn Files, folder: &str) -> Result<Option<Config>, Er
     }
     let Some(first) = primary.first() else { return Ok(None) };
     let mut config = Config::default();
-    config.warnings.extend(json_that_is_not_read(&names, first));
+    config.warnings.extend(ignored_json_warning(&names, first));
     for name in primary {
         let path = join(&folder, name);
         config.append(read_config(files, &path)?)?;
@@ -350,7 +350,7 @@ pub fn find_config(files: &dyn Files, folder: &str) -> Result<Option<Config>, Er
 
 /// Returns a warning if `sentinel.json` is ignored. Sets migrating to HCL have both files, which the Sentinel CLI
 /// accepts.
-fn json_that_is_not_read(names: &[String], read: &str) -> Option<String> {
+fn ignored_json_warning(names: &[String], read: &str) -> Option<String> {
     let is_beside = read != "sentinel.json" && names.iter().any(|name| name == "sentinel.json");
     is_beside.then(|| format!("sentinel.json is ignored, because {read} exists"))
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use sha2::{Digest, Sha256};
 
 use crate::data::Data;
-use crate::error::{Error, ErrorKind, Place};
+use crate::error::{Error, ErrorKind, Location};
 use crate::host::HostError;
 use crate::language::compile::{Policy, compile};
 use crate::language::eval::Environment;
@@ -62,13 +62,13 @@ impl<'f> Sources<'f> {
     }
 
     fn compiled(&self, at: &Located) -> Result<Arc<Policy>, Error> {
-        kept(&self.compiled, at, || compile(at.name(), self.text(at)?))
+        cached(&self.compiled, at, || compile(at.name(), self.text(at)?))
     }
 
     /// Loads `source` as JSON, resolved relative to `folder`.
     pub fn json(&self, folder: &str, source: &str) -> Result<Data, Error> {
         let at = self.locate(folder, source)?;
-        kept(&self.data, &at, || {
+        cached(&self.data, &at, || {
             read_document(without_bom(&self.text(&at)?).as_bytes()).map_err(|error| {
                 let what = match error {
                     DocumentError::NotJson(_) => "is not JSON",
@@ -106,19 +106,19 @@ impl<'f> Sources<'f> {
             Located::Local { path, sum: Some(sum) } => {
                 let bytes =
                     self.files.read(path).map_err(|why| refused(format!("cannot read `{path}`: {why}")))?;
-                require_sum(&bytes, sum, path)?;
+                verify_checksum(&bytes, sum, path)?;
                 (path.as_str(), bytes)
             }
             Located::Remote(source)
-                if may_lack_sum(source)
+                if is_unpinned(source)
                     && let Some(fetched) = self.files.fetch_unsummed(source) =>
             {
-                (source.as_str(), fetched.map_err(|why| unfetched(source, &why))?)
+                (source.as_str(), fetched.map_err(|why| fetch_error(source, &why))?)
             }
             Located::Remote(source) => {
                 let (url, sum) = checksum(source)?;
-                let bytes = self.files.fetch(url).map_err(|why| unfetched(url, &why))?;
-                require_sum(&bytes, &sum, url)?;
+                let bytes = self.files.fetch(url).map_err(|why| fetch_error(url, &why))?;
+                verify_checksum(&bytes, &sum, url)?;
                 (url, bytes)
             }
         };
@@ -137,7 +137,7 @@ impl<'f> Sources<'f> {
                 }
                 ImportConfig::Static { source } => match self.json(folder, source) {
                     Ok(data) => environment.set_data(name, data),
-                    Err(error) => environment.set_missing(name, error.at_place(at(source))),
+                    Err(error) => environment.set_missing(name, error.at_location(at(source))),
                 },
                 ImportConfig::Plugin { source: None, config } => {
                     if !self.bind_plan(&mut environment, name, folder, config, at) {
@@ -148,7 +148,7 @@ impl<'f> Sources<'f> {
                     name,
                     Error::config(format!("the import `{name}` is the program {program}, which is not run"))
                         .note("plugins are not run, because policy code is untrusted; use a module")
-                        .at_place(at(program)),
+                        .at_location(at(program)),
                 ),
             }
         }
@@ -174,21 +174,22 @@ impl<'f> Sources<'f> {
         name: &str,
         folder: &str,
         config: &Data,
-        at: impl Fn(&str) -> Option<&'c Place>,
+        at: impl Fn(&str) -> Option<&'c Location>,
     ) -> bool {
         let path_of = |setting| config.get(setting).and_then(Data::as_str);
         let Some(path) = path_of(PLAN_PATH).filter(|_| IMPORTS.contains(&name)) else {
             return false;
         };
-        let document = |path: &str, what: &str, check: fn(&Data) -> Result<(), WrongDocument>, made: &str| {
-            let refused = |why| {
-                Error::new(ErrorKind::File, format!("`{path}` is not a {what}: {why}"))
-                    .note(format!("create it with: {made}"))
+        let document =
+            |path: &str, what: &str, check: fn(&Data) -> Result<(), WrongDocument>, created: &str| {
+                let refused = |why| {
+                    Error::new(ErrorKind::File, format!("`{path}` is not a {what}: {why}"))
+                        .note(format!("create it with: {created}"))
+                };
+                self.json(folder, path)
+                    .and_then(|data| check(&data).map(|()| data).map_err(refused))
+                    .map_err(|error| error.at_location(at(path)))
             };
-            self.json(folder, path)
-                .and_then(|data| check(&data).map(|()| data).map_err(refused))
-                .map_err(|error| error.at_place(at(path)))
-        };
         let derived = document(path, "plan", require_plan, "terraform show -json PLAN").and_then(|plan| {
             let schemas = path_of(SCHEMAS_PATH)
                 .map(|path| {
@@ -214,11 +215,11 @@ impl<'f> Sources<'f> {
         name: &str,
         folder: &str,
         source: &str,
-        named_at: Option<&Place>,
+        named_at: Option<&Location>,
     ) {
         match self.compile(folder, source) {
             Ok(module) => environment.set_module(name, module),
-            Err(error) => environment.set_missing(name, error.at_place(named_at)),
+            Err(error) => environment.set_missing(name, error.at_location(named_at)),
         }
     }
 }
@@ -257,7 +258,7 @@ fn require_schemas(document: &Data) -> Result<(), WrongDocument> {
     }
 }
 
-fn kept<T: Clone>(
+fn cached<T: Clone>(
     cache: &Mutex<HashMap<Located, Result<T, Error>>>,
     at: &Located,
     make: impl FnOnce() -> Result<T, Error>,
@@ -265,21 +266,21 @@ fn kept<T: Clone>(
     if let Some(known) = cache.lock().unwrap_or_else(PoisonError::into_inner).get(at) {
         return known.clone();
     }
-    let made = make();
-    cache.lock().unwrap_or_else(PoisonError::into_inner).insert(at.clone(), made.clone());
-    made
+    let created = make();
+    cache.lock().unwrap_or_else(PoisonError::into_inner).insert(at.clone(), created.clone());
+    created
 }
 
 /// Whether a source is an `https://` or `git::` address without a checksum.
-fn may_lack_sum(source: &str) -> bool {
+fn is_unpinned(source: &str) -> bool {
     (source.starts_with("https://") || source.starts_with("git::")) && !source.contains("checksum=")
 }
 
-fn unfetched(url: &str, why: &HostError) -> Error {
+fn fetch_error(url: &str, why: &HostError) -> Error {
     Error::new(ErrorKind::Remote, format!("cannot fetch {url}: {why}"))
 }
 
-fn require_sum(bytes: &[u8], sum: &str, name: &str) -> Result<(), Error> {
+fn verify_checksum(bytes: &[u8], sum: &str, name: &str) -> Result<(), Error> {
     let found = text::hex(&Sha256::digest(bytes));
     match found == sum {
         true => Ok(()),

@@ -3,7 +3,11 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Calls `work` for each index in `0..pieces` on up to `threads` threads, and returns the results in order.
-pub(crate) fn on_threads<T: Send>(threads: usize, pieces: usize, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
+pub(crate) fn parallel_map<T: Send>(
+    threads: usize,
+    pieces: usize,
+    work: impl Fn(usize) -> T + Sync,
+) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let share = || {
         let mine = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));

@@ -137,7 +137,7 @@ enum Shape {
     List,
     Map,
     /// The schema is missing or the type is dynamic.
-    Open,
+    Unknown,
 }
 
 fn attribute_types<'s>(schemas: Option<&'s Data>, resource: &Data) -> Types<'s> {
@@ -154,7 +154,7 @@ fn attribute_types<'s>(schemas: Option<&'s Data>, resource: &Data) -> Types<'s> 
 
 impl Types<'_> {
     fn shape(self, name: &str) -> Shape {
-        let Some(block) = self.0 else { return Shape::Open };
+        let Some(block) = self.0 else { return Shape::Unknown };
         if let Some(attribute) = block.get("attributes").and_then(|attributes| attributes.get(name)) {
             let kind = match attribute.get("type") {
                 Some(Data::List(parts)) => parts.first().and_then(Data::as_str),
@@ -164,13 +164,13 @@ impl Types<'_> {
             return match kind {
                 Some("list" | "set" | "tuple") => Shape::List,
                 Some("map" | "object") => Shape::Map,
-                Some("dynamic") | None => Shape::Open,
+                Some("dynamic") | None => Shape::Unknown,
                 Some(_) => Shape::Scalar,
             };
         }
         match block.get("block_types").and_then(|blocks| blocks.get(name)) {
             Some(_) => Shape::List,
-            None => Shape::Open,
+            None => Shape::Unknown,
         }
     }
 }
@@ -191,7 +191,7 @@ fn object_diff(prefix: &str, before: &Data, after: &Data, unknown: &Data, types:
     for name in names {
         let of = |data: &Data| data.get(name).cloned().unwrap_or(Data::Null);
         let (old, new, mark) = (of(before), of(after), of(unknown));
-        let shape = if prefix.is_empty() { types.shape(name) } else { Shape::Open };
+        let shape = if prefix.is_empty() { types.shape(name) } else { Shape::Unknown };
         value_diff(&format!("{prefix}{name}"), &old, &new, &mark, shape, diff);
     }
 }
@@ -209,14 +209,14 @@ fn value_diff(key: &str, old: &Data, new: &Data, mark: &Data, shape: Shape, diff
     };
     if is_unknown(mark) {
         let old_count = count(old);
-        if matches!(shape, Shape::Scalar | Shape::Open) {
+        if matches!(shape, Shape::Scalar | Shape::Unknown) {
             entry(diff, key.to_owned(), &scalar(old), "", true);
         }
         // Without a schema, an unknown value may have any type, so emit the scalar, list and map keys.
-        if matches!(shape, Shape::List | Shape::Open) {
+        if matches!(shape, Shape::List | Shape::Unknown) {
             entry(diff, format!("{key}.#"), &old_count, "", true);
         }
-        if matches!(shape, Shape::Map | Shape::Open) {
+        if matches!(shape, Shape::Map | Shape::Unknown) {
             entry(diff, format!("{key}.%"), &old_count, "", true);
         }
         return;

@@ -33,7 +33,7 @@ pub(super) fn outputs(values: &Data) -> Data {
 pub(super) fn resources(values: &Data) -> Data {
     let (mut managed, mut found) = (HashSet::new(), Vec::new());
     if let Some(root) = values.get("root_module") {
-        note_managed(root, &mut managed);
+        collect_managed(root, &mut managed);
         collect(root, &managed, &mut found);
     }
     Data::map(found)
@@ -47,10 +47,10 @@ fn is_data_source(resource: &Data) -> bool {
     str_of(resource, "mode") == "data"
 }
 
-fn note_managed<'d>(module: &'d Data, managed: &mut HashSet<&'d str>) {
+fn collect_managed<'d>(module: &'d Data, managed: &mut HashSet<&'d str>) {
     let resources = items(module, "resources").iter().filter(|resource| !is_data_source(resource));
     managed.extend(resources.map(|resource| str_of(resource, "address")));
-    items(module, "child_modules").iter().for_each(|child| note_managed(child, managed));
+    items(module, "child_modules").iter().for_each(|child| collect_managed(child, managed));
 }
 
 /// Returns a resource's address. Unlike in `resource_changes`, data sources lose their `data.` prefix, unless that

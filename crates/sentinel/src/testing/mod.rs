@@ -15,7 +15,7 @@ use crate::language::eval::Trace;
 use crate::limits::Limits;
 use crate::policy::{Outcome, evaluate};
 use crate::set::Sources;
-use crate::set::threads::on_threads;
+use crate::set::threads::parallel_map;
 use crate::set::unknown_params;
 use crate::set::{Files, folder, read_text};
 
@@ -34,7 +34,7 @@ pub enum Status {
 
 impl Status {
     /// The label used in reports: `PASS`, `FAIL`, `ERROR` or `?`.
-    pub fn word(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             Status::Pass => "PASS",
             Status::Fail => "FAIL",
@@ -162,7 +162,7 @@ pub fn run_tests(
             }
         }
     }
-    let reports = on_threads(options.threads, cases.len(), |at| {
+    let reports = parallel_map(options.threads, cases.len(), |at| {
         let (policy, case) = &cases[at];
         run_case(&sources, &policies[*policy].path, case, options.limits, host)
     });

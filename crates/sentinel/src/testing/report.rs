@@ -42,12 +42,12 @@ fn line(out: &mut String, indent: usize, text: &str) {
 fn write_policy(out: &mut String, policy: &PolicyReport, verbose: bool) {
     let status = policy.status();
     let files = if status == Status::None { " [no test files]" } else { "" };
-    line(out, 0, &format!("{} - {}{files}", status.word(), policy.path));
+    line(out, 0, &format!("{} - {}{files}", status.label(), policy.path));
     for error in &policy.errors {
         line(out, 2, &error.render());
     }
     for case in &policy.cases {
-        line(out, 2, &format!("{} - {}", case.status.word(), case.path));
+        line(out, 2, &format!("{} - {}", case.status.label(), case.path));
         write_case(out, case, verbose);
     }
 }
@@ -94,7 +94,7 @@ fn policy_json(policy: &PolicyReport) -> Json {
         policy.cases.iter().map(|case| (case.path.clone(), case_json(case))).collect();
     json!({
         "path": policy.path,
-        "status": policy.status().word(),
+        "status": policy.status().label(),
         "errors": errors_json(&policy.errors),
         "cases": cases,
     })
@@ -123,7 +123,7 @@ fn case_json(case: &CaseReport) -> Json {
     let trace = case.trace.as_ref().map(|trace| trace_json(trace, case.result, case.errors.first()));
     json!({
         "path": case.path,
-        "status": case.status.word(),
+        "status": case.status.label(),
         "errors": errors_json(&case.errors),
         "trace": trace,
         "rule_detail": detail,

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use super::Value;
 
 /// The memory overhead of a list or map: its cell, plus its entry in the parent's handle cache.
-pub(crate) const HANDLE: usize = 128;
+pub(crate) const HANDLE_OVERHEAD: usize = 128;
 
 thread_local! {
     /// Values queued for dropping. `Some` while a drop is in progress on this thread.

@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::limits::Meter;
 
 /// The maximum number of handles stored in a `Vec`. Most views have only one or two members accessed.
-const FEW: usize = 16;
+const MAX_VEC_LEN: usize = 16;
 
 pub(super) enum Children {
     /// Sorted by position.
@@ -28,21 +28,21 @@ impl Children {
     }
 
     /// Returns the handle at a position, creating it if needed.
-    pub(super) fn get_or_make(&mut self, at: u32, make: impl FnOnce() -> Value) -> Value {
+    pub(super) fn get_or_insert_with(&mut self, at: u32, make: impl FnOnce() -> Value) -> Value {
         match self {
             Children::Many(children) => children.entry(at).or_insert_with(make).clone(),
             Children::Few(children) => match children.binary_search_by_key(&at, |(at, _)| *at) {
                 Ok(found) => children[found].1.clone(),
                 Err(place) => {
-                    let made = make();
-                    if children.len() < FEW {
-                        children.insert(place, (at, made.clone()));
+                    let created = make();
+                    if children.len() < MAX_VEC_LEN {
+                        children.insert(place, (at, created.clone()));
                     } else {
                         let mut many: BTreeMap<u32, Value> = std::mem::take(children).into_iter().collect();
-                        many.insert(at, made.clone());
+                        many.insert(at, created.clone());
                         *self = Children::Many(many);
                     }
-                    made
+                    created
                 }
             },
         }
@@ -95,7 +95,7 @@ fn all_pristine<'v>(handles: impl Iterator<Item = &'v Value>, meter: &Meter) -> 
 
 fn is_pristine(value: &Value, meter: &Meter) -> Result<bool, Error> {
     meter.step()?;
-    meter.deeper(|| match value {
+    meter.with_stack(|| match value {
         Value::List(list) => Ok(list.pristine(meter)?.is_some()),
         Value::Map(map) => Ok(map.pristine(meter)?.is_some()),
         _ => Ok(true),

@@ -1,9 +1,9 @@
 //! Formats runtime values for `print` and error messages.
 
-use super::{Seen, Value};
+use super::{Peeked, Value};
 use crate::data::show::{
-    Between, EXCERPT, MAX_DEPTH, MAX_LENGTH, NOTATION, excerpt_of, full, show_float, write_data, write_fmt,
-    write_key, write_str,
+    MAX_DEPTH, MAX_EXCERPT, MAX_LENGTH, NOTATION, Separator, excerpt_of, full, show_float, write_data,
+    write_fmt, write_key, write_str,
 };
 use crate::stack;
 
@@ -12,19 +12,19 @@ const MAX_ITEMS: usize = MAX_LENGTH / 2;
 
 /// The separator that `print` uses (`[1 2]`), per Sentinel's loop documentation and published logs. Neither shows a map
 /// with several entries, so maps use commas for readability.
-const PRINTED: Between = Between(" ");
+const PRINTED: Separator = Separator(" ");
 
 /// Formats a value for `print`. Strings are quoted only inside collections.
 pub(crate) fn show(value: &Value) -> String {
-    shown(value, PRINTED)
+    show_with(value, PRINTED)
 }
 
-fn shown(value: &Value, between: Between) -> String {
+fn show_with(value: &Value, between: Separator) -> String {
     match value {
         Value::Str(s) => s.to_text().into_owned(),
         other => {
             let mut out = String::new();
-            stack::deeper(|| write_value(&mut out, other, 0, between));
+            stack::maybe_grow(|| write_value(&mut out, other, 0, between));
             out
         }
     }
@@ -34,12 +34,12 @@ fn shown(value: &Value, between: Between) -> String {
 pub(crate) fn excerpt(value: &Value) -> String {
     match value {
         // Decode extra bytes, so that the last character is complete and truncation is detected.
-        Value::Str(text) => excerpt_of(&text.to_text_within(EXCERPT + 4)),
-        other => excerpt_of(&shown(other, NOTATION)),
+        Value::Str(text) => excerpt_of(&text.to_text_within(MAX_EXCERPT + 4)),
+        other => excerpt_of(&show_with(other, NOTATION)),
     }
 }
 
-fn write_value(out: &mut String, value: &Value, depth: usize, between: Between) {
+fn write_value(out: &mut String, value: &Value, depth: usize, between: Separator) {
     if full(out) {
         return;
     }
@@ -61,7 +61,7 @@ fn write_value(out: &mut String, value: &Value, depth: usize, between: Between) 
                 if at > 0 {
                     out.push_str(between.0);
                 }
-                write_seen(out, item, depth + 1, between);
+                write_peeked(out, item, depth + 1, between);
             }
             out.push(']');
         }
@@ -77,7 +77,7 @@ fn write_value(out: &mut String, value: &Value, depth: usize, between: Between) 
                 }
                 write_key(out, key);
                 out.push_str(": ");
-                write_seen(out, item, depth + 1, between);
+                write_peeked(out, item, depth + 1, between);
             }
             out.push('}');
         }
@@ -86,25 +86,25 @@ fn write_value(out: &mut String, value: &Value, depth: usize, between: Between) 
     }
 }
 
-fn write_seen(out: &mut String, seen: &Seen, depth: usize, between: Between) {
+fn write_peeked(out: &mut String, seen: &Peeked, depth: usize, between: Separator) {
     match seen {
-        Seen::Value(value) => write_value(out, value, depth, between),
-        Seen::Data(data) => write_data(out, data, depth, between),
+        Peeked::Value(value) => write_value(out, value, depth, between),
+        Peeked::Data(data) => write_data(out, data, depth, between),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::data::show::CUT;
+    use crate::data::show::TRUNCATION_MARKER;
 
     #[test]
     fn truncated_excerpt_ends_with_marker() {
         for character in ["a", "é", "€", "🙂"] {
             for before in 0..8 {
-                let text = "x".repeat(before) + &character.repeat(EXCERPT);
+                let text = "x".repeat(before) + &character.repeat(MAX_EXCERPT);
                 let excerpt = excerpt(&Value::Str(text.as_str().into()));
-                let cut = excerpt.strip_suffix(CUT);
+                let cut = excerpt.strip_suffix(TRUNCATION_MARKER);
                 assert!(cut.map_or(text == excerpt, |cut| text.starts_with(cut)), "{excerpt}");
             }
         }

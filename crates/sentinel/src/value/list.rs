@@ -3,9 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
-use super::cell::{HANDLE, drop_all};
+use super::cell::{HANDLE_OVERHEAD, drop_all};
 use super::children::Children;
-use super::{Seen, Value};
+use super::{Peeked, Value};
 use crate::data::{Data, DataList};
 use crate::error::Error;
 use crate::limits::Meter;
@@ -18,7 +18,7 @@ pub(crate) struct List(Rc<ListCell>);
 pub(crate) struct ListCell {
     repr: RefCell<Repr>,
     /// Whether the list is registered for cycle cleanup.
-    noted: Cell<bool>,
+    tracked: Cell<bool>,
     counted: Cell<Counted>,
 }
 
@@ -49,7 +49,7 @@ impl List {
     fn new(repr: Repr, room: usize) -> List {
         List(Rc::new(ListCell {
             repr: RefCell::new(repr),
-            noted: Cell::new(false),
+            tracked: Cell::new(false),
             counted: Cell::new(Counted::new(bytes(room))),
         }))
     }
@@ -64,7 +64,7 @@ impl List {
     }
 
     /// The reference count, including this handle.
-    pub(crate) fn holders(&self) -> usize {
+    pub(crate) fn ref_count(&self) -> usize {
         Rc::strong_count(&self.0)
     }
 
@@ -87,7 +87,7 @@ impl List {
                 let data = base.get(index)?;
                 match data {
                     Data::List(_) | Data::Map(_) => {
-                        Some(children.get_or_make(index as u32, || Value::from_data(data)))
+                        Some(children.get_or_insert_with(index as u32, || Value::from_data(data)))
                     }
                     scalar => Some(Value::from_data(scalar)),
                 }
@@ -98,20 +98,20 @@ impl List {
     /// Copies the current elements. The caller must account for any memory that it retains.
     pub(crate) fn snapshot(&self, meter: &Meter) -> Result<Vec<Value>, Error> {
         meter.steps(self.len())?;
-        meter.room(self.len().saturating_mul(size_of::<Value>()))?;
+        meter.check_memory(self.len().saturating_mul(size_of::<Value>()))?;
         if let Repr::Owned(items) = &*self.0.repr.borrow() {
             return Ok(items.clone());
         }
         Ok((0..self.len()).filter_map(|index| self.get(index)).collect())
     }
 
-    /// Returns up to `most` elements without creating handles.
-    pub(crate) fn peek(&self, most: usize) -> Vec<Seen> {
+    /// Returns up to `max` elements without creating handles.
+    pub(crate) fn peek(&self, max: usize) -> Vec<Peeked> {
         match &*self.0.repr.borrow() {
-            Repr::Owned(items) => items.iter().take(most).cloned().map(Seen::Value).collect(),
+            Repr::Owned(items) => items.iter().take(max).cloned().map(Peeked::Value).collect(),
             Repr::Frozen { base, children } => {
-                let seen = |(at, data)| Seen::of(children, at, data);
-                base.iter().take(most).enumerate().map(seen).collect()
+                let seen = |(at, data)| Peeked::of(children, at, data);
+                base.iter().take(max).enumerate().map(seen).collect()
             }
         }
     }
@@ -173,9 +173,9 @@ impl List {
         match &*self.0.repr.borrow() {
             Repr::Owned(items) if items.len() + more > items.capacity() => {
                 // The capacity doubles.
-                meter.room((items.capacity() + more).saturating_mul(size_of::<Value>()))
+                meter.check_memory((items.capacity() + more).saturating_mul(size_of::<Value>()))
             }
-            _ => meter.room(more.saturating_mul(size_of::<Value>())),
+            _ => meter.check_memory(more.saturating_mul(size_of::<Value>())),
         }
     }
 
@@ -187,8 +187,8 @@ impl List {
     }
 
     /// Marks the list as registered for cycle cleanup. Returns `true` the first time.
-    pub(crate) fn first_noted(&self) -> bool {
-        !self.0.noted.replace(true)
+    pub(crate) fn mark_tracked(&self) -> bool {
+        !self.0.tracked.replace(true)
     }
 
     pub(crate) fn downgrade(&self) -> Weak<ListCell> {
@@ -200,7 +200,7 @@ impl ListCell {
     /// Empties the list, to break the cycles it is part of.
     pub(crate) fn clear(&self) {
         let old = std::mem::replace(&mut *self.repr.borrow_mut(), Repr::Owned(Vec::new()));
-        self.counted.set(Counted::new(HANDLE));
+        self.counted.set(Counted::new(HANDLE_OVERHEAD));
         match old {
             Repr::Frozen { mut children, .. } => drop_all(children.drain().into_iter()),
             Repr::Owned(items) => drop_all(items.into_iter()),
@@ -210,5 +210,5 @@ impl ListCell {
 
 /// The accounted size in bytes of a list with capacity `room`.
 fn bytes(room: usize) -> usize {
-    HANDLE + room * size_of::<Value>()
+    HANDLE_OVERHEAD + room * size_of::<Value>()
 }

@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
-use super::cell::{HANDLE, drop_all};
+use super::cell::{HANDLE_OVERHEAD, drop_all};
 use super::children::Children;
-use super::{Seen, Value};
+use super::{Peeked, Value};
 use crate::data::{Data, DataMap, Key};
 use crate::error::Error;
 use crate::limits::Meter;
@@ -26,7 +26,7 @@ pub(crate) enum Receiver {
 }
 
 /// The accounted size of a map entry. B-tree nodes are two thirds full on average.
-pub(crate) const ENTRY: usize = size_of::<(Key, Value)>() * 3 / 2;
+pub(crate) const ENTRY_SIZE: usize = size_of::<(Key, Value)>() * 3 / 2;
 
 /// A handle to a map. Clones see each other's writes.
 #[derive(Clone)]
@@ -36,7 +36,7 @@ pub(crate) struct MapCell {
     repr: RefCell<Repr>,
     receiver: Option<Receiver>,
     /// Whether the map is registered for cycle cleanup.
-    noted: Cell<bool>,
+    tracked: Cell<bool>,
     counted: Cell<Counted>,
 }
 
@@ -64,7 +64,9 @@ impl Drop for MapCell {
 
 fn child(base: &DataMap, children: &mut Children, at: usize) -> Value {
     match &base.entries()[at].1 {
-        data @ (Data::List(_) | Data::Map(_)) => children.get_or_make(at as u32, || Value::from_data(data)),
+        data @ (Data::List(_) | Data::Map(_)) => {
+            children.get_or_insert_with(at as u32, || Value::from_data(data))
+        }
         scalar => Value::from_data(scalar),
     }
 }
@@ -78,8 +80,8 @@ impl Map {
         Map(Rc::new(MapCell {
             repr: RefCell::new(repr),
             receiver,
-            noted: Cell::new(false),
-            counted: Cell::new(Counted::new(HANDLE + own * ENTRY)),
+            tracked: Cell::new(false),
+            counted: Cell::new(Counted::new(HANDLE_OVERHEAD + own * ENTRY_SIZE)),
         }))
     }
 
@@ -138,7 +140,7 @@ impl Map {
 
     pub(crate) fn keys(&self, meter: &Meter) -> Result<Vec<Value>, Error> {
         meter.steps(self.len())?;
-        meter.room(self.len().saturating_mul(size_of::<Value>()))?;
+        meter.check_memory(self.len().saturating_mul(size_of::<Value>()))?;
         Ok(match &*self.0.repr.borrow() {
             Repr::Owned(entries) => entries.keys().map(Value::from_key).collect(),
             Repr::Frozen { base, .. } => base.entries().iter().map(|(k, _)| Value::from_key(k)).collect(),
@@ -148,7 +150,7 @@ impl Map {
     /// Copies the current entries in key order. The caller must account for any memory that it retains.
     pub(crate) fn snapshot(&self, meter: &Meter) -> Result<Vec<(Key, Value)>, Error> {
         meter.steps(self.len())?;
-        meter.room(self.len().saturating_mul(size_of::<(Key, Value)>()))?;
+        meter.check_memory(self.len().saturating_mul(size_of::<(Key, Value)>()))?;
         Ok(match &mut *self.0.repr.borrow_mut() {
             Repr::Owned(entries) => entries.iter().map(|(k, v)| (k.clone(), v.clone())).collect(),
             Repr::Frozen { base, children } => base
@@ -160,16 +162,16 @@ impl Map {
         })
     }
 
-    /// Returns up to `most` entries without creating handles.
-    pub(crate) fn peek(&self, most: usize) -> Vec<(Key, Seen)> {
+    /// Returns up to `max` entries without creating handles.
+    pub(crate) fn peek(&self, max: usize) -> Vec<(Key, Peeked)> {
         match &*self.0.repr.borrow() {
             Repr::Owned(entries) => {
-                entries.iter().take(most).map(|(k, v)| (k.clone(), Seen::Value(v.clone()))).collect()
+                entries.iter().take(max).map(|(k, v)| (k.clone(), Peeked::Value(v.clone()))).collect()
             }
             Repr::Frozen { base, children } => {
                 let seen =
-                    |(at, (key, data)): (usize, &(Key, Data))| (key.clone(), Seen::of(children, at, data));
-                base.entries().iter().take(most).enumerate().map(seen).collect()
+                    |(at, (key, data)): (usize, &(Key, Data))| (key.clone(), Peeked::of(children, at, data));
+                base.entries().iter().take(max).enumerate().map(seen).collect()
             }
         }
     }
@@ -185,7 +187,7 @@ impl Map {
     /// Charges the meter for the copy that a view's first write causes.
     fn thaw(&self, meter: &Meter) -> Result<(), Error> {
         match &*self.0.repr.borrow() {
-            Repr::Frozen { base, .. } => meter.items(base.len(), ENTRY),
+            Repr::Frozen { base, .. } => meter.items(base.len(), ENTRY_SIZE),
             Repr::Owned(_) => Ok(()),
         }
     }
@@ -208,7 +210,7 @@ impl Map {
         match repr {
             Repr::Owned(entries) => {
                 let written = write(entries);
-                self.0.counted.set(Counted::new(HANDLE + entries.len() * ENTRY));
+                self.0.counted.set(Counted::new(HANDLE_OVERHEAD + entries.len() * ENTRY_SIZE));
                 written
             }
             Repr::Frozen { .. } => unreachable!("made owned above"),
@@ -217,7 +219,7 @@ impl Map {
 
     pub(crate) fn set(&self, key: Key, value: Value, meter: &Meter) -> Result<(), Error> {
         self.thaw(meter)?;
-        meter.room(ENTRY)?;
+        meter.check_memory(ENTRY_SIZE)?;
         let old = self.with_owned(|entries| entries.insert(key, value));
         drop(old);
         Ok(())
@@ -233,8 +235,8 @@ impl Map {
     }
 
     /// Marks the map as registered for cycle cleanup. Returns `true` the first time.
-    pub(crate) fn first_noted(&self) -> bool {
-        !self.0.noted.replace(true)
+    pub(crate) fn mark_tracked(&self) -> bool {
+        !self.0.tracked.replace(true)
     }
 
     pub(crate) fn downgrade(&self) -> Weak<MapCell> {
@@ -246,7 +248,7 @@ impl MapCell {
     /// Empties the map, to break the cycles it is part of.
     pub(crate) fn clear(&self) {
         let old = std::mem::replace(&mut *self.repr.borrow_mut(), Repr::Owned(BTreeMap::new()));
-        self.counted.set(Counted::new(HANDLE));
+        self.counted.set(Counted::new(HANDLE_OVERHEAD));
         match old {
             Repr::Frozen { mut children, .. } => drop_all(children.drain().into_iter()),
             Repr::Owned(entries) => drop_all(entries.into_values()),

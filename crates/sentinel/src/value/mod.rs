@@ -19,7 +19,7 @@ use std::rc::Rc;
 pub(crate) use convert::{to_bool, to_float, to_int, to_string};
 pub(crate) use frame::{Closure, Frame, RuleCell, RuleState};
 pub(crate) use list::{List, ListCell};
-pub(crate) use map::{ENTRY, Map, MapCell, Receiver};
+pub(crate) use map::{ENTRY_SIZE, Map, MapCell, Receiver};
 pub(crate) use native::{NATIVE, Native, NativeFn};
 
 use crate::data::{Data, Key, Str};
@@ -35,7 +35,7 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    pub(crate) const NOWHERE: Origin = Origin { unit: u32::MAX, offset: 0 };
+    pub(crate) const UNKNOWN: Origin = Origin { unit: u32::MAX, offset: 0 };
 }
 
 /// A value during evaluation.
@@ -56,16 +56,16 @@ pub(crate) enum Value {
 }
 
 /// A peeked collection element: its handle if one exists, otherwise the underlying data.
-pub(crate) enum Seen {
+pub(crate) enum Peeked {
     Value(Value),
     Data(Data),
 }
 
-impl Seen {
-    fn of(children: &children::Children, at: usize, data: &Data) -> Seen {
+impl Peeked {
+    fn of(children: &children::Children, at: usize, data: &Data) -> Peeked {
         match children.get(at as u32) {
-            Some(value) => Seen::Value(value.clone()),
-            None => Seen::Data(data.clone()),
+            Some(value) => Peeked::Value(value.clone()),
+            None => Peeked::Data(data.clone()),
         }
     }
 }
@@ -74,7 +74,7 @@ impl Value {
     /// Converts immutable data to a value. Collections get new handles.
     pub(crate) fn from_data(data: &Data) -> Value {
         match data {
-            Data::Undefined => Value::Undefined(Origin::NOWHERE),
+            Data::Undefined => Value::Undefined(Origin::UNKNOWN),
             Data::Null => Value::Null,
             Data::Bool(b) => Value::Bool(*b),
             Data::Int(i) => Value::Int(*i),

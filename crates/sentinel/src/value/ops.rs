@@ -21,7 +21,7 @@ pub(crate) fn nested<T>(
     if depth >= MAX_NESTING {
         return Err(too_deep());
     }
-    meter.deeper(look)
+    meter.with_stack(look)
 }
 
 pub(crate) fn too_deep() -> Error {
@@ -219,14 +219,14 @@ pub(crate) fn add(a: Value, b: &Value, spare: Spare, meter: &Meter) -> Result<Va
     match (a, b) {
         (Value::Str(a), Value::Str(b)) => {
             meter.scan(b.len())?;
-            Ok(Value::Str(a.with(b.as_bytes(), spare, |bytes| meter.text(bytes))?))
+            Ok(Value::Str(a.concat(b.as_bytes(), spare, |bytes| meter.text(bytes))?))
         }
-        (Value::List(a), Value::List(b)) if a.holders() == 1 => {
+        (Value::List(a), Value::List(b)) if a.ref_count() == 1 => {
             a.extend(b, meter)?;
             Ok(Value::List(a))
         }
         (Value::List(a), Value::List(b)) => {
-            meter.room((a.len() + b.len()) * size_of::<Value>())?;
+            meter.check_memory((a.len() + b.len()) * size_of::<Value>())?;
             let mut items = a.snapshot(meter)?;
             items.extend(b.snapshot(meter)?);
             Ok(Value::list(items))
@@ -306,7 +306,7 @@ fn collection_data(value: &Value, meter: &Meter, depth: u32) -> Result<Option<Da
         Value::List(list) => match list.pristine(meter)? {
             Some(base) => Data::List(base),
             None => {
-                meter.room(list.len() * size_of::<Data>())?;
+                meter.check_memory(list.len() * size_of::<Data>())?;
                 let mut items = Vec::with_capacity(list.len());
                 for item in list.snapshot(meter)? {
                     let Some(item) = to_data_at(&item, meter, depth + 1)? else { return Ok(None) };
@@ -318,7 +318,7 @@ fn collection_data(value: &Value, meter: &Meter, depth: u32) -> Result<Option<Da
         Value::Map(map) => match map.pristine(meter)? {
             Some(base) => Data::Map(base),
             None => {
-                meter.room(map.len() * size_of::<(Key, Data)>())?;
+                meter.check_memory(map.len() * size_of::<(Key, Data)>())?;
                 let mut entries = Vec::with_capacity(map.len());
                 for (key, item) in map.snapshot(meter)? {
                     let Some(item) = to_data_at(&item, meter, depth + 1)? else { return Ok(None) };
@@ -349,7 +349,7 @@ fn duplicate_nested(value: &Value, meter: &Meter, depth: u32) -> Result<Value, E
         Value::List(list) => match list.pristine(meter)? {
             Some(base) => Value::List(List::frozen(base)),
             None => {
-                meter.room(list.len() * size_of::<Value>())?;
+                meter.check_memory(list.len() * size_of::<Value>())?;
                 let mut items = Vec::with_capacity(list.len());
                 for item in list.snapshot(meter)? {
                     items.push(duplicate_at(&item, meter, depth + 1)?);
@@ -360,7 +360,7 @@ fn duplicate_nested(value: &Value, meter: &Meter, depth: u32) -> Result<Value, E
         Value::Map(map) => match map.pristine(meter)? {
             Some(base) => Value::Map(map.frozen_like(base)),
             None => {
-                meter.room(map.len() * size_of::<(Key, Value)>())?;
+                meter.check_memory(map.len() * size_of::<(Key, Value)>())?;
                 let mut entries = std::collections::BTreeMap::new();
                 for (key, item) in map.snapshot(meter)? {
                     entries.insert(key, duplicate_at(&item, meter, depth + 1)?);

@@ -8,7 +8,7 @@ use runner::{HostEnvironment, MachineSettings};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::admin::{AgentArgs, Isolation};
-use super::args::{Global, given};
+use super::args::{Global, arg_or_env};
 use super::context::run_async;
 use super::failure::Failure;
 use super::{credentials, terraform};
@@ -45,7 +45,7 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
         data_dir: args.data_dir,
         slots: args.slots,
         program: "/proc/self/exe".into(),
-        host: HostEnvironment::of_this_process(terraform::of_user()),
+        host: HostEnvironment::from_env(terraform::user_toolchain_dir()),
         machine: MachineSettings {
             isolation: mode != IsolationMode::Off,
             writable_paths: args.writable_path.into_iter().map(absolute).collect::<Result<_, _>>()?,
@@ -55,7 +55,7 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
         },
     };
     run_async(async {
-        if container_init::is_due() {
+        if container_init::is_pid_1() {
             return container_init::run()
                 .await
                 .map(ExitCode::from)
@@ -71,7 +71,7 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
                 async move { while signals.recv().await.is_some() && stop.send(()).await.is_ok() {} },
             );
         }
-        environment::warn_about_surroundings().await;
+        environment::warn_about_environment().await;
         match args.single_job {
             Some(grace) => agent::run_single(options, Duration::from_secs(grace.into()), stops).await,
             None => agent::run(options, stops).await,
@@ -86,7 +86,7 @@ fn token(args: &AgentArgs) -> Result<String, Failure> {
         Some(path) => files::text::read(path, 4096).map_err(|error| {
             Failure::usage(format!("cannot read {}: {error}", path.display()), "check --token-file")
         })?,
-        None => given(None, TOKEN_VARIABLE).unwrap_or_default(),
+        None => arg_or_env(None, TOKEN_VARIABLE).unwrap_or_default(),
     };
     match token.trim() {
         "" => Err(Failure::usage(

@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use store::{Problem, Store};
 
-use super::check::loaded;
+use super::check::load_or_report;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal};
@@ -17,7 +17,7 @@ use crate::storage_settings;
 
 /// Verifies the data directory and backs up all intact data. Exits with an error if anything is damaged.
 pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
-    let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
+    let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     if file.exists() {
         return Err(Failure::refused(format!("{} already exists", file.display()), "choose another name"));
     }
@@ -40,7 +40,7 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
     fs::rename(&part, file).map_err(cannot)?;
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(cannot)?;
     let size = fs::metadata(file).map(|file| file.len()).unwrap_or_default();
-    let store::BackedUp { manifest, contents } = done;
+    let store::BackupReport { manifest, contents } = done;
     if output.json {
         let shape = json!({
             "file": file,
@@ -60,16 +60,16 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
             text::count(contents.files, "file"),
             super::time::exact(manifest.taken_at)
         ))?;
-        if keys.writes_with().is_none() {
+        if keys.current_id().is_none() {
             output.note("states and configurations are in it unencrypted; restrict access to it");
         }
         output.note("the config file and its keys are not in it: keep copies of them elsewhere");
     }
-    if keys.writes_with().is_some() && contents.unencrypted > 0 {
+    if keys.current_id().is_some() && contents.unencrypted > 0 {
         output.note(&format!(
             "{} files stored before the key was set are in it unencrypted ({} of {}): run `signalbox encryption \
              rotate`, then take a new backup",
-            output.notes.with(paint::WAITS, "warning:"),
+            output.notes.with(paint::ATTENTION, "warning:"),
             contents.unencrypted,
             contents.files
         ));
@@ -101,7 +101,7 @@ fn part(file: &Path) -> PathBuf {
 
 /// Restores a backup to the configured storage, and cancels the runs that were unfinished in it.
 pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
-    let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
+    let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     let data_dir = &config.server.data_dir;
     let opened = File::open(file).map_err(|error| {
         Failure::usage(format!("can't read {}: {error}", file.display()), "name a backup")
@@ -114,7 +114,7 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
     let restoring = store::restore(opened, data_dir, &config.server.encryption).await.map_err(failed)?;
     // Cancel the runs before a daemon can open the store and resume them.
     let store = Store::open_with(restoring.path(), config.server.encryption.clone()).await.map_err(failed)?;
-    let ended = engine::end_what_was_under_way(
+    let ended = engine::cancel_unfinished_runs(
         &store,
         Recovery::Restore(restoring.manifest.taken_at),
         Timestamp::now(),
@@ -150,7 +150,7 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         super::time::exact(manifest.taken_at),
         terminal::line(&manifest.release)
     ))?;
-    let heading = |text: &str| output.notes.with(paint::WAITS, text);
+    let heading = |text: &str| output.notes.with(paint::ATTENTION, text);
     if !ended.is_empty() {
         output.note(&format!(
             "{} {} in progress then, and will not continue: {}",

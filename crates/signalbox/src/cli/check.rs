@@ -14,10 +14,10 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Checked { findings, config } = Config::check(file, &SystemHost);
     let of_sets =
         config.as_ref().map(|config| check_policy_sets(config.policy_sets.values())).unwrap_or_default();
-    let missing = config.as_ref().map(check_surroundings).unwrap_or_default();
-    let mistakes = findings.count(Severity::Error) + of_sets.broken.len();
+    let missing = config.as_ref().map(check_local_paths).unwrap_or_default();
+    let diagnostics = findings.count(Severity::Error) + of_sets.broken.len();
     let warnings = findings.count(Severity::Warning) + of_sets.warnings.len() + missing.len();
-    let exit = if mistakes == 0 && config.is_some() { Exit::Success } else { Exit::Usage };
+    let exit = if diagnostics == 0 && config.is_some() { Exit::Success } else { Exit::Usage };
     if output.json {
         let document = json!({
             "file": file.display().to_string(),
@@ -38,12 +38,12 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
         output.note("");
     }
     for warning in of_sets.warnings.iter().chain(&missing) {
-        output.note(&format!("{} {warning}\n", output.notes.with(paint::WAITS, "warning:")));
+        output.note(&format!("{} {warning}\n", output.notes.with(paint::ATTENTION, "warning:")));
     }
-    for mistake in &of_sets.broken {
-        output.note(&format!("{} {mistake}\n", output.notes.with(paint::BAD, "error:")));
+    for diagnostic in &of_sets.broken {
+        output.note(&format!("{} {diagnostic}\n", output.notes.with(paint::BAD, "error:")));
     }
-    let counts = counts(mistakes, warnings);
+    let counts = counts(diagnostics, warnings);
     match config {
         Some(config) if exit == Exit::Success => {
             let mut has = vec![
@@ -66,7 +66,7 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
 }
 
 /// Reports configured directories and programs that are missing on this machine.
-pub(crate) fn check_surroundings(config: &Config) -> Vec<String> {
+pub(crate) fn check_local_paths(config: &Config) -> Vec<String> {
     let mut missing = Vec::new();
     let path = std::env::var("PATH").unwrap_or_default();
     for workspace in config.workspaces.values() {
@@ -102,10 +102,10 @@ pub(crate) fn check_surroundings(config: &Config) -> Vec<String> {
 }
 
 /// Loads the config file, or prints its errors and returns `None`.
-pub(crate) fn loaded(file: &Path, output: Output) -> Option<Config> {
+pub(crate) fn load_or_report(file: &Path, output: Output) -> Option<Config> {
     let loaded = Config::load(file, &SystemHost);
-    let shown = loaded.inspect_err(|mistakes| {
-        output.note(mistakes.render(output.notes.colour()).trim_end_matches('\n'));
+    let shown = loaded.inspect_err(|diagnostics| {
+        output.note(diagnostics.render(output.notes.colour()).trim_end_matches('\n'));
     });
     shown.ok().map(|loaded| loaded.config)
 }
@@ -136,8 +136,8 @@ pub(crate) fn check_policy_sets<'a>(
     findings
 }
 
-fn counts(mistakes: usize, warnings: usize) -> String {
-    [(mistakes, "mistake"), (warnings, "warning")]
+fn counts(diagnostics: usize, warnings: usize) -> String {
+    [(diagnostics, "mistake"), (warnings, "warning")]
         .into_iter()
         .filter(|(number, _)| *number > 0)
         .map(|(number, name)| text::count(number, name))

@@ -9,9 +9,9 @@ use client::{Client, RunFilter};
 use super::credentials::{Credentials, DEFAULT_ADDRESS};
 
 /// How long a completion waits for the daemon.
-const PATIENCE: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many recent runs to suggest.
-const RUNS: u32 = 20;
+const MAX_RUNS: u32 = 20;
 
 /// Builds a client from the environment or the last login. Options on the line being completed are not available.
 fn client() -> Option<Client> {
@@ -24,13 +24,16 @@ fn client() -> Option<Client> {
 }
 
 /// Queries the daemon. Returns `None` on any error or timeout, because completion must be silent.
-fn asked<T>(question: impl AsyncFnOnce(Client) -> Option<T>) -> Option<T> {
+fn query<T>(question: impl AsyncFnOnce(Client) -> Option<T>) -> Option<T> {
     let client = client()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    runtime.block_on(async { tokio::time::timeout(PATIENCE, question(client)).await.ok()? })
+    runtime.block_on(async { tokio::time::timeout(REQUEST_TIMEOUT, question(client)).await.ok()? })
 }
 
-fn beginning(names: impl IntoIterator<Item = (String, String)>, current: &OsStr) -> Vec<CompletionCandidate> {
+fn with_prefix(
+    names: impl IntoIterator<Item = (String, String)>,
+    current: &OsStr,
+) -> Vec<CompletionCandidate> {
     let current = current.to_string_lossy();
     let fitting = names.into_iter().filter(|(name, _)| name.starts_with(&*current));
     fitting.map(|(name, about)| CompletionCandidate::new(name).help(Some(about.into()))).collect()
@@ -38,23 +41,24 @@ fn beginning(names: impl IntoIterator<Item = (String, String)>, current: &OsStr)
 
 /// Completes workspace names, with each current run's state as help.
 pub(crate) fn workspaces(current: &OsStr) -> Vec<CompletionCandidate> {
-    let all = asked(async |client| client.all_workspaces().await.ok()).unwrap_or_default();
+    let all = query(async |client| client.all_workspaces().await.ok()).unwrap_or_default();
     let named = all.into_iter().map(|workspace| {
         let state =
             workspace.current_run.as_deref().map_or_else(String::new, |run| run.state_name().to_owned());
         (workspace.name.clone(), state)
     });
-    beginning(named, current)
+    with_prefix(named, current)
 }
 
 /// Completes recent run IDs, and workspace names, which also identify a run.
 pub(crate) fn runs(current: &OsStr) -> Vec<CompletionCandidate> {
-    let newest = asked(async |client| Some(client.runs(&RunFilter::default(), 1, RUNS).await.ok()?.items));
+    let newest =
+        query(async |client| Some(client.runs(&RunFilter::default(), 1, MAX_RUNS).await.ok()?.items));
     let named = newest.unwrap_or_default().into_iter().map(|run| {
         let workspace = run.workspace_name.clone().unwrap_or_default();
         (run.id.clone(), format!("{workspace}: {}", run.state_name()))
     });
-    let mut found = beginning(named, current);
+    let mut found = with_prefix(named, current);
     found.extend(workspaces(current));
     found
 }

@@ -37,8 +37,8 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     if output.json {
         output.document(&document(&status, &preview), false)?;
     } else if diff.errors.is_empty() {
-        output.print(&shown(&diff.changes, output.paint))?;
-        output.print(&shown_effects(&preview.workspaces, output.paint))?;
+        output.print(&render_changes(&diff.changes, output.paint))?;
+        output.print(&render_effects(&preview.workspaces, output.paint))?;
     } else {
         diff.errors.iter().for_each(|error| output.note(&terminal::line(error)));
         let bad = output.notes.with(paint::BAD, "error:");
@@ -85,13 +85,13 @@ fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &Conf
     })
 }
 
-fn shown(changes: &[ConfigBlockChange], paint: Paint) -> String {
+fn render_changes(changes: &[ConfigBlockChange], paint: Paint) -> String {
     if changes.is_empty() {
         return "No changes: the daemon is running this configuration.\n".to_owned();
     }
     let sign = |action| match action {
         ConfigAction::Add => paint.with(paint::GOOD, "+"),
-        ConfigAction::Change => paint.with(paint::WAITS, "~"),
+        ConfigAction::Change => paint.with(paint::ATTENTION, "~"),
         ConfigAction::Remove => paint.with(paint::BAD, "-"),
     };
     let mut text = String::new();
@@ -102,7 +102,7 @@ fn shown(changes: &[ConfigBlockChange], paint: Paint) -> String {
             paint.with(paint::HEADING, &terminal::line(&block.address))
         );
         for setting in &block.settings {
-            text += &format!("    {} {}\n", sign(setting.action), terminal::line(&described(setting)));
+            text += &format!("    {} {}\n", sign(setting.action), terminal::line(&describe_setting(setting)));
         }
     }
     let count = |action| changes.iter().filter(|block| block.action == action).count();
@@ -110,19 +110,19 @@ fn shown(changes: &[ConfigBlockChange], paint: Paint) -> String {
     text + &format!("\n{add} to add, {change} to change, {remove} to remove.\n")
 }
 
-fn shown_effects(effects: &[WorkspaceEffect], paint: Paint) -> String {
+fn render_effects(effects: &[WorkspaceEffect], paint: Paint) -> String {
     let line = |effect: &WorkspaceEffect| {
         let label = match effect.action {
             WorkspaceEffectKind::Hold => paint.with(paint::BAD, "conflict:"),
             WorkspaceEffectKind::Rename | WorkspaceEffectKind::Adopt => paint.with(paint::FAINT, "note:"),
-            _ => paint.with(paint::WAITS, "warning:"),
+            _ => paint.with(paint::ATTENTION, "warning:"),
         };
         format!("{label} {}\n", terminal::line(&effect.message))
     };
     effects.iter().filter(|effect| effect.resource_count != Some(0)).map(line).collect()
 }
 
-fn described(setting: &ConfigSettingChange) -> String {
+fn describe_setting(setting: &ConfigSettingChange) -> String {
     let [before, after] =
         [&setting.before, &setting.after].map(|value| value.as_deref().unwrap_or("(hidden)"));
     let value = match setting.action {

@@ -83,13 +83,13 @@ impl Credentials {
     }
 
     /// Stores a token, and makes its daemon the default.
-    pub(crate) fn keep(&mut self, address: &str, token: &str) {
+    pub(crate) fn insert(&mut self, address: &str, token: &str) {
         self.address = Some(key(address).to_owned());
         self.daemons.insert(key(address).to_owned(), Login { token: token.to_owned() });
     }
 
     /// Removes a daemon's token, and returns whether it existed.
-    pub(crate) fn forget(&mut self, address: &str) -> bool {
+    pub(crate) fn remove(&mut self, address: &str) -> bool {
         if self.address.as_deref() == Some(key(address)) {
             self.address = None;
         }
@@ -132,14 +132,14 @@ mod tests {
         let path = dir.path().join("deep").join("credentials.json");
         assert_eq!(Credentials::read_from(&path).unwrap(), Credentials::default());
         let mut credentials = Credentials::default();
-        credentials.keep("https://one.example/", "first");
-        credentials.keep("https://two.example", "second");
+        credentials.insert("https://one.example/", "first");
+        credentials.insert("https://two.example", "second");
         credentials.write_to(&path).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         let mut read = Credentials::read_from(&path).unwrap();
         assert_eq!(read.token("https://one.example"), Some("first"));
         assert_eq!(read.address.as_deref(), Some("https://two.example"));
-        assert!(read.forget("https://two.example/") && !read.forget("https://two.example"));
+        assert!(read.remove("https://two.example/") && !read.remove("https://two.example"));
         assert_eq!((read.token("https://two.example"), read.address.as_deref()), (None, None));
         assert!(!format!("{credentials:?}").contains("first"));
     }

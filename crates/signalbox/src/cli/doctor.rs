@@ -12,14 +12,14 @@ use rustix::process::{Resource, getrlimit};
 use serde::Serialize;
 use serde_json::json;
 
-use super::check::{check_policy_sets, check_surroundings};
+use super::check::{check_local_paths, check_policy_sets};
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal, terraform};
 use crate::storage_settings;
 
 /// The minimum file descriptor limit for a busy daemon.
-const OPEN_FILES: u64 = 4096;
+const MIN_OPEN_FILES: u64 = 4096;
 
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -65,20 +65,20 @@ impl Findings {
 
 pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit, Failure> {
     let mut findings = Findings::default();
-    let config = look_at_config(file, &mut findings);
+    let config = check_config(file, &mut findings);
     if let Some(config) = &config {
-        look_at_secrets(config, &mut findings);
-        look_at_surroundings(config, &mut findings);
-        look_at_engines(config, &mut findings).await;
-        look_at_terragrunt(config, &mut findings);
-        if look_at_storage(config, &mut findings).await {
-            look_at_data(config, deep, &mut findings).await;
-            look_at_runs(config, &mut findings).await;
+        check_secrets(config, &mut findings);
+        check_sources(config, &mut findings);
+        check_engines(config, &mut findings).await;
+        check_terragrunt(config, &mut findings);
+        if check_storage(config, &mut findings).await {
+            check_data(config, deep, &mut findings).await;
+            check_runs(config, &mut findings).await;
         }
-        look_at_address(config, &mut findings);
-        look_at_repositories(config, &mut findings).await;
+        check_address(config, &mut findings);
+        check_repositories(config, &mut findings).await;
     }
-    look_at_git(&mut findings);
+    check_git(&mut findings);
     if !http_client::has_system_certificates() {
         findings.warn(
             "certificates",
@@ -86,20 +86,20 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
             "install ca-certificates, or set SSL_CERT_FILE",
         );
     }
-    look_at_kernel(&mut findings);
+    check_kernel(&mut findings);
     let Findings(all) = findings;
     let is_bad = all.iter().any(|finding| finding.health == Health::Bad);
     if output.json {
         output.document(&json!({ "healthy": !is_bad, "findings": all }), false)?;
     } else {
-        output.print(&shown(&all, output))?;
+        output.print(&render(&all, output))?;
     }
     Ok(if is_bad { Exit::Errored } else { Exit::Success })
 }
 
-async fn look_at_repositories(config: &Config, findings: &mut Findings) {
+async fn check_repositories(config: &Config, findings: &mut Findings) {
     for engine::ConnectionCheck { repository, result } in
-        engine::check_repositories(config, &HostEnvironment::of_this_process(None)).await
+        engine::check_repositories(config, &HostEnvironment::from_env(None)).await
     {
         match result {
             Ok(found) => findings.good("repository", format!("{repository}: {found}")),
@@ -112,12 +112,12 @@ async fn look_at_repositories(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn shown(all: &[Finding], output: Output) -> String {
+fn render(all: &[Finding], output: Output) -> String {
     let mut text = String::new();
     for Finding { what, health, found, advice } in all {
         let mark = match health {
             Health::Good => output.paint.with(paint::GOOD, "ok  "),
-            Health::Warning => output.paint.with(paint::WAITS, "warn"),
+            Health::Warning => output.paint.with(paint::ATTENTION, "warn"),
             Health::Bad => output.paint.with(paint::BAD, "bad "),
         };
         text += &format!("{mark}  {what:<12} {}\n", terminal::line(found));
@@ -130,7 +130,7 @@ fn shown(all: &[Finding], output: Output) -> String {
 }
 
 /// Warns about world-readable secret files.
-fn look_at_secrets(config: &Config, findings: &mut Findings) {
+fn check_secrets(config: &Config, findings: &mut Findings) {
     let is_open = |path: &PathBuf| {
         std::fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o004 != 0)
     };
@@ -144,7 +144,7 @@ fn look_at_secrets(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn look_at_config(file: &Path, findings: &mut Findings) -> Option<Config> {
+fn check_config(file: &Path, findings: &mut Findings) -> Option<Config> {
     let Checked { findings: found, config } = Config::check(file, &SystemHost);
     let (errors, warnings) = (found.count(Severity::Error), found.count(Severity::Warning));
     let advice = format!("signalbox config check {}", file.display());
@@ -167,8 +167,8 @@ fn look_at_config(file: &Path, findings: &mut Findings) -> Option<Config> {
     config
 }
 
-fn look_at_surroundings(config: &Config, findings: &mut Findings) {
-    let missing = check_surroundings(config);
+fn check_sources(config: &Config, findings: &mut Findings) {
+    let missing = check_local_paths(config);
     if missing.is_empty() {
         findings.good("sources", "all directories and programs in the config file exist");
     }
@@ -181,8 +181,8 @@ fn look_at_surroundings(config: &Config, findings: &mut Findings) {
     }
 }
 
-async fn look_at_engines(config: &Config, findings: &mut Findings) {
-    let host = HostEnvironment::of_this_process(terraform::of_user());
+async fn check_engines(config: &Config, findings: &mut Findings) {
+    let host = HostEnvironment::from_env(terraform::user_toolchain_dir());
     for Program { settings, found } in runner::programs_of(config, &host).await {
         let engine = settings.engine;
         match found {
@@ -222,7 +222,7 @@ fn version(program: &Path, arguments: &[&str]) -> Option<String> {
 }
 
 /// Returns whether the database and the bucket can be used.
-async fn look_at_storage(config: &Config, findings: &mut Findings) -> bool {
+async fn check_storage(config: &Config, findings: &mut Findings) -> bool {
     let storage = storage_settings::of(&config.server);
     let places =
         [storage.database_url.as_ref().map(|_| "PostgreSQL"), storage.bucket.as_ref().map(|_| "the bucket")];
@@ -251,7 +251,7 @@ async fn look_at_storage(config: &Config, findings: &mut Findings) -> bool {
     true
 }
 
-async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
+async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
     let data_dir = &config.server.data_dir;
     let shown = data_dir.display();
     let metadata = match std::fs::metadata(data_dir) {
@@ -311,7 +311,7 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
     }
     let examined = store::examine(&storage_settings::of(&config.server), deep).await;
     if examined.is_ok() {
-        look_at_workspaces(config, findings).await;
+        check_workspaces(config, findings).await;
     }
     let unencrypted = examined.as_ref().map_or(0, |examined| examined.unencrypted);
     match examined {
@@ -339,7 +339,7 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         }
         Err(error) => findings.bad("data", error.to_string(), RESTORE),
     }
-    match config.server.encryption.writes_with() {
+    match config.server.encryption.current_id() {
         Some(key) if unencrypted > 0 => findings.warn(
             "encryption",
             format!("on, with key {key}; still unencrypted: {}", text::count(unencrypted, "older file")),
@@ -354,8 +354,8 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
     }
 }
 
-async fn look_at_runs(config: &Config, findings: &mut Findings) {
-    // `look_at_data` reports a missing or unreadable database.
+async fn check_runs(config: &Config, findings: &mut Findings) {
+    // `check_data` reports a missing or unreadable database.
     for run in store::stalled_runs(&storage_settings::of(&config.server)).await.unwrap_or_default() {
         let Some(stall) = &run.stall else { continue };
         let found = format!("{} waits for {}: {}", run.id, stall.machine, stall.cause);
@@ -363,7 +363,7 @@ async fn look_at_runs(config: &Config, findings: &mut Findings) {
     }
 }
 
-async fn look_at_workspaces(config: &Config, findings: &mut Findings) {
+async fn check_workspaces(config: &Config, findings: &mut Findings) {
     let workspaces = match store::held_or_orphaned(&storage_settings::of(&config.server)).await {
         Ok(workspaces) => workspaces,
         Err(error) => return findings.bad("workspaces", error.to_string(), "run `signalbox doctor --deep`"),
@@ -378,7 +378,7 @@ async fn look_at_workspaces(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn look_at_address(config: &Config, findings: &mut Findings) {
+fn check_address(config: &Config, findings: &mut Findings) {
     let listen = config.server.listen;
     match TcpListener::bind(listen) {
         Ok(_) => findings.good("address", format!("{listen} is free")),
@@ -393,14 +393,14 @@ fn look_at_address(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn look_at_git(findings: &mut Findings) {
+fn check_git(findings: &mut Findings) {
     match version(Path::new("git"), &["--version"]) {
         Some(version) => findings.good("git", version),
         None => findings.warn("git", "not found", "install it: workspaces with a git source need it"),
     }
 }
 
-fn look_at_terragrunt(config: &Config, findings: &mut Findings) {
+fn check_terragrunt(config: &Config, findings: &mut Findings) {
     if config.workspaces.values().any(|workspace| workspace.command_options.terragrunt) {
         match version(Path::new("terragrunt"), &["--version"]) {
             Some(version) => findings.good("terragrunt", version),
@@ -409,9 +409,9 @@ fn look_at_terragrunt(config: &Config, findings: &mut Findings) {
     }
 }
 
-fn look_at_kernel(findings: &mut Findings) {
+fn check_kernel(findings: &mut Findings) {
     const NEWER: &str = "Linux 6.12 with Landlock prevents that (docs/security/isolation.md)";
-    match Isolation::of_this_kernel() {
+    match Isolation::detect() {
         Isolation::Full => findings.good("isolation", "complete"),
         Isolation::WithoutSignals => {
             findings.warn("isolation", "a run can signal processes of the same user", NEWER);
@@ -419,11 +419,13 @@ fn look_at_kernel(findings: &mut Findings) {
         Isolation::None => findings.warn("isolation", "a run can read the daemon's data", NEWER),
     }
     let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    if limit < OPEN_FILES {
+    if limit < MIN_OPEN_FILES {
         findings.warn(
             "open files",
             format!("at most {limit}"),
-            format!("`ulimit -n {OPEN_FILES}`, or LimitNOFILE in the unit: connections are limited by it"),
+            format!(
+                "`ulimit -n {MIN_OPEN_FILES}`, or LimitNOFILE in the unit: connections are limited by it"
+            ),
         );
     }
 }

@@ -32,7 +32,7 @@ pub(crate) async fn run(command: DriftCommand, context: &Context) -> Result<Exit
         });
         output.document(&document, false)?;
     } else {
-        output.print(&shown(&assessment, status, Timestamp::now(), output.paint))?;
+        output.print(&render(&assessment, status, Timestamp::now(), output.paint))?;
     }
     Ok(if checks && status != DriftStatus::Clean { Exit::Errored } else { Exit::Success })
 }
@@ -57,7 +57,7 @@ fn run_id(assessment: &Assessment) -> Option<&str> {
     assessment.relationships.source.to_one().map(|run| run.id.as_str())
 }
 
-fn shown(assessment: &Assessment, status: DriftStatus, now: Timestamp, paint: Paint) -> String {
+fn render(assessment: &Assessment, status: DriftStatus, now: Timestamp, paint: Paint) -> String {
     let when = time::exact_and_ago(assessment.created_at, now);
     let check = match run_id(assessment) {
         Some(run) => format!("checked {when} by {}", terminal::line(run)),

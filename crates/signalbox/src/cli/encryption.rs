@@ -7,9 +7,9 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use seal::Key;
 use serde_json::json;
-use store::Resealed;
+use store::ReencryptStats;
 
-use super::check::loaded;
+use super::check::load_or_report;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal};
@@ -28,7 +28,7 @@ pub(crate) fn key(output: Output) -> Result<(), Failure> {
 
 /// Rewrites all stored data to match the config file's encryption settings.
 pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure> {
-    let Some(config) = loaded(file, output) else { return Ok(Exit::Usage) };
+    let Some(config) = load_or_report(file, output) else { return Ok(Exit::Usage) };
     let (data_dir, keys) = (&config.server.data_dir, &config.server.encryption);
     let beside = runner::sealed_files(data_dir).map_err(|error| {
         Failure::Local(format!("can't read {}: {error}", terminal::line(&data_dir.display().to_string())))
@@ -47,7 +47,7 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
         }
     }
     let rotation = tokio::task::spawn_blocking(move || {
-        let done = store::reseal(&storage, &beside, |done| bar.set_message(words(done)));
+        let done = store::reencrypt(&storage, &beside, |done| bar.set_message(summary(done)));
         bar.finish_and_clear();
         done
     });
@@ -58,7 +58,7 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
         output.note(&format!("{bad} {}", terminal::line(failed)));
     }
     let exit = if done.failed.is_empty() { Exit::Success } else { Exit::Errored };
-    let key = keys.writes_with().map(|key| key.to_string());
+    let key = keys.current_id().map(|key| key.to_string());
     if output.json {
         let document = json!({
             "key": key,
@@ -75,11 +75,11 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
         Exit::Success => "no other key is needed".to_owned(),
         _ => format!("{} could not be read: keep the other keys", text::count(done.failed.len(), "file")),
     };
-    output.print(&format!("{} is {now}: {}; {end}\n", data_dir.display(), words(&done)))?;
+    output.print(&format!("{} is {now}: {}; {end}\n", data_dir.display(), summary(&done)))?;
     Ok(exit)
 }
 
-fn words(done: &Resealed) -> String {
+fn summary(done: &ReencryptStats) -> String {
     let files = |number: u64| text::count(usize::try_from(number).unwrap_or(usize::MAX), "file");
     format!("{} rewritten ({}), {} unchanged", files(done.rewritten), text::bytes(done.bytes), done.unchanged)
 }

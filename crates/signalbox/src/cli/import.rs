@@ -4,14 +4,14 @@ use indicatif::{ProgressBar, ProgressStyle};
 use tfe_import::{Api, Error, Kind, Mode, Options, Report, Status};
 
 use super::args::import::TfeArgs;
-use super::args::{Global, given, with_scheme};
+use super::args::{Global, arg_or_env, with_scheme};
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::table::Table;
 use super::{context, terminal};
 
 pub(crate) async fn tfe(args: TfeArgs, global: &Global, output: Output) -> Result<Exit, Failure> {
-    let source_token = given(None, "TFE_TOKEN").ok_or_else(|| {
+    let source_token = arg_or_env(None, "TFE_TOKEN").ok_or_else(|| {
         Failure::usage("TFE_TOKEN is not set", "set it to the user token of an owner of the organization")
     })?;
     let source = Api::source(&with_scheme(&args.host), &source_token).map_err(failure)?;
@@ -25,7 +25,7 @@ pub(crate) async fn tfe(args: TfeArgs, global: &Global, output: Output) -> Resul
     let options =
         Options { organization: args.organization, mode, workspaces: args.workspace, ignore: args.ignore };
 
-    let bar = if output.is_watched { ProgressBar::new(0) } else { ProgressBar::hidden() };
+    let bar = if output.is_interactive { ProgressBar::new(0) } else { ProgressBar::hidden() };
     if let Ok(style) = ProgressStyle::with_template("{msg} [{bar:24}] {pos}/{len}") {
         bar.set_style(style.progress_chars("=> "));
     }

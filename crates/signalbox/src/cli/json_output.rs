@@ -15,7 +15,7 @@ use wire::PolicyResult;
 
 /// A run, as printed by `run show`, `run start`, `run list` and `--follow` events.
 #[derive(Serialize)]
-pub(crate) struct RunShape<'a> {
+pub(crate) struct RunJson<'a> {
     id: &'a str,
     workspace: Option<&'a str>,
     /// The display name, such as `Needs Confirmation`.
@@ -45,18 +45,18 @@ pub(crate) struct RunShape<'a> {
     #[serde(flatten, serialize_with = "in_snake_case")]
     options: &'a PlanOptions,
     terraform_version: Option<&'a str>,
-    plan: Option<Part<'a>>,
-    apply: Option<Part<'a>>,
+    plan: Option<StageJson<'a>>,
+    apply: Option<StageJson<'a>>,
     /// The actions currently available to the user.
-    can: Can,
+    can: AllowedActions,
     force_cancel_available_at: Option<Timestamp>,
     timestamps: &'a BTreeMap<String, Timestamp>,
     /// The configuration's git commit, if known.
-    commit: Option<CommitShape<'a>>,
+    commit: Option<CommitJson<'a>>,
     /// The commit pinned when the run was queued, with its pull request.
     vcs: SnakeCase<'a, Option<Box<wire::RunCommit>>>,
     /// The run-specific variables.
-    variables: Vec<VariableShape<'a>>,
+    variables: Vec<VariableJson<'a>>,
 }
 
 /// Converts an API document's keys to snake case, except inside `value`, which holds user data.
@@ -84,7 +84,7 @@ fn in_snake_case<S: Serializer>(of_api: &impl Serialize, serializer: S) -> Resul
 
 /// A plan summary, as printed by `run show` and before a followed run needs a decision.
 #[derive(Serialize)]
-pub(crate) struct ReviewShape<'a>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a Review);
+pub(crate) struct ReviewJson<'a>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a Review);
 
 /// Wraps an API type to serialize it with snake-case keys.
 #[derive(Serialize)]
@@ -92,7 +92,7 @@ pub(crate) struct SnakeCase<'a, T: Serialize>(#[serde(serialize_with = "in_snake
 
 /// The commit of a run's configuration.
 #[derive(Serialize)]
-struct CommitShape<'a> {
+struct CommitJson<'a> {
     sha: &'a str,
     /// The branch or tag that resolved to the commit.
     reference: &'a str,
@@ -102,7 +102,7 @@ struct CommitShape<'a> {
 }
 
 #[derive(Serialize)]
-struct VariableShape<'a> {
+struct VariableJson<'a> {
     name: &'a str,
     /// An HCL literal; `null` if it is sensitive.
     value: Option<&'a str>,
@@ -110,7 +110,7 @@ struct VariableShape<'a> {
 
 /// A plan or an apply.
 #[derive(Serialize)]
-struct Part<'a> {
+struct StageJson<'a> {
     id: &'a str,
     status: &'a str,
     additions: Option<u64>,
@@ -120,7 +120,7 @@ struct Part<'a> {
 }
 
 #[derive(Serialize)]
-struct Can {
+struct AllowedActions {
     confirm: bool,
     discard: bool,
     cancel: bool,
@@ -128,12 +128,12 @@ struct Can {
     r#override: bool,
 }
 
-fn part<'a>(id: &'a str, status: &'a str, resources: ResourceCounts) -> Part<'a> {
+fn part<'a>(id: &'a str, status: &'a str, resources: ResourceCounts) -> StageJson<'a> {
     let ResourceCounts { additions, changes, destructions, imports } = resources;
-    Part { id, status, additions, changes, destructions, imports }
+    StageJson { id, status, additions, changes, destructions, imports }
 }
 
-impl<'a> RunShape<'a> {
+impl<'a> RunJson<'a> {
     pub(crate) fn new(run: &'a Run) -> Self {
         let (actions, may) = (run.actions, run.permissions);
         let plan = run.plan.as_ref().map(|plan| part(&plan.id, &plan.status, plan.resources));
@@ -160,7 +160,7 @@ impl<'a> RunShape<'a> {
             terraform_version: run.terraform_version.as_deref(),
             plan,
             apply,
-            can: Can {
+            can: AllowedActions {
                 confirm: actions.is_confirmable && may.can_apply,
                 discard: actions.is_discardable && may.can_discard,
                 // Includes runs that await a decision; the API's `is-cancelable` covers only active ones.
@@ -170,7 +170,7 @@ impl<'a> RunShape<'a> {
             },
             force_cancel_available_at: run.force_cancel_available_at,
             timestamps: &run.status_timestamps,
-            commit: run.commit.as_ref().map(|commit| CommitShape {
+            commit: run.commit.as_ref().map(|commit| CommitJson {
                 sha: &commit.commit_sha,
                 reference: &commit.branch,
                 repository: &commit.clone_url,
@@ -181,7 +181,7 @@ impl<'a> RunShape<'a> {
             variables: run
                 .variables
                 .iter()
-                .map(|variable| VariableShape { name: &variable.key, value: variable.value.as_deref() })
+                .map(|variable| VariableJson { name: &variable.key, value: variable.value.as_deref() })
                 .collect(),
         }
     }
@@ -191,16 +191,16 @@ impl<'a> RunShape<'a> {
 #[derive(Serialize)]
 pub(crate) struct RunDetails<'a> {
     #[serde(flatten)]
-    run: RunShape<'a>,
+    run: RunJson<'a>,
     /// The plan summary; `null` without a plan.
-    review: Option<ReviewShape<'a>>,
-    policy_checks: Vec<PolicyCheckShape<'a>>,
-    task_results: Vec<TaskResultShape<'a>>,
-    events: Vec<RunEventShape<'a>>,
+    review: Option<ReviewJson<'a>>,
+    policy_checks: Vec<PolicyCheckJson<'a>>,
+    task_results: Vec<TaskResultJson<'a>>,
+    events: Vec<RunEventJson<'a>>,
 }
 
 #[derive(Serialize)]
-struct PolicyCheckShape<'a> {
+struct PolicyCheckJson<'a> {
     id: &'a str,
     status: &'a str,
     passed: Option<u64>,
@@ -211,7 +211,7 @@ struct PolicyCheckShape<'a> {
 }
 
 #[derive(Serialize)]
-struct TaskResultShape<'a> {
+struct TaskResultJson<'a> {
     task: &'a str,
     stage: &'a str,
     enforcement_level: &'a str,
@@ -221,7 +221,7 @@ struct TaskResultShape<'a> {
 }
 
 #[derive(Serialize)]
-struct RunEventShape<'a> {
+struct RunEventJson<'a> {
     at: Timestamp,
     action: &'a str,
     description: &'a str,
@@ -237,7 +237,7 @@ impl<'a> RunDetails<'a> {
         tasks: &'a [TaskStage],
         events: &'a [RunEvent],
     ) -> Self {
-        let task_results = tasks.iter().flat_map(|stage| &stage.results).map(|task| TaskResultShape {
+        let task_results = tasks.iter().flat_map(|stage| &stage.results).map(|task| TaskResultJson {
             task: &task.task_name,
             stage: &task.stage,
             enforcement_level: &task.workspace_task_enforcement_level,
@@ -245,7 +245,7 @@ impl<'a> RunDetails<'a> {
             message: &task.message,
             url: task.url.as_deref(),
         });
-        let policy_checks = checks.iter().map(|check| PolicyCheckShape {
+        let policy_checks = checks.iter().map(|check| PolicyCheckJson {
             id: &check.id,
             status: &check.status,
             passed: check.result.as_ref().map(|result| result.passed),
@@ -254,7 +254,7 @@ impl<'a> RunDetails<'a> {
             advisory_failed: check.result.as_ref().map(|result| result.advisory_failed),
             sets: check.result.as_ref().map(PolicyResult::sets).unwrap_or_default(),
         });
-        let events = events.iter().map(|event| RunEventShape {
+        let events = events.iter().map(|event| RunEventJson {
             at: event.created_at,
             action: &event.action,
             description: &event.description,
@@ -262,8 +262,8 @@ impl<'a> RunDetails<'a> {
             comment: event.comment.as_deref(),
         });
         Self {
-            run: RunShape::new(run),
-            review: review.map(ReviewShape),
+            run: RunJson::new(run),
+            review: review.map(ReviewJson),
             policy_checks: policy_checks.collect(),
             task_results: task_results.collect(),
             events: events.collect(),
@@ -273,7 +273,7 @@ impl<'a> RunDetails<'a> {
 
 /// A workspace: `workspace show`, `workspace list`.
 #[derive(Serialize)]
-pub(crate) struct WorkspaceShape<'a> {
+pub(crate) struct WorkspaceJson<'a> {
     id: &'a str,
     name: &'a str,
     description: &'a str,
@@ -291,7 +291,7 @@ pub(crate) struct WorkspaceShape<'a> {
     /// The run that holds the lock.
     locked_by_run: Option<&'a str>,
     /// The run that holds the workspace, or else the newest finished run.
-    current_run: Option<RunShape<'a>>,
+    current_run: Option<RunJson<'a>>,
     created_at: Timestamp,
     latest_change_at: Timestamp,
     /// `null` without drift detection.
@@ -309,7 +309,7 @@ pub(crate) struct WorkspaceShape<'a> {
     notice: Option<&'a str>,
 }
 
-impl<'a> WorkspaceShape<'a> {
+impl<'a> WorkspaceJson<'a> {
     pub(crate) fn new(
         LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace,
         notices: &'a [wire::WorkspaceNotice],
@@ -332,7 +332,7 @@ impl<'a> WorkspaceShape<'a> {
             locked_at: workspace.locked_at(),
             locked_by_user: user,
             locked_by_run: run,
-            current_run: workspace.current_run.as_deref().map(RunShape::new),
+            current_run: workspace.current_run.as_deref().map(RunJson::new),
             created_at: workspace.created_at,
             latest_change_at: workspace.latest_change_at,
             drift: SnakeCase(&workspace.signalbox.drift),

@@ -14,12 +14,12 @@ pub(crate) async fn login(address: &str, global: &Global, output: Output) -> Res
     let mut credentials = Credentials::read()?;
     let token = match global.token() {
         Some(token) => token,
-        None => asked(address, output)?,
+        None => read_token(address, output)?,
     };
     let client = Client::new(address, &token)?;
     // Verify the token before storing it.
     let account = client.account().await?;
-    credentials.keep(address, &token);
+    credentials.insert(address, &token);
     let path = credentials.write()?;
     if output.json {
         return output
@@ -35,7 +35,7 @@ pub(crate) async fn login(address: &str, global: &Global, output: Output) -> Res
 
 pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
     let mut credentials = Credentials::read()?;
-    if !credentials.forget(address) {
+    if !credentials.remove(address) {
         return Err(Failure::refused(
             format!("no token is saved for {}", terminal::line(address)),
             "for another daemon: `signalbox logout ADDRESS`",
@@ -52,7 +52,7 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
 }
 
 /// Reads the token from stdin without echo.
-fn asked(address: &str, output: Output) -> Result<String, Failure> {
+fn read_token(address: &str, output: Output) -> Result<String, Failure> {
     let line = secret::line(&format!("Your token for {}: ", terminal::line(address)), output)?;
     let token = files::text::decode(line.as_bytes())
         .map_err(|error| Failure::usage(format!("can't read the token: {}", error.problem()), error.fix()))?

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::args::LogsArgs;
 use super::context::Context;
 use super::failure::{Exit, Failure};
-use super::follow::{self, Answer, Options};
+use super::follow::{self, Options, PromptMode};
 use super::{names, terminal};
 
 pub(crate) async fn run(mut args: LogsArgs, context: &Context) -> Result<Exit, Failure> {
@@ -15,7 +15,7 @@ pub(crate) async fn run(mut args: LogsArgs, context: &Context) -> Result<Exit, F
     let id = &args.run.run;
     match (args.follow, args.stage) {
         (true, None) => {
-            follow::follow(id, Options { answer: Answer::Nobody, ..Options::default() }, context).await
+            follow::follow(id, Options { answer: PromptMode::Never, ..Options::default() }, context).await
         }
         (true, Some(stage)) => follow_stage(id, stage.into(), context).await,
         (false, stage) => print(id, stage.map(Stage::from), context).await,
@@ -66,7 +66,7 @@ async fn follow_stage(id: &str, stage: Stage, context: &Context) -> Result<Exit,
                 view.log(stage, &chunk.bytes)
             }
             Update::Interrupted(why) => {
-                view.note(&follow::lost(&why));
+                view.note(&follow::connection_lost_message(&why));
                 lost = Some(why);
                 Ok(())
             }

@@ -163,7 +163,7 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
                 .unwrap_or_else(|| DEFAULT_ADDRESS.to_owned());
             run_async(login::login(&address, &global, output)).map(|()| Exit::Success.into())
         }
-        Command::Logout { daemon } => meant_daemon(daemon.as_deref().map(with_scheme), &global)
+        Command::Logout { daemon } => resolve_address(daemon.as_deref().map(with_scheme), &global)
             .and_then(|address| login::logout(&address, output))
             .map(|()| Exit::Success.into()),
         Command::Page => with_daemon(&global, output, async |context| {
@@ -191,7 +191,7 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             with_daemon(&global, output, async |context| run::run(command, context).await)
         }
         Command::Sentinel(SentinelCommand::Mocks(args)) if args.run_id().is_some() => {
-            with_daemon(&global, output, async |context| sentinel::mocks::of_run(&args, context).await)
+            with_daemon(&global, output, async |context| sentinel::mocks::from_run(&args, context).await)
         }
         Command::Sentinel(command) => sentinel::run(&command, output).map(Into::into),
         Command::Logs(args) => with_daemon(&global, output, async |context| logs::run(args, context).await),
@@ -206,7 +206,7 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = one_dash::with_two_dashes(Cli::command, arguments)?;
-    Cli::try_parse_from(&arguments).map_err(|error| verbs::explained(error, Cli::command, &arguments))
+    Cli::try_parse_from(&arguments).map_err(|error| verbs::with_suggestion(error, Cli::command, &arguments))
 }
 
 /// Runs a command that needs an API client.
@@ -220,7 +220,7 @@ fn with_daemon(
 }
 
 /// Returns the given daemon address, or else the default.
-fn meant_daemon(named: Option<String>, global: &Global) -> Result<String, Failure> {
+fn resolve_address(named: Option<String>, global: &Global) -> Result<String, Failure> {
     match named.or_else(|| global.address()) {
         Some(address) => Ok(address),
         None => Ok(Credentials::read()?.address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned())),

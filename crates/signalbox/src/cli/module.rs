@@ -65,7 +65,11 @@ fn versions(module: &RegistryModule, output: Output) -> Result<(), Failure> {
 fn warn(module: &RegistryModule, limit: usize, output: Output) {
     let RegistryModule { name, tag_prefix, error, versions, .. } = module;
     let print = |text: String| {
-        output.note(&format!("{} {}", output.notes.with(paint::WAITS, "warning:"), terminal::line(&text)));
+        output.note(&format!(
+            "{} {}",
+            output.notes.with(paint::ATTENTION, "warning:"),
+            terminal::line(&text)
+        ));
     };
     if let Some(error) = error {
         print(format!("{name}: new versions may be missing: {error}"));

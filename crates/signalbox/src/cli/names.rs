@@ -12,7 +12,7 @@ const LATEST: &str = "latest";
 /// `run-` and 16 characters.
 const RUN_ID_LENGTH: usize = 20;
 /// How many recent runs are searched for an ID prefix.
-const SEARCHED: usize = 1000;
+const MAX_SEARCHED_RUNS: usize = 1000;
 const PAGE_SIZE: u32 = 100;
 
 /// Replaces a run argument with the full run ID.
@@ -33,7 +33,7 @@ pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Fai
         return Ok(meant.to_owned());
     }
     if meant.starts_with("run-") {
-        return beginning_with(meant, context).await;
+        return find_by_prefix(meant, context).await;
     }
     let workspace = workspace(meant, context).await?;
     match workspace.current_run_id() {
@@ -52,11 +52,11 @@ async fn newest_of(workspace: &Workspace, context: &Context) -> Result<String, F
     page.items.into_iter().next().map(|run| run.resource.id).ok_or_else(none)
 }
 
-async fn beginning_with(prefix: &str, context: &Context) -> Result<String, Failure> {
+async fn find_by_prefix(prefix: &str, context: &Context) -> Result<String, Failure> {
     let mut found: Vec<Run> = Vec::new();
     let mut next = Some(1);
     let mut seen = 0;
-    while let Some(number) = next.filter(|_| seen < SEARCHED) {
+    while let Some(number) = next.filter(|_| seen < MAX_SEARCHED_RUNS) {
         let page = context.client.runs(&RunFilter::default(), number, PAGE_SIZE).await?;
         next = page.next_page().filter(|next| *next > number);
         seen += page.items.len();
@@ -66,7 +66,7 @@ async fn beginning_with(prefix: &str, context: &Context) -> Result<String, Failu
         [one] => Ok(one.id.clone()),
         [] => Err(Failure::refused(
             format!("no run has an id that starts with {prefix}"),
-            format!("the newest {SEARCHED} runs were searched; `signalbox run list` shows ids"),
+            format!("the newest {MAX_SEARCHED_RUNS} runs were searched; `signalbox run list` shows ids"),
         )),
         several => {
             let ids: Vec<_> = several.iter().take(5).map(|run| terminal::line(&run.id)).collect();

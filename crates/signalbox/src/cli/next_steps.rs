@@ -6,7 +6,7 @@ use client::{Progress, Run, Stage};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) command: String,
-    pub(crate) does: &'static str,
+    pub(crate) description: &'static str,
 }
 
 /// Returns the actions available to the user, most likely first.
@@ -15,13 +15,13 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut step = |possible: bool, command: String, does| {
         if possible {
-            steps.push(Step { command, does });
+            steps.push(Step { command, description: does });
         }
     };
     let overridable = run.can_override();
     step(overridable, format!("signalbox run override {id}"), "override the failed policies");
     step(can.is_confirmable && may.can_apply, format!("signalbox run confirm {id}"), "apply the plan");
-    let works = !run.is_final() && !run.waits_for_person();
+    let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
     step(run.can_release(), format!("signalbox run release {id}"), "start it without waiting");
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");

@@ -40,7 +40,7 @@ pub(crate) fn with_two_dashes(
             break;
         }
         // Only values, such as paths, may be non-UTF-8.
-        let (typed, value) = at_equals(&argument);
+        let (typed, value) = split_at_equals(&argument);
         let typed = typed.to_string_lossy();
         let (name, dashes) = match (typed.strip_prefix("--"), typed.strip_prefix('-')) {
             (Some(name), _) => (name, 2),
@@ -78,7 +78,7 @@ pub(crate) fn with_two_dashes(
 }
 
 /// Splits at the first `=`.
-fn at_equals(argument: &OsStr) -> (&OsStr, Option<&OsStr>) {
+fn split_at_equals(argument: &OsStr) -> (&OsStr, Option<&OsStr>) {
     let bytes = argument.as_bytes();
     match bytes.iter().position(|byte| *byte == b'=') {
         Some(at) => (OsStr::from_bytes(&bytes[..at]), Some(OsStr::from_bytes(&bytes[at + 1..]))),
@@ -102,7 +102,7 @@ fn takes_next(option: &Arg, name: &str, dashes: u8) -> bool {
 
 /// Returns the two-dash form of an option, or `None` for a flag set to false.
 fn rewritten(option: &Arg, name: &str, value: Option<&OsStr>, dashes: u8) -> Option<OsString> {
-    let is_on = value.and_then(OsStr::to_str).and_then(truth);
+    let is_on = value.and_then(OsStr::to_str).and_then(parse_bool);
     Some(match (value, is_on) {
         // In the Sentinel CLI, `-color` does not consume the next argument.
         (None, _) if name == COLOR && dashes == 1 => format!("--{name}=always").into(),
@@ -118,7 +118,7 @@ fn rewritten(option: &Arg, name: &str, value: Option<&OsStr>, dashes: u8) -> Opt
 }
 
 /// Parses a boolean like Go's `strconv.ParseBool`.
-fn truth(text: &str) -> Option<bool> {
+fn parse_bool(text: &str) -> Option<bool> {
     match text {
         "1" | "t" | "T" | "TRUE" | "true" | "True" => Some(true),
         "0" | "f" | "F" | "FALSE" | "false" | "False" => Some(false),

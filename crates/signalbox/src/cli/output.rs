@@ -19,11 +19,11 @@ pub(crate) struct Output {
     /// Styling for stderr.
     pub(crate) notes: Paint,
     /// Whether both streams are terminals, so that a spinner can be shown.
-    pub(crate) is_watched: bool,
+    pub(crate) is_interactive: bool,
     /// The terminal width, if stdout is a terminal.
     pub(crate) width: Option<usize>,
     /// Whether the user can be prompted.
-    pub(crate) can_ask: bool,
+    pub(crate) can_prompt: bool,
 }
 
 impl Output {
@@ -42,8 +42,8 @@ impl Output {
             paint: Paint::new(colour(stdout) && !global.json),
             notes: Paint::new(colour(stderr)),
             width: if stdout { terminal::columns() } else { None },
-            is_watched: stdout && stderr && !global.json,
-            can_ask: stdin && stderr && !global.json,
+            is_interactive: stdout && stderr && !global.json,
+            can_prompt: stdin && stderr && !global.json,
         }
     }
 
@@ -68,16 +68,16 @@ impl Output {
     }
 
     /// Writes a prompt to stderr, without a newline.
-    pub(crate) fn ask(self, question: &str) {
+    pub(crate) fn prompt(self, question: &str) {
         let mut stderr = io::stderr().lock();
-        let _ = write!(stderr, "{}", self.notes.with(paint::WAITS, question));
+        let _ = write!(stderr, "{}", self.notes.with(paint::ATTENTION, question));
         let _ = stderr.flush();
     }
 
     /// Prompts for confirmation, accepting only `yes`.
-    pub(crate) fn is_affirmed(self, question: &str) -> Result<bool, Failure> {
-        terminal::forget_typed();
-        self.ask(&format!("{question} Type yes to confirm: "));
+    pub(crate) fn confirm(self, question: &str) -> Result<bool, Failure> {
+        terminal::discard_input();
+        self.prompt(&format!("{question} Type yes to confirm: "));
         let mut answer = String::new();
         io::stdin().read_line(&mut answer)?;
         Ok(answer.trim() == "yes")
@@ -106,7 +106,7 @@ impl Output {
 fn without_controls(json: &str) -> String {
     let mut out = String::with_capacity(json.len());
     for char in json.chars() {
-        if text::is_steering(char) && char != '\n' {
+        if text::is_control_or_bidi(char) && char != '\n' {
             out.push_str(&format!("\\u{:04x}", u32::from(char)));
         } else {
             out.push(char);
@@ -123,7 +123,7 @@ mod tests {
     fn json_escapes_control_characters_losslessly() {
         let value = serde_json::json!({ "text": "a\u{7f}\u{9b}2J\u{1b}\u{202e}\n" });
         let json = without_controls(&serde_json::to_string_pretty(&value).unwrap());
-        assert!(!json.chars().any(|char| text::is_steering(char) && char != '\n'), "{json}");
+        assert!(!json.chars().any(|char| text::is_control_or_bidi(char) && char != '\n'), "{json}");
         assert_eq!(serde_json::from_str::<serde_json::Value>(&json).unwrap(), value);
     }
 }

@@ -33,8 +33,8 @@ pub(crate) async fn run(args: &OutputArgs, context: &Context) -> Result<(), Fail
         )
     })?;
     match &args.name {
-        Some(wanted) => one(&name, &outputs, wanted, args.raw, context).await,
-        None => all(&name, &outputs, context),
+        Some(wanted) => print_one(&name, &outputs, wanted, args.raw, context).await,
+        None => print_all(&name, &outputs, context),
     }
 }
 
@@ -47,7 +47,7 @@ struct Shape<'o> {
     value: Json<'o>,
 }
 
-fn all(workspace: &str, outputs: &[StateOutput], context: &Context) -> Result<(), Failure> {
+fn print_all(workspace: &str, outputs: &[StateOutput], context: &Context) -> Result<(), Failure> {
     if context.output.json {
         let shape = outputs.iter().map(|output| {
             let (sensitive, kind) = (output.sensitive, &output.detailed_type);
@@ -59,13 +59,13 @@ fn all(workspace: &str, outputs: &[StateOutput], context: &Context) -> Result<()
         context.output.note(&format!("{workspace} has no outputs"));
     }
     let lines = outputs.iter().map(|output| {
-        let value = if output.sensitive { "<sensitive>".to_owned() } else { shown(output.value.as_deref()) };
+        let value = if output.sensitive { "<sensitive>".to_owned() } else { render(output.value.as_deref()) };
         format!("{} = {value}\n", terminal::line(&output.name))
     });
     context.output.print(&lines.collect::<String>())
 }
 
-async fn one(
+async fn print_one(
     workspace: &str,
     outputs: &[StateOutput],
     wanted: &str,
@@ -88,7 +88,7 @@ async fn one(
         return context.output.document(&value, false);
     }
     if !raw {
-        return context.output.print(&format!("{}\n", shown(value)));
+        return context.output.print(&format!("{}\n", render(value)));
     }
     match json_value(value) {
         // Print unescaped, for scripts.
@@ -110,6 +110,6 @@ fn json_value(value: Option<&RawValue>) -> Json<'_> {
 }
 
 /// Pretty-prints a value, preserving numbers exactly.
-fn shown(value: Option<&RawValue>) -> String {
+fn render(value: Option<&RawValue>) -> String {
     terminal::text(&serde_json::to_string_pretty(&json_value(value)).unwrap_or_default())
 }

@@ -12,9 +12,9 @@ pub(crate) const BAD: Style = AnsiColor::Red.on_default().bold();
 /// A success.
 pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
 /// A warning, or a run that needs a user's action.
-pub(crate) const WAITS: Style = AnsiColor::Yellow.on_default();
+pub(crate) const ATTENTION: Style = AnsiColor::Yellow.on_default();
 /// Work in progress.
-pub(crate) const WORKS: Style = AnsiColor::Cyan.on_default();
+pub(crate) const ACTIVE: Style = AnsiColor::Cyan.on_default();
 
 /// Applies styles if colour is enabled.
 #[derive(Debug, Clone, Copy)]
@@ -48,8 +48,8 @@ pub(crate) fn state(run: &Run) -> Style {
 pub(crate) const fn tone(tone: Tone) -> Style {
     match tone {
         Tone::Bad => BAD,
-        Tone::Waits => WAITS,
-        Tone::Works => WORKS,
+        Tone::Waits => ATTENTION,
+        Tone::Works => ACTIVE,
         Tone::Good => GOOD,
         Tone::Faint => FAINT,
         Tone::Plain => Style::new(),
@@ -60,6 +60,6 @@ pub(crate) const fn drift(status: client::DriftStatus) -> Style {
     match status {
         client::DriftStatus::Clean => GOOD,
         client::DriftStatus::Drifted | client::DriftStatus::ChecksFailed => BAD,
-        client::DriftStatus::Unknown => WAITS,
+        client::DriftStatus::Unknown => ATTENTION,
     }
 }

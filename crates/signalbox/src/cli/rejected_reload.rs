@@ -17,7 +17,7 @@ pub(super) async fn warn(context: &Context) {
     };
     output.note(&format!(
         "{} a config reload was rejected {}, so the daemon still uses the previous configuration",
-        output.notes.with(paint::WAITS, "warning:"),
+        output.notes.with(paint::ATTENTION, "warning:"),
         time::ago(rejected.at, Timestamp::now()),
     ));
     rejected.errors.iter().take(1).for_each(|error| output.note(&format!("  {}", terminal::line(error))));

@@ -9,13 +9,13 @@ use super::paint::{self, Paint};
 use super::terminal;
 
 /// How many changes the summary after a followed log lists. Destructive changes may use ten times this limit.
-pub(crate) const BESIDE_A_QUESTION: usize = 20;
+pub(crate) const MAX_CHANGES_AT_PROMPT: usize = 20;
 
-/// Renders a plan's resource changes, actions, outputs, drift and failed checks. `most` limits the listed changes, and
+/// Renders a plan's resource changes, actions, outputs, drift and failed checks. `max` limits the listed changes, and
 /// `all` is the command that shows the rest.
-pub(crate) fn sections(review: &Review, most: usize, all: &str, paint: Paint) -> String {
+pub(crate) fn sections(review: &Review, max: usize, all: &str, paint: Paint) -> String {
     let mut text = String::new();
-    changes("Changes", &review.changes, most, all, paint, &mut text);
+    changes("Changes", &review.changes, max, all, paint, &mut text);
     if !review.invocations.is_empty() {
         heading("Actions to invoke", paint, &mut text);
         for invocation in &review.invocations {
@@ -31,13 +31,13 @@ pub(crate) fn sections(review: &Review, most: usize, all: &str, paint: Paint) ->
             let _ = writeln!(text, "  {mark} {}", terminal::line(&output.name));
         }
     }
-    changes("Changed outside of terraform", &review.drift, most, all, paint, &mut text);
+    changes("Changed outside of terraform", &review.drift, max, all, paint, &mut text);
     if !review.failed_checks.is_empty() {
         heading("Failing checks", paint, &mut text);
         for check in &review.failed_checks {
             let messages: Vec<_> = check.messages.iter().map(|message| terminal::line(message)).collect();
             let line = format!("  {}  {}", terminal::line(&check.address), messages.join("; "));
-            let _ = writeln!(text, "{}", paint.with(paint::WAITS, line.trim_end()));
+            let _ = writeln!(text, "{}", paint.with(paint::ATTENTION, line.trim_end()));
         }
     }
     text
@@ -57,13 +57,13 @@ fn heading(name: &str, paint: Paint, text: &mut String) {
     let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, name));
 }
 
-fn changes(name: &str, changes: &[Change], most: usize, all: &str, paint: Paint, text: &mut String) {
+fn changes(name: &str, changes: &[Change], max: usize, all: &str, paint: Paint, text: &mut String) {
     if changes.is_empty() {
         return;
     }
     heading(name, paint, text);
     let destroying = changes.iter().take_while(|change| change.action.destroys()).count();
-    let named = most.max(destroying.min(most.saturating_mul(10)));
+    let named = max.max(destroying.min(max.saturating_mul(10)));
     for change in changes.iter().take(named) {
         let mark = paint.with(style(&change.action), &format!("{:>3}", change.action.mark()));
         let note = terminal::line(&change.note());
@@ -79,7 +79,7 @@ fn changes(name: &str, changes: &[Change], most: usize, all: &str, paint: Paint,
 pub(crate) const fn style(action: &Action) -> Style {
     match action {
         Action::Destroy | Action::Replace | Action::CreateThenDestroy | Action::Other(_) => paint::BAD,
-        Action::Forget | Action::CreateThenForget | Action::Update => paint::WAITS,
+        Action::Forget | Action::CreateThenForget | Action::Update => paint::ATTENTION,
         Action::Create => paint::GOOD,
         Action::Import | Action::Move | Action::Read => AnsiColor::Cyan.on_default(),
     }
@@ -88,7 +88,7 @@ pub(crate) const fn style(action: &Action) -> Style {
 const fn output_style(action: OutputAction) -> Style {
     match action {
         OutputAction::Create => paint::GOOD,
-        OutputAction::Update => paint::WAITS,
+        OutputAction::Update => paint::ATTENTION,
         OutputAction::Destroy => paint::BAD,
     }
 }

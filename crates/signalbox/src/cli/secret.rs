@@ -22,7 +22,7 @@ pub(super) fn line(prompt: &str, output: Output) -> io::Result<String> {
         silent.local_modes.remove(LocalModes::ECHO);
         let _ = tcsetattr(&stdin, OptionalActions::Flush, &silent);
     }
-    output.ask(prompt);
+    output.prompt(prompt);
     let read = stdin.lock().read_line(&mut line);
     if let Some(before) = before {
         // Flushing discards the rest of a pasted secret, which the shell would otherwise run.

@@ -186,7 +186,7 @@ async fn push(name: &str, file: &Path, force: bool, context: &Context) -> Result
     }
     let push = client.push_state(&workspace.id, content, force);
     let pushed = locked(&workspace, "a state is being pushed", push, context).await?;
-    told(&workspace, &pushed, context).await
+    print_result(&workspace, &pushed, context).await
 }
 
 /// Runs `work` with the workspace locked.
@@ -198,7 +198,7 @@ async fn locked(
 ) -> Result<StateVersion, Failure> {
     let client = &context.client;
     Ok(match holder(workspace) {
-        Holder::Nobody => {
+        LockHolder::Unlocked => {
             client.lock_workspace(&workspace.id, reason).await?;
             let done = work.await;
             let unlocked = client.unlock_workspace(&workspace.id).await;
@@ -207,13 +207,13 @@ async fn locked(
             unlocked?;
             done
         }
-        Holder::Daemon => {
+        LockHolder::Daemon => {
             let done = work.await?;
             client.unlock_workspace(&workspace.id).await?;
             done
         }
         // The daemon checks that this user holds the lock.
-        Holder::Somebody => work.await?,
+        LockHolder::Other => work.await?,
     })
 }
 
@@ -261,7 +261,7 @@ async fn roll_back(name: &str, to: &str, context: &Context) -> Result<(), Failur
     };
     let back = client.roll_back_state(&workspace.id, &id);
     let now = locked(&workspace, "rolling back the state", back, context).await?;
-    told(&workspace, &now, context).await
+    print_result(&workspace, &now, context).await
 }
 
 /// Copies a stream into a temporary file, and stops one byte past the limit.
@@ -273,21 +273,25 @@ fn spool(stream: impl Read, limit: u64) -> Result<NamedTempFile, Failure> {
     kept.map_err(|error| Failure::Local(format!("can't copy the state to a temporary file: {error}")))
 }
 
-enum Holder {
-    Nobody,
+enum LockHolder {
+    Unlocked,
     Daemon,
-    Somebody,
+    Other,
 }
 
-fn holder(workspace: &Workspace) -> Holder {
+fn holder(workspace: &Workspace) -> LockHolder {
     match &workspace.locked_by {
-        Some(LockedBy::User(name)) if name == lifecycle::access::DAEMON => Holder::Daemon,
-        None if !workspace.locked => Holder::Nobody,
-        _ => Holder::Somebody,
+        Some(LockedBy::User(name)) if name == lifecycle::access::DAEMON => LockHolder::Daemon,
+        None if !workspace.locked => LockHolder::Unlocked,
+        _ => LockHolder::Other,
     }
 }
 
-async fn told(workspace: &Workspace, pushed: &StateVersion, context: &Context) -> Result<(), Failure> {
+async fn print_result(
+    workspace: &Workspace,
+    pushed: &StateVersion,
+    context: &Context,
+) -> Result<(), Failure> {
     let now = context.client.workspace(&workspace.name).await?;
     // A queued run may hold the workspace by now, which does not count as a lock.
     let locked = matches!(now.locked_by, Some(LockedBy::User(_)));

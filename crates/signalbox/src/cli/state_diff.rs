@@ -20,7 +20,7 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
         let (mark, style) = match change.action {
             "added" => ('+', paint::GOOD),
             "removed" => ('-', paint::BAD),
-            _ => ('~', paint::WAITS),
+            _ => ('~', paint::ATTENTION),
         };
         text += &(output.paint.with(style, &format!("{mark} {}", terminal::line(&change.address))) + "\n");
         for value in &change.values {

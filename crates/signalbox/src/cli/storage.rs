@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::json;
 use store::{Moved, Store};
 
-use super::check::loaded;
+use super::check::load_or_report;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use crate::storage_settings;
@@ -17,7 +17,7 @@ fn failed(error: store::Error) -> Failure {
 }
 
 pub(crate) async fn move_data(config: &Path, output: Output) -> Result<Exit, Failure> {
-    let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
+    let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     let storage = storage_settings::of(&config.server);
     if storage.is_local() {
         let fix = "add database_url or a bucket block to the server block";
@@ -49,12 +49,12 @@ pub(crate) async fn move_data(config: &Path, output: Output) -> Result<Exit, Fai
 }
 
 pub(crate) async fn adopt(config: &Path, output: Output) -> Result<Exit, Failure> {
-    let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
+    let Some(config) = load_or_report(config, output) else { return Ok(Exit::Usage) };
     let storage = storage_settings::of(&config.server);
     let (store, adoption) = Store::adopt(&storage).await.map_err(failed)?;
     let recovered = async {
         let lost = store.lost_applies().await?;
-        let ended = engine::end_what_was_under_way(&store, Recovery::Adoption, Timestamp::now()).await?;
+        let ended = engine::cancel_unfinished_runs(&store, Recovery::Adoption, Timestamp::now()).await?;
         adoption.finish().await.map(|()| (ended, lost))
     };
     let recovered = recovered.await;

@@ -55,8 +55,8 @@ impl<const N: usize> Table<N> {
         });
         let mut shown = N;
         if let Some(limit) = limit {
-            let least = self.headings.map(|heading| width(heading).max(LEAST));
-            while !fit(&mut widths[..shown], &least, limit) && shown > 2 {
+            let min = self.headings.map(|heading| width(heading).max(MIN_COLUMN_WIDTH));
+            while !fit(&mut widths[..shown], &min, limit) && shown > 2 {
                 shown -= 1;
             }
         }
@@ -69,7 +69,7 @@ fn line(cells: &[Cell], widths: &[usize], paint: Paint) -> String {
     let mut line = String::new();
     let mut owed = 0;
     for (Cell { text, style }, full) in cells.iter().zip(widths) {
-        let text = &cut(text, *full);
+        let text = &truncate(text, *full);
         if !text.is_empty() {
             line.push_str(&" ".repeat(owed));
             line.push_str(&paint.with(*style, text));
@@ -82,14 +82,14 @@ fn line(cells: &[Cell], widths: &[usize], paint: Paint) -> String {
 }
 
 /// The minimum width of a truncated column.
-const LEAST: usize = 6;
+const MIN_COLUMN_WIDTH: usize = 6;
 
 /// Shrinks the widest columns until the table fits, and returns whether it does.
-fn fit(widths: &mut [usize], least: &[usize], limit: usize) -> bool {
+fn fit(widths: &mut [usize], min: &[usize], limit: usize) -> bool {
     let room = limit.saturating_sub(2 * widths.len().saturating_sub(1));
     while widths.iter().sum::<usize>() > room {
         let widest = (1..widths.len())
-            .filter(|column| widths[*column] > least[*column])
+            .filter(|column| widths[*column] > min[*column])
             .max_by_key(|column| widths[*column]);
         let Some(widest) = widest else { return false };
         widths[widest] -= 1;
@@ -98,7 +98,7 @@ fn fit(widths: &mut [usize], least: &[usize], limit: usize) -> bool {
 }
 
 /// Truncates `text` to a display width of `columns`, with an ellipsis.
-fn cut(text: &str, columns: usize) -> Cow<'_, str> {
+fn truncate(text: &str, columns: usize) -> Cow<'_, str> {
     if width(text) <= columns {
         return Cow::Borrowed(text);
     }

@@ -12,7 +12,7 @@ pub(crate) fn columns() -> Option<usize> {
 }
 
 /// Discards unread terminal input.
-pub(crate) fn forget_typed() {
+pub(crate) fn discard_input() {
     if stdin().is_terminal() {
         // A closed terminal has no input to discard.
         let _ = tcflush(stdin(), QueueSelector::IFlush);

@@ -8,9 +8,9 @@ use serde_json::json;
 use toolchain::{Constraint, Engine, Installed, Progress, Publisher, Toolchain, Version};
 use url::Url;
 
-use super::args::given;
-use super::args::terraform::{PlaceArgs, PublisherArgs, TerraformCommand};
-use super::check::loaded;
+use super::args::arg_or_env;
+use super::args::terraform::{PublisherArgs, TerraformCommand, ToolchainArgs};
+use super::check::load_or_report;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal};
@@ -81,11 +81,11 @@ fn document(installed: &Installed) -> serde_json::Value {
 /// Returns the daemon's toolchain with `--config`, and otherwise the user's. Returns `None` after reporting an invalid
 /// config file.
 fn toolchain_for(
-    args: &PlaceArgs,
+    args: &ToolchainArgs,
     output: Output,
 ) -> Result<Option<(Toolchain, Option<config::Config>)>, Failure> {
     let Some(file) = &args.config else {
-        let place = of_user().ok_or_else(|| {
+        let place = user_toolchain_dir().ok_or_else(|| {
             Failure::usage(
                 "there is no home directory to install anything in",
                 "set HOME, or name a config file",
@@ -93,12 +93,12 @@ fn toolchain_for(
         })?;
         return Ok(Some((Toolchain::new(place, []), None)));
     };
-    Ok(loaded(file, output)
-        .map(|config| (runner::toolchain(&config.server.data_dir, of_user()), Some(config))))
+    Ok(load_or_report(file, output)
+        .map(|config| (runner::toolchain(&config.server.data_dir, user_toolchain_dir()), Some(config))))
 }
 
 /// The per-user install directory: `$XDG_DATA_HOME/signalbox/toolchain`, by default under `~/.local/share`.
-pub(crate) fn of_user() -> Option<PathBuf> {
+pub(crate) fn user_toolchain_dir() -> Option<PathBuf> {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let data = set("XDG_DATA_HOME").filter(|path| path.is_absolute());
     let data = data.or_else(|| set("HOME").map(|home| home.join(".local").join("share")))?;
@@ -108,7 +108,7 @@ pub(crate) fn of_user() -> Option<PathBuf> {
 impl PublisherArgs {
     fn publisher(&self, engine: Engine, config: Option<&config::Config>) -> Result<Publisher, Failure> {
         let config = config.map(|config| config.engine(engine)).unwrap_or_default();
-        let mirror = match given(self.mirror.as_deref(), "SIGNALBOX_TERRAFORM_MIRROR") {
+        let mirror = match arg_or_env(self.mirror.as_deref(), "SIGNALBOX_TERRAFORM_MIRROR") {
             Some(text) => Some(Url::parse(&text).map_err(|error| {
                 Failure::usage(
                     format!("the mirror {text:?} is not a URL: {error}"),
@@ -117,7 +117,7 @@ impl PublisherArgs {
             })?),
             None => config.mirror,
         };
-        let key = match given(self.key.as_deref(), "SIGNALBOX_TERRAFORM_KEY") {
+        let key = match arg_or_env(self.key.as_deref(), "SIGNALBOX_TERRAFORM_KEY") {
             Some(file) => Some(read_key(&file).map_err(|error| {
                 Failure::usage(
                     format!("can't read the key {file}: {error}"),
@@ -182,10 +182,10 @@ fn failure(error: toolchain::Error) -> Failure {
 }
 
 /// Ensures that some Terraform version is available, and prints a notice before downloading one.
-pub(crate) async fn provide(output: Output) -> Result<(), Failure> {
+pub(crate) async fn ensure_installed(output: Output) -> Result<(), Failure> {
     let path = std::env::var("PATH").unwrap_or_default();
     let in_path = runner::find_program(Path::new(Engine::Terraform.as_str()), &path).is_some();
-    let place = of_user();
+    let place = user_toolchain_dir();
     let toolchain = place.map(|place| Toolchain::new(place, []));
     let is_installed =
         |toolchain: &Toolchain| toolchain.installed().iter().any(|found| found.engine == Engine::Terraform);

@@ -52,11 +52,11 @@ pub(crate) fn parse(argument: &str) -> Result<Argument, String> {
 ///
 /// # Errors
 /// A file cannot be read or is invalid.
-pub(crate) fn together(files: &[PathBuf], arguments: &[Argument]) -> Result<Variables, Failure> {
+pub(crate) fn merge(files: &[PathBuf], arguments: &[Argument]) -> Result<Variables, Failure> {
     let mut all = Variables::default();
     let mut values = Vec::new();
     for file in files {
-        for variable in of_file(file)? {
+        for variable in read_file(file)? {
             if hcl_reader::is_identifier(&variable.key) {
                 values.push(variable);
             } else {
@@ -83,7 +83,7 @@ pub(crate) fn together(files: &[PathBuf], arguments: &[Argument]) -> Result<Vari
     Ok(all)
 }
 
-fn of_file(path: &Path) -> Result<Vec<RunVariable>, Failure> {
+fn read_file(path: &Path) -> Result<Vec<RunVariable>, Failure> {
     let shown = terminal::line(&path.display().to_string());
     let unreadable = |error: std::io::Error| {
         Failure::usage(
@@ -93,7 +93,7 @@ fn of_file(path: &Path) -> Result<Vec<RunVariable>, Failure> {
     };
     let text = files::text::read(path, MAX_BYTES as u64).map_err(unreadable)?;
     let (variables, help) = if path.as_os_str().as_encoded_bytes().ends_with(b".json") {
-        (of_json(&text), r#"it holds one object, such as {"size": "large"}"#)
+        (parse_json(&text), r#"it holds one object, such as {"size": "large"}"#)
     } else if text.trim_start().starts_with('{') {
         (
             Err((None, "it looks like JSON, but its name does not end in .json".to_owned())),
@@ -101,7 +101,7 @@ fn of_file(path: &Path) -> Result<Vec<RunVariable>, Failure> {
         )
     } else {
         files::text::check_line_endings(text.as_bytes()).map_err(|error| unreadable(error.into()))?;
-        (of_hcl(&text), "its lines look like `size = \"large\"`, without variables or functions")
+        (parse_hcl(&text), "its lines look like `size = \"large\"`, without variables or functions")
     };
     variables.map_err(|(place, why)| {
         let place = place.map(|(line, column)| format!(":{line}:{column}")).unwrap_or_default();
@@ -110,9 +110,9 @@ fn of_file(path: &Path) -> Result<Vec<RunVariable>, Failure> {
 }
 
 /// The line and column, if known, and the problem.
-type Mistake = (Option<(usize, usize)>, String);
+type ParseError = (Option<(usize, usize)>, String);
 
-fn of_hcl(text: &str) -> Result<Vec<RunVariable>, Mistake> {
+fn parse_hcl(text: &str) -> Result<Vec<RunVariable>, ParseError> {
     let at = |offset: usize, why: String| {
         let position = hcl_reader::position(text, offset);
         (Some((position.line, position.column)), why)
@@ -136,7 +136,7 @@ fn of_hcl(text: &str) -> Result<Vec<RunVariable>, Mistake> {
     document.body.attributes.iter().map(variable).collect()
 }
 
-fn of_json(text: &str) -> Result<Vec<RunVariable>, Mistake> {
+fn parse_json(text: &str) -> Result<Vec<RunVariable>, ParseError> {
     let raw: &RawValue = serde_json::from_str(text)
         .map_err(|error| (Some((error.line(), error.column())), error.to_string()))?;
     let Json::Object(mut members) = Json::new(raw).map_err(|error| (None, error.to_string()))? else {
@@ -188,7 +188,7 @@ mod tests {
             dir.path().join(name)
         };
         let arguments: Vec<_> = arguments.iter().map(|argument| parse(argument).unwrap()).collect();
-        together(&files.iter().map(write).collect::<Vec<_>>(), &arguments).map_err(|error| error.to_string())
+        merge(&files.iter().map(write).collect::<Vec<_>>(), &arguments).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::args::vcs::VcsCommand;
 use super::context::Context;
 use super::failure::{Exit, Failure};
-use super::json_output::{RunShape, SnakeCase};
+use super::json_output::{RunJson, SnakeCase};
 use super::paint::{self, Paint};
 use super::{names, terminal, time};
 
@@ -22,16 +22,16 @@ pub(crate) async fn run(command: VcsCommand, context: &Context) -> Result<Exit, 
                 client.explain_workspace(&names::workspace(&workspace.workspace, context).await?.id).await?;
             match output.json {
                 true => output.document(&SnakeCase(&explanation), false)?,
-                false => output.print(&explained(&explanation, Timestamp::now(), output.paint))?,
+                false => output.print(&render_explanation(&explanation, Timestamp::now(), output.paint))?,
             }
         }
         VcsCommand::Plan { workspace, number, commit } => {
             let id = &names::workspace(&workspace.workspace, context).await?.id;
-            queued(&client.plan_pull_request(id, number, commit.as_deref()).await?, context)?;
+            print_queued(&client.plan_pull_request(id, number, commit.as_deref()).await?, context)?;
         }
         VcsCommand::Approve { workspace, number, commit } => {
             let id = &names::workspace(&workspace.workspace, context).await?.id;
-            queued(&client.approve_pull_request(id, number, &commit).await?, context)?;
+            print_queued(&client.approve_pull_request(id, number, &commit).await?, context)?;
         }
     }
     Ok(Exit::Success)
@@ -52,14 +52,14 @@ async fn sync(context: &Context) -> Result<Exit, Failure> {
     Ok(if synced.iter().any(|one| one.error.is_some()) { Exit::Errored } else { Exit::Success })
 }
 
-fn queued(run: &Run, context: &Context) -> Result<(), Failure> {
+fn print_queued(run: &Run, context: &Context) -> Result<(), Failure> {
     match context.output.json {
-        true => context.output.document(&RunShape::new(run), false),
+        true => context.output.document(&RunJson::new(run), false),
         false => context.output.print(&format!("{}\n", terminal::line(&run.id))),
     }
 }
 
-fn explained(explanation: &VcsExplanation, now: Timestamp, paint: Paint) -> String {
+fn render_explanation(explanation: &VcsExplanation, now: Timestamp, paint: Paint) -> String {
     let VcsExplanation {
         repository,
         follows,

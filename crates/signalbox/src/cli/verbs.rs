@@ -6,7 +6,7 @@ use clap::Command;
 use clap::error::{ContextKind, ContextValue};
 
 /// Adds a suggested command to an unknown-subcommand error.
-pub(crate) fn explained(
+pub(crate) fn with_suggestion(
     mut error: clap::Error,
     command: impl FnOnce() -> Command,
     arguments: &[OsString],
@@ -15,7 +15,7 @@ pub(crate) fn explained(
     let words: Vec<_> = arguments.iter().skip(1).map(|word| word.to_string_lossy()).collect();
     let mut words = words.iter().map(AsRef::as_ref).filter(|word: &&str| !word.starts_with('-'));
     let group = group_of(verb, &command(), &mut words);
-    if let Some(instead) = instead_of(&group, verb) {
+    if let Some(instead) = suggestion_for(&group, verb) {
         let hint = match with_name(instead, words.next()) {
             command if command.starts_with("signalbox ") => format!("use `{command}`"),
             words => words,
@@ -48,7 +48,7 @@ fn with_name(instead: &str, typed: Option<&str>) -> String {
 }
 
 /// Returns the equivalent of an unknown subcommand, or advice if there is none.
-fn instead_of(group: &str, verb: &str) -> Option<&'static str> {
+fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
     Some(match (group, verb) {
         ("" | "run", "plan") => "signalbox run start WORKSPACE --plan-only --follow",
         ("", "apply") | ("run", "new" | "create" | "queue" | "trigger") => {
@@ -116,7 +116,7 @@ mod tests {
         let arguments: Vec<_> =
             std::iter::once("signalbox").chain(line.split(' ')).map(OsString::from).collect();
         let error = Cli::command().try_get_matches_from(&arguments).unwrap_err();
-        let words = explained(error, Cli::command, &arguments).to_string();
+        let words = with_suggestion(error, Cli::command, &arguments).to_string();
         words.lines().find_map(|line| line.trim().strip_prefix("tip: ")).unwrap_or_default().to_owned()
     }
 
@@ -147,7 +147,7 @@ mod tests {
             .filter(|word| word.chars().all(|char| char.is_ascii_lowercase() || char == '-'));
         let mut told = std::collections::BTreeSet::new();
         for verb in verbs {
-            told.extend(groups.iter().filter_map(|group| instead_of(group, verb)));
+            told.extend(groups.iter().filter_map(|group| suggestion_for(group, verb)));
         }
         let commands: Vec<_> = told.iter().filter(|instead| instead.starts_with("signalbox ")).collect();
         assert!(commands.len() > 15);

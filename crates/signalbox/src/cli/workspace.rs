@@ -10,7 +10,7 @@ use wire::WorkspaceNotice;
 use super::args::workspace::WorkspaceCommand;
 use super::context::Context;
 use super::failure::Failure;
-use super::json_output::WorkspaceShape;
+use super::json_output::WorkspaceJson;
 use super::manage::workspaces;
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
@@ -76,7 +76,7 @@ async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<()
     if context.output.json {
         let workspace = context.client.labeled_workspace(&workspace.id).await?;
         let notices = context.client.workspace_notices().await?;
-        return context.output.document(&WorkspaceShape::new(&workspace, &notices), false);
+        return context.output.document(&WorkspaceJson::new(&workspace, &notices), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
@@ -108,7 +108,7 @@ fn list(
 ) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
-        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceShape::new(one, notices)).collect();
+        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceJson::new(one, notices)).collect();
         return output.document(&json!({ "workspaces": shapes }), false);
     }
     if workspaces.is_empty() {
@@ -123,7 +123,7 @@ fn list(
     for notice in notices.iter().filter(|notice| workspaces.iter().any(|one| one.workspace.id == notice.id)) {
         output.note(&format!(
             "{} {}",
-            output.notes.with(paint::WAITS, "warning:"),
+            output.notes.with(paint::ATTENTION, "warning:"),
             terminal::line(&notice.message)
         ));
     }
@@ -167,7 +167,7 @@ fn list_text(
             Cell::counts(run.and_then(client::Run::plan_counts)),
             run.map(|run| terminal::line(&run.id)).unwrap_or_default().into(),
             time::ago(workspace.latest_change_at, now).into(),
-            Cell::styled(locked_by, paint::WAITS),
+            Cell::styled(locked_by, paint::ATTENTION),
             workspace.signalbox.drift.as_ref().map_or_else(
                 || String::new().into(),
                 |drift| Cell::styled(drift.status.as_str(), paint::drift(drift.status)),
@@ -186,7 +186,7 @@ async fn show(
 ) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.workspace.id).await?);
     if output.json {
-        let mut shape = json!(WorkspaceShape::new(workspace, notices));
+        let mut shape = json!(WorkspaceJson::new(workspace, notices));
         shape["file_settings"] = json!(settings);
         return output.document(&shape, false);
     }
@@ -218,7 +218,7 @@ fn show_text(
     let removed_at = workspace.signalbox.removed_at;
     field("Removed", &removed_at.map(|at| time::exact_and_ago(at, now)).unwrap_or_default());
     if let Some(notice) = notices.iter().find(|notice| notice.id == workspace.id) {
-        field("Warning", &paint.with(paint::WAITS, &terminal::line(&notice.message)));
+        field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&notice.message)));
     }
     field("Description", &terminal::line(workspace.description.as_deref().unwrap_or_default()));
     field("Project", &terminal::line(project));

@@ -6,13 +6,13 @@ use config::{Config, OidcConfig};
 use engine::Engine;
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use page::{Account, Accounts, MadeToken, Provider};
+use page::{Account, Accounts, Provider, SessionToken};
 use store::{AuditEvent, SignIn};
 
 /// Looks up the config file's users by email address.
-pub(super) struct OfConfigFile(pub(super) Engine);
+pub(super) struct ConfigAccounts(pub(super) Engine);
 
-impl Accounts for OfConfigFile {
+impl Accounts for ConfigAccounts {
     fn provider(&self) -> Option<Provider> {
         let config = self.0.config();
         let OidcConfig {
@@ -29,7 +29,7 @@ impl Accounts for OfConfigFile {
             issuer: issuer.clone(),
             client_id: client_id.clone(),
             client_secret: client_secret.as_ref().map(|secret| secret.expose().clone()),
-            trusts_addresses: *trust_email,
+            trust_email: *trust_email,
             scopes: scopes.clone(),
             groups_claim: maps_groups.then(|| groups_claim.clone()),
             extra_audiences: extra_audiences.clone(),
@@ -40,8 +40,8 @@ impl Accounts for OfConfigFile {
         &self,
         account: Account,
         until: Timestamp,
-    ) -> BoxFuture<'static, Result<Option<MadeToken>, String>> {
-        let (engine, Account { issuer, address, groups }) = (self.0.clone(), account);
+    ) -> BoxFuture<'static, Result<Option<SessionToken>, String>> {
+        let (engine, Account { issuer, email: address, groups }) = (self.0.clone(), account);
         async move {
             let user =
                 engine.config().user_by_email(&address).map(|user| (user.name.clone(), user.email.clone()));
@@ -61,9 +61,9 @@ impl Accounts for OfConfigFile {
                 target: format!("user.{name}"),
                 ..AuditEvent::default()
             };
-            let (made, _) = store::audited(event, admin.create_token(user, user, request)).await;
-            let (token, secret) = made.map_err(|error| error.to_string())?;
-            Ok(Some(MadeToken { id: token.id.to_string(), secret }))
+            let (created, _) = store::audited(event, admin.create_token(user, user, request)).await;
+            let (token, secret) = created.map_err(|error| error.to_string())?;
+            Ok(Some(SessionToken { id: token.id.to_string(), secret }))
         }
         .boxed()
     }

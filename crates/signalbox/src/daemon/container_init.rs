@@ -13,10 +13,10 @@ use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// The delay before restarting a failed daemon.
-const PAUSE: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// Whether this process is PID 1.
-pub(crate) fn is_due() -> bool {
+pub(crate) fn is_pid_1() -> bool {
     std::process::id() == 1
 }
 
@@ -44,28 +44,28 @@ pub(crate) async fn run() -> anyhow::Result<u8> {
     loop {
         tokio::select! {
             _ = ended.recv() => {}
-            _ = hangup.recv() => pass_on(daemon, Signal::HUP),
-            () = asked_to_stop(&mut terminate, &mut interrupt) => {
+            _ = hangup.recv() => forward_signal(daemon, Signal::HUP),
+            () = stop_signal(&mut terminate, &mut interrupt) => {
                 if daemon.is_none() {
                     tracing::warn!("received a second stop signal; killing the runs in progress");
                     return Ok(status);
                 }
                 is_stopping = true;
-                pass_on(daemon, Signal::TERM);
+                forward_signal(daemon, Signal::TERM);
             }
         }
         let left = reap(|pid, how| {
             if daemon == Some(pid) {
                 daemon = None;
-                status = code_of(how);
+                status = exit_code(how);
             }
         })?;
         if daemon.is_some() {
             continue;
         }
-        if may_start_again(status, is_stopping) {
+        if should_restart(status, is_stopping) {
             tracing::error!(status, "the daemon failed, and is being restarted");
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RESTART_DELAY).await;
             daemon = Some(start()?);
         } else if left == Children::Gone {
             return Ok(status);
@@ -78,7 +78,7 @@ pub(crate) async fn run() -> anyhow::Result<u8> {
     }
 }
 
-async fn asked_to_stop(
+async fn stop_signal(
     terminate: &mut tokio::signal::unix::Signal,
     interrupt: &mut tokio::signal::unix::Signal,
 ) {
@@ -95,7 +95,7 @@ fn start() -> anyhow::Result<Pid> {
     Ok(Pid::from_child(&child))
 }
 
-fn pass_on(daemon: Option<Pid>, signal: Signal) {
+fn forward_signal(daemon: Option<Pid>, signal: Signal) {
     if let Some(daemon) = daemon {
         // If the daemon has just exited, `reap` reports it.
         let _ = kill_process(daemon, signal);
@@ -116,13 +116,13 @@ fn reap(mut seen: impl FnMut(Pid, ExitStatus)) -> anyhow::Result<Children> {
 }
 
 /// Converts a status to a shell-style exit code: 128 plus the number of a fatal signal.
-fn code_of(status: ExitStatus) -> u8 {
+fn exit_code(status: ExitStatus) -> u8 {
     let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal));
     code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)
 }
 
 /// Whether to restart the daemon: not after a stop signal, a clean exit or a startup error.
-fn may_start_again(status: u8, is_stopping: bool) -> bool {
+fn should_restart(status: u8, is_stopping: bool) -> bool {
     !is_stopping && status != 0 && status != super::CAN_NOT_START
 }
 
@@ -132,13 +132,13 @@ mod tests {
 
     #[test]
     fn daemon_restarts_only_after_crash() {
-        assert!(may_start_again(1, false) && may_start_again(137, false));
-        assert!(!may_start_again(0, false) && !may_start_again(2, false) && !may_start_again(137, true));
+        assert!(should_restart(1, false) && should_restart(137, false));
+        assert!(!should_restart(0, false) && !should_restart(2, false) && !should_restart(137, true));
     }
 
     #[test]
     fn exit_code_follows_shell_convention() {
-        assert_eq!(code_of(ExitStatus::from_raw(2 << 8)), 2);
-        assert_eq!(code_of(ExitStatus::from_raw(9)), 137);
+        assert_eq!(exit_code(ExitStatus::from_raw(2 << 8)), 2);
+        assert_eq!(exit_code(ExitStatus::from_raw(9)), 137);
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Warns if a container init or systemd would kill running applies with the daemon.
-pub(crate) async fn warn_about_surroundings() {
+pub(crate) async fn warn_about_environment() {
     if let Some(init) = foreign_init() {
         tracing::warn!(
             "{init} is process 1 of this container, and ends when the daemon ends: the kernel then kills running applies too. Start \

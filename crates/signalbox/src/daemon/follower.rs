@@ -129,8 +129,8 @@ impl Watcher {
                 (self.config, self.stamp) = (config, self.files.stamp());
                 tracing::info!(file = %file.display(), "reloaded the config file");
             }
-            Err(mistakes) => {
-                reload::report(&mistakes);
+            Err(diagnostics) => {
+                reload::report(&diagnostics);
                 tracing::error!("the config file was not reloaded: see `signalbox config check`");
             }
         }

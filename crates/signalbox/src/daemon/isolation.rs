@@ -22,7 +22,7 @@ pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable).inspect_err(
         |error| tracing::warn!(%error, "other processes of the daemon's user can read its memory"),
     );
-    let lacks = match Isolation::of_this_kernel() {
+    let lacks = match Isolation::detect() {
         Isolation::Full => None,
         Isolation::WithoutSignals => Some("does not prevent a run from signaling processes of the same user"),
         Isolation::None => {

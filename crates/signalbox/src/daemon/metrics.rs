@@ -20,7 +20,7 @@ use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
 
 /// The maximum number of per-workspace series in a metric, which bounds label cardinality.
-const NAMED: usize = 200;
+const MAX_LABELED_SERIES: usize = 200;
 
 /// Bounds of the buckets, in seconds: a write takes milliseconds, a stage minutes.
 const WRITES: [f64; 9] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 2.0, 10.0];
@@ -29,7 +29,7 @@ const STAGES: [f64; 11] = [0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 900.0, 3
 /// The metrics address cannot be bound.
 #[derive(Debug, thiserror::Error)]
 #[error("metrics can't be served at {address}: {why}")]
-pub(crate) struct Failed {
+pub(crate) struct BindError {
     address: SocketAddr,
     why: String,
 }
@@ -74,8 +74,8 @@ pub(crate) async fn serve(
     address: SocketAddr,
     handle: PrometheusHandle,
     engine: Arc<OnceLock<Engine>>,
-) -> Result<SocketAddr, Failed> {
-    let failed = |error: std::io::Error| Failed { address, why: error.to_string() };
+) -> Result<SocketAddr, BindError> {
+    let failed = |error: std::io::Error| BindError { address, why: error.to_string() };
     let listener = TcpListener::bind(address).await.map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
     let router = Router::new().route("/metrics", get(scrape)).with_state((handle, engine));
@@ -89,7 +89,7 @@ pub(crate) async fn serve(
 
 async fn scrape(State((handle, engine)): State<(PrometheusHandle, Arc<OnceLock<Engine>>)>) -> Response {
     let named = match engine.get() {
-        Some(engine) => look(engine).await,
+        Some(engine) => update_gauges(engine).await,
         None => Ok(String::new()),
     };
     match named {
@@ -105,7 +105,7 @@ async fn scrape(State((handle, engine)): State<(PrometheusHandle, Arc<OnceLock<E
 }
 
 /// Updates the gauges. Per-workspace series are returned as text, so that they disappear when a queue empties.
-async fn look(engine: &Engine) -> Result<String, store::Error> {
+async fn update_gauges(engine: &Engine) -> Result<String, store::Error> {
     let store = engine.store();
     let runs = store.non_final_runs().await?;
     let names: BTreeMap<_, _> =
@@ -159,15 +159,15 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
     let now = Timestamp::now();
     let mut oldest: Vec<_> = queues.into_iter().collect();
     oldest.sort_by_key(|(_, (_, since))| *since);
-    oldest.truncate(NAMED);
+    oldest.truncate(MAX_LABELED_SERIES);
     let stalled = runs
         .iter()
         .filter_map(|run| Some((names.get(&run.workspace)?.name.as_str(), run.id, run.stall.as_deref()?)));
-    Ok(of_queues(&oldest, now) + &of_stalls(stalled.take(NAMED)))
+    Ok(render_queues(&oldest, now) + &render_stalls(stalled.take(MAX_LABELED_SERIES)))
 }
 
 /// Renders the stalled runs in the Prometheus text format.
-fn of_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> String {
+fn render_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> String {
     let mut text = "# HELP signalbox_run_stalled 1 for each run that a fault holds up.\n\
                     # TYPE signalbox_run_stalled gauge\n"
         .to_owned();
@@ -183,7 +183,7 @@ fn of_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> 
 
 /// Renders the queues in the Prometheus text format. Workspace names need no escaping: they contain only letters,
 /// digits, `-` and `_`.
-fn of_queues(queues: &[(&str, (u64, Timestamp))], now: Timestamp) -> String {
+fn render_queues(queues: &[(&str, (u64, Timestamp))], now: Timestamp) -> String {
     let mut text =
         "# HELP signalbox_queue_length Runs that are pending, of the workspaces that wait longest.\n\
                     # TYPE signalbox_queue_length gauge\n"

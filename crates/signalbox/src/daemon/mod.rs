@@ -19,7 +19,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use accounts::OfConfigFile;
+use accounts::ConfigAccounts;
 use api::{ApiState, Tls};
 use client::Client;
 use config::Config;
@@ -82,7 +82,7 @@ pub(crate) enum StartError {
     Tls(#[from] api::TlsError),
     /// The URL signing key is unavailable.
     #[error(transparent)]
-    AddressKey(#[from] api::AddressKeyError),
+    AddressKey(#[from] api::UrlSigningKeyError),
     /// The web UI's client cannot be built for the public URL.
     #[error("the web UI can't be served: {0}")]
     Page(#[from] client::ClientError),
@@ -92,13 +92,13 @@ pub(crate) enum StartError {
 }
 
 /// Logs whether stored data is encrypted.
-fn say_what_lies_in_clear(store: &Store) {
-    match store.blobs().keys().writes_with() {
+fn log_encryption_state(store: &Store) {
+    match store.blobs().keys().current_id() {
         None => tracing::info!(
             "state, plans, configurations and logs are stored unencrypted; encryption_key in the server block \
              encrypts them (docs/security/encryption.md)"
         ),
-        Some(key) if store.lies_in_clear() => tracing::warn!(
+        Some(key) if store.may_have_plaintext() => tracing::warn!(
             %key,
             "new data is encrypted; existing data stays unencrypted until you run `signalbox encryption rotate`"
         ),
@@ -143,14 +143,14 @@ impl Daemon {
             }
             Role::Leader(candidate, listener) => (Store::open_as_leader(*candidate).await?, listener),
         };
-        say_what_lies_in_clear(&store);
+        log_encryption_state(&store);
         let failed = |source| StartError::Listen { address: config.server.listen, source };
         let address = listener.local_addr().map_err(failed)?;
         let public_url = config.server.public_url(address);
         // A placeholder token: each web UI request uses the signed-in user's token.
         let client = Client::new(public_url.as_str(), "nobody")?;
         let shutdown = CancellationToken::new();
-        let host = HostEnvironment::of_this_process(crate::cli::terraform::of_user());
+        let host = HostEnvironment::from_env(crate::cli::terraform::user_toolchain_dir());
         let executor = LocalExecutor::default();
         executor.stand_by();
         let (engine, actors) = Engine::start(Parts {
@@ -165,12 +165,12 @@ impl Daemon {
             clock: jiff::Timestamp::now,
             sweeps: true,
             connector: Arc::new(engine::NetworkConnector),
-            hears_since: jiff::Timestamp::now(),
+            listening_since: jiff::Timestamp::now(),
         })
         .await?;
         let state = ApiState::new(engine.clone(), shutdown.clone()).inspect_err(|_| engine.stop())?;
         let router = api::router(state.clone());
-        let site = Site::new(client.within(router.clone()), Arc::new(OfConfigFile(engine.clone())));
+        let site = Site::new(client.in_process(router.clone()), Arc::new(ConfigAccounts(engine.clone())));
         let router = page::router(site.clone()).fallback_service(router);
         let server = tokio::spawn(api::serve(listener, tls, state.clone(), router));
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));

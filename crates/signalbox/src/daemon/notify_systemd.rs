@@ -6,7 +6,7 @@ use engine::Engine;
 use sd_notify::NotifyState;
 
 /// Sends a best-effort notification.
-fn tell(state: &[NotifyState<'_>]) {
+fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
         tracing::debug!(%error, "can't notify systemd");
     }
@@ -14,25 +14,25 @@ fn tell(state: &[NotifyState<'_>]) {
 
 /// Reports that the daemon is ready.
 pub(super) fn ready() {
-    tell(&[NotifyState::Ready]);
+    send(&[NotifyState::Ready]);
 }
 
 /// Reports that the config file is being reloaded.
 pub(super) fn reloading() {
     match NotifyState::monotonic_usec_now() {
-        Ok(now) => tell(&[NotifyState::Reloading, now]),
+        Ok(now) => send(&[NotifyState::Reloading, now]),
         Err(error) => tracing::debug!(%error, "can't notify systemd"),
     }
 }
 
 /// Reports that the daemon is stopping.
 pub(super) fn stopping() {
-    tell(&[NotifyState::Stopping]);
+    send(&[NotifyState::Stopping]);
 }
 
 /// Resets the watchdog of a follower.
 pub(super) fn alive() {
-    tell(&[NotifyState::Watchdog]);
+    send(&[NotifyState::Watchdog]);
 }
 
 /// Resets the watchdog, if enabled, for as long as the database is readable.
@@ -42,7 +42,7 @@ pub(super) async fn watchdog(engine: Engine) {
     let pause = (limit / 2).max(Duration::from_millis(100));
     loop {
         match engine.store().busy_workspaces().await {
-            Ok(_) => tell(&[NotifyState::Watchdog]),
+            Ok(_) => send(&[NotifyState::Watchdog]),
             Err(error) => {
                 tracing::error!(%error, "the records can't be read, so the systemd watchdog is not reset")
             }

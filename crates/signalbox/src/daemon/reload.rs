@@ -19,9 +19,9 @@ use super::notify_systemd;
 use crate::cli::check::check_policy_sets;
 
 /// The debounce interval, because editors write a file in several steps.
-const QUIET: Duration = Duration::from_millis(150);
+const DEBOUNCE: Duration = Duration::from_millis(150);
 /// Bounds the debouncing, because another file in the directory may change constantly.
-const PATIENCE: Duration = Duration::from_secs(2);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The polling interval. Files may be behind symlinks, or on mounts that report no events.
 const POLL: Duration = Duration::from_secs(1);
 
@@ -57,9 +57,10 @@ impl Reloader {
                 () = tokio::time::sleep(RETRY), if is_unrecorded => false,
             };
             if !asked {
-                let settling =
-                    async { while let Ok(Some(())) = tokio::time::timeout(QUIET, changes.recv()).await {} };
-                let _ = tokio::time::timeout(PATIENCE, settling).await;
+                let settling = async {
+                    while let Ok(Some(())) = tokio::time::timeout(DEBOUNCE, changes.recv()).await {}
+                };
+                let _ = tokio::time::timeout(SETTLE_TIMEOUT, settling).await;
             }
             if asked || self.is_due(&mut last) || is_unrecorded && self.emptied_include(&last).is_none() {
                 let loaded;
@@ -207,11 +208,11 @@ async fn touched(files: &ConfigFiles) {
 
 /// Loads until the files stay unchanged for a moment, so that an update of several files is not applied in part.
 async fn load_settled(file: &Path) -> (Result<Loaded, Diagnostics>, ConfigFiles) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + SETTLE_TIMEOUT;
     loop {
         let is_last = Instant::now() > deadline;
         let (loaded, files) = block_in_place(|| ConfigFiles::load(file));
-        tokio::time::sleep(QUIET).await;
+        tokio::time::sleep(DEBOUNCE).await;
         if is_last || !files.are_touched() {
             return (loaded, files);
         }

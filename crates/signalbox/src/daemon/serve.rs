@@ -9,7 +9,7 @@ use engine::Engine;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::config_files::ConfigFiles;
-use super::environment::warn_about_surroundings;
+use super::environment::warn_about_environment;
 use super::follower::Follower;
 use super::{CAN_NOT_START, Daemon, Role, container_init, metrics, notify_systemd, reload};
 use crate::cli::credentials;
@@ -19,15 +19,15 @@ use crate::cli::credentials;
 /// # Errors
 /// Only unexpected failures. An invalid configuration or environment is reported through the exit status.
 pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
-    if container_init::is_due() {
+    if container_init::is_pid_1() {
         return container_init::run().await.map(ExitCode::from);
     }
     let hangup = signal(SignalKind::hangup())?;
     let (loaded, read) = ConfigFiles::load(file);
     let Loaded { config, warnings } = match loaded {
         Ok(loaded) => loaded,
-        Err(mistakes) => {
-            eprint!("{}", mistakes.render(colour));
+        Err(diagnostics) => {
+            eprint!("{}", diagnostics.render(colour));
             return Ok(ExitCode::from(CAN_NOT_START));
         }
     };
@@ -72,7 +72,7 @@ struct Process<'a> {
 }
 
 impl Process<'_> {
-    async fn serve_metrics(&mut self) -> Result<(), metrics::Failed> {
+    async fn serve_metrics(&mut self) -> Result<(), metrics::BindError> {
         if let Some((address, handle)) = self.metrics.take() {
             let address = metrics::serve(address, handle, self.engine.clone()).await?;
             tracing::info!(%address, "metrics are served");
@@ -143,7 +143,7 @@ impl Process<'_> {
         send_traces(&engine);
         notify_systemd::ready();
         let watched = tokio::spawn(notify_systemd::watchdog(engine));
-        warn_about_surroundings().await;
+        warn_about_environment().await;
         let failure = tokio::select! {
             _ = self.interrupt.recv() => None,
             _ = self.terminate.recv() => None,

@@ -75,7 +75,7 @@ pub(super) async fn send(records: Records) {
 }
 
 /// A finished run and its journal.
-struct Ended {
+struct FinishedRun {
     run: Run,
     workspace: String,
     journal: Vec<JournalEntry>,
@@ -87,7 +87,7 @@ async fn ended(
     run: lifecycle::id::RunId,
     since: Timestamp,
     last: i64,
-) -> Result<Option<Ended>, store::Error> {
+) -> Result<Option<FinishedRun>, store::Error> {
     let run = records.run(run).await?;
     if !run.state.is_final() {
         return Ok(None);
@@ -97,10 +97,10 @@ async fn ended(
         return Ok(None);
     }
     let workspace = records.workspace(run.workspace).await?.name;
-    Ok(Some(Ended { run, workspace, journal }))
+    Ok(Some(FinishedRun { run, workspace, journal }))
 }
 
-impl Ended {
+impl FinishedRun {
     /// Builds the spans, root first. IDs derive from the run ID, so a trace is easy to find and a repeated export is
     /// identical.
     fn spans(&self) -> Vec<SpanData> {

@@ -2,14 +2,14 @@
 
 use hcl_reader::json::Node;
 
-use super::{Local, Named, PLAIN_PATH, Unclear, could_name_one};
+use super::{DeclaredBackend, Local, PLAIN_PATH, ParseError, may_declare_backend};
 
-pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
+pub(super) fn read(text: &str) -> Result<Vec<DeclaredBackend>, ParseError> {
     let root: Node = match serde_json::from_str(text) {
         Ok(root) => root,
         // A key may be spelled with Unicode escapes.
-        Err(error) if could_name_one(text) || text.contains("\\u") => {
-            return Err(Unclear { line: error.line(), reason: error.to_string() });
+        Err(error) if may_declare_backend(text) || text.contains("\\u") => {
+            return Err(ParseError { line: error.line(), reason: error.to_string() });
         }
         Err(_) => return Ok(Vec::new()),
     };
@@ -17,7 +17,7 @@ pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
     for (_, terraform) in root.properties().filter(|(name, _)| name == "terraform") {
         for (name, value) in terraform.properties() {
             match name.as_str() {
-                "cloud" => found.extend(value.bodies().map(|_| Named::Cloud)),
+                "cloud" => found.extend(value.bodies().map(|_| DeclaredBackend::Cloud)),
                 "backend" => {
                     for (kind, value) in value.properties() {
                         for body in value.bodies() {
@@ -44,7 +44,7 @@ pub(super) fn remote_name(text: &str) -> Option<String> {
     }
 }
 
-fn backend(kind: &str, body: &Node) -> Result<Named, Unclear> {
+fn backend(kind: &str, body: &Node) -> Result<DeclaredBackend, ParseError> {
     if kind == "local" && !is_absolute(body)? {
         let text = |wanted: &str| {
             body.properties().find_map(|(name, value)| match value {
@@ -52,19 +52,22 @@ fn backend(kind: &str, body: &Node) -> Result<Named, Unclear> {
                 _ => None,
             })
         };
-        return Ok(Named::LocalInside(Local { path: text("path"), workspace_dir: text("workspace_dir") }));
+        return Ok(DeclaredBackend::LocalInside(Local {
+            path: text("path"),
+            workspace_dir: text("workspace_dir"),
+        }));
     }
-    Ok(Named::Backend(kind.to_owned()))
+    Ok(DeclaredBackend::Backend(kind.to_owned()))
 }
 
-fn is_absolute(local: &Node) -> Result<bool, Unclear> {
+fn is_absolute(local: &Node) -> Result<bool, ParseError> {
     let Some((_, path)) = local.properties().find(|(name, _)| name == "path") else { return Ok(false) };
     match path {
         Node::String(path) if path.starts_with("${") || path.starts_with("%{") => {}
         Node::String(path) => return Ok(path.starts_with('/')),
-        Node::Nothing | Node::Scalar => return Ok(false),
+        Node::Null | Node::Scalar => return Ok(false),
         Node::Array(_) | Node::Object(_) => {}
     }
     // The parser provides no location.
-    Err(Unclear { line: 1, reason: PLAIN_PATH.to_owned() })
+    Err(ParseError { line: 1, reason: PLAIN_PATH.to_owned() })
 }

@@ -14,11 +14,11 @@ use std::path::Path;
 use crate::error::Error;
 use crate::evidence::Local;
 use crate::module_files::{is_override, stem};
-use crate::report::StateKept;
+use crate::report::DetectedStorage;
 
 /// A backend declared in a `terraform` block.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Named {
+enum DeclaredBackend {
     /// `cloud {}`.
     Cloud,
     /// `backend "local" {}` with a relative path, whose state would be deleted with the working directory.
@@ -29,44 +29,48 @@ enum Named {
 
 /// A parse error and its line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Unclear {
+struct ParseError {
     line: usize,
     reason: String,
 }
 
 /// How a configuration's state is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Keeping {
+pub(crate) enum BackendMode {
     /// An external backend of this type stores the state.
     Backend(String),
     /// The daemon stores the state, because no backend is declared.
     Daemon,
     /// The daemon stores the state, and the override `file` replaces the declared backend with `backend "local" {}`.
-    DaemonInstead { of: Instead, file: OsString },
+    DaemonOverride { of: ReplacedBackend, file: OsString },
 }
 
-impl Keeping {
+impl BackendMode {
     /// Whether the configuration has a `cloud` block or the `remote` backend.
-    pub(crate) fn is_for_a_server(&self) -> bool {
-        matches!(self, Self::DaemonInstead { of: Instead::Cloud | Instead::Remote, .. })
+    pub(crate) fn is_remote(&self) -> bool {
+        matches!(self, Self::DaemonOverride { of: ReplacedBackend::Cloud | ReplacedBackend::Remote, .. })
     }
 
     /// Returns the state's storage, a description of any replaced remote backend, and the local backend's arguments.
-    pub(crate) fn by(&self) -> (StateKept, Option<&'static str>, Local) {
+    pub(crate) fn storage(&self) -> (DetectedStorage, Option<&'static str>, Local) {
         match self {
-            Self::Backend(kind) => (StateKept::ByBackend { kind: kind.clone() }, None, Local::default()),
-            Self::Daemon => (StateKept::ByDaemon, None, Local::default()),
-            Self::DaemonInstead { of: Instead::Local(local), .. } => {
-                (StateKept::ByDaemon, None, local.clone())
+            Self::Backend(kind) => {
+                (DetectedStorage::ByBackend { kind: kind.clone() }, None, Local::default())
             }
-            Self::DaemonInstead { of, .. } => (StateKept::ByDaemon, Some(of.words()), Local::default()),
+            Self::Daemon => (DetectedStorage::ByDaemon, None, Local::default()),
+            Self::DaemonOverride { of: ReplacedBackend::Local(local), .. } => {
+                (DetectedStorage::ByDaemon, None, local.clone())
+            }
+            Self::DaemonOverride { of, .. } => {
+                (DetectedStorage::ByDaemon, Some(of.description()), Local::default())
+            }
         }
     }
 }
 
 /// A declared backend that the daemon replaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Instead {
+pub(crate) enum ReplacedBackend {
     /// `cloud {}`.
     Cloud,
     /// `backend "remote" {}`.
@@ -75,8 +79,8 @@ pub(crate) enum Instead {
     Local(Local),
 }
 
-impl Instead {
-    pub(crate) const fn words(&self) -> &'static str {
+impl ReplacedBackend {
+    pub(crate) const fn description(&self) -> &'static str {
         match self {
             Self::Cloud => "the cloud block",
             Self::Remote => "the backend \"remote\"",
@@ -97,7 +101,7 @@ const MAX_NAME: usize = 255;
 const PLAIN_PATH: &str = "the path of the backend \"local\" must begin with plain text";
 
 /// Detects the backend of the module that consists of `files` in `root`.
-pub(crate) fn keeping(root: &Path, files: &[OsString]) -> Result<Keeping, Error> {
+pub(crate) fn detect(root: &Path, files: &[OsString]) -> Result<BackendMode, Error> {
     let mut named = None;
     for name in files {
         // Leave dangling symlinks for Terraform to report.
@@ -106,18 +110,18 @@ pub(crate) fn keeping(root: &Path, files: &[OsString]) -> Result<Keeping, Error>
         let read =
             if name.as_encoded_bytes().ends_with(b".json") { json::read(&text) } else { native::read(&text) };
         let found =
-            read.map_err(|Unclear { line, reason }| Error::Backend { path: name.into(), line, reason })?;
+            read.map_err(|ParseError { line, reason }| Error::Backend { path: name.into(), line, reason })?;
         // The last declaration wins, as overrides come last. Terraform itself rejects duplicates.
         named = found.into_iter().next_back().or(named);
     }
     let of = match named {
-        None => return Ok(Keeping::Daemon),
-        Some(Named::Backend(kind)) if kind != "remote" => return Ok(Keeping::Backend(kind)),
-        Some(Named::Backend(_)) => Instead::Remote,
-        Some(Named::Cloud) => Instead::Cloud,
-        Some(Named::LocalInside(local)) => Instead::Local(local),
+        None => return Ok(BackendMode::Daemon),
+        Some(DeclaredBackend::Backend(kind)) if kind != "remote" => return Ok(BackendMode::Backend(kind)),
+        Some(DeclaredBackend::Backend(_)) => ReplacedBackend::Remote,
+        Some(DeclaredBackend::Cloud) => ReplacedBackend::Cloud,
+        Some(DeclaredBackend::LocalInside(local)) => ReplacedBackend::Local(local),
     };
-    Ok(Keeping::DaemonInstead { of, file: override_name(files)? })
+    Ok(BackendMode::DaemonOverride { of, file: override_name(files)? })
 }
 
 /// The workspace that a `cloud` block or the `remote` backend names.
@@ -148,7 +152,7 @@ fn override_name(files: &[OsString]) -> Result<OsString, Error> {
 }
 
 /// Whether unparsable text might declare a backend.
-fn could_name_one(text: &str) -> bool {
+fn may_declare_backend(text: &str) -> bool {
     text.contains("backend") || text.contains("cloud")
 }
 

@@ -2,35 +2,40 @@
 //!
 //! Only `terraform` blocks are parsed, so unsupported syntax elsewhere in the file cannot hide the backend.
 
-use hcl_reader::{Block, Body, DuplicateOf, Expression, Fragment, Kind, Part, cut_blocks, parse, position};
+use hcl_reader::{
+    Block, Body, DuplicateOf, Expression, Fragment, Kind, Part, extract_blocks, parse, position,
+};
 
-use super::{Local, Named, Unclear, could_name_one};
+use super::{DeclaredBackend, Local, ParseError, may_declare_backend};
 
-pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
+pub(super) fn read(text: &str) -> Result<Vec<DeclaredBackend>, ParseError> {
     let mut named = Vec::new();
-    for block in cut_blocks(text, "terraform") {
+    for block in extract_blocks(text, "terraform") {
         named.extend(in_block(text, block)?);
     }
     Ok(named)
 }
 
 pub(super) fn remote_name(text: &str) -> Option<String> {
-    cut_blocks(text, "terraform").into_iter().find_map(|block| {
+    extract_blocks(text, "terraform").into_iter().find_map(|block| {
         let body = body(block.text).ok()?;
         let mut inner = body.blocks.first()?.body.blocks.iter().flat_map(|backend| &backend.body.blocks);
         plain_text(&inner.find(|block| block.kind.as_str() == "workspaces")?.body, "name")
     })
 }
 
-fn in_block(text: &str, Fragment { text: block, start }: Fragment<'_>) -> Result<Vec<Named>, Unclear> {
-    let unclear = |at: usize, reason| Unclear { line: position(text, start + at).line, reason };
+fn in_block(
+    text: &str,
+    Fragment { text: block, start }: Fragment<'_>,
+) -> Result<Vec<DeclaredBackend>, ParseError> {
+    let unclear = |at: usize, reason| ParseError { line: position(text, start + at).line, reason };
     match body(block) {
         Ok(body) => {
             let inner = body.blocks.iter().flat_map(|terraform| &terraform.body.blocks);
             let found: Result<_, String> = inner.filter_map(|inner| named(inner).transpose()).collect();
             found.map_err(|reason| unclear(0, reason))
         }
-        Err((at, reason)) if could_name_one(block) => Err(unclear(at, reason)),
+        Err((at, reason)) if may_declare_backend(block) => Err(unclear(at, reason)),
         Err(_) => Ok(Vec::new()),
     }
 }
@@ -45,18 +50,21 @@ fn body(block: &str) -> Result<Body<'_>, (usize, String)> {
     }
 }
 
-fn named(block: &Block<'_>) -> Result<Option<Named>, String> {
+fn named(block: &Block<'_>) -> Result<Option<DeclaredBackend>, String> {
     match block.kind.as_str() {
-        "cloud" => return Ok(Some(Named::Cloud)),
+        "cloud" => return Ok(Some(DeclaredBackend::Cloud)),
         "backend" => {}
         _ => return Ok(None),
     }
     Ok(match block.labels.first().map(|label| label.as_str()) {
         Some("local") if !is_absolute(&block.body)? => {
             let text = |name| plain_text(&block.body, name);
-            Some(Named::LocalInside(Local { path: text("path"), workspace_dir: text("workspace_dir") }))
+            Some(DeclaredBackend::LocalInside(Local {
+                path: text("path"),
+                workspace_dir: text("workspace_dir"),
+            }))
         }
-        Some(kind) => Some(Named::Backend(kind.to_owned())),
+        Some(kind) => Some(DeclaredBackend::Backend(kind.to_owned())),
         None => None,
     })
 }

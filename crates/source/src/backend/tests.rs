@@ -3,36 +3,36 @@
 use super::*;
 use crate::module_files::is_terraform_file;
 
-fn of(files: &[(&str, &str)]) -> Result<Keeping, Error> {
+fn of(files: &[(&str, &str)]) -> Result<BackendMode, Error> {
     let root = tempfile::tempdir().unwrap();
     for (name, text) in files {
         fs::write(root.path().join(name), text).unwrap();
     }
-    keeping(root.path(), &crate::terraform_files(root.path(), crate::Dialect::Terraform).unwrap())
+    detect(root.path(), &crate::terraform_files(root.path(), crate::Dialect::Terraform).unwrap())
 }
 
-fn backend(kind: &str) -> Keeping {
-    Keeping::Backend(kind.to_owned())
+fn backend(kind: &str) -> BackendMode {
+    BackendMode::Backend(kind.to_owned())
 }
 
-fn instead(of: Instead) -> Keeping {
-    Keeping::DaemonInstead { of, file: OVERRIDE_NAME.into() }
+fn instead(of: ReplacedBackend) -> BackendMode {
+    BackendMode::DaemonOverride { of, file: OVERRIDE_NAME.into() }
 }
 
-fn local(path: &str) -> Keeping {
-    instead(Instead::Local(Local { path: Some(path.to_owned()), workspace_dir: None }))
+fn local(path: &str) -> BackendMode {
+    instead(ReplacedBackend::Local(Local { path: Some(path.to_owned()), workspace_dir: None }))
 }
 
-const CLOUD: Instead = Instead::Cloud;
-const REMOTE: Instead = Instead::Remote;
-const LOCAL: Instead = Instead::Local(Local { path: None, workspace_dir: None });
+const CLOUD: ReplacedBackend = ReplacedBackend::Cloud;
+const REMOTE: ReplacedBackend = ReplacedBackend::Remote;
+const LOCAL: ReplacedBackend = ReplacedBackend::Local(Local { path: None, workspace_dir: None });
 
 #[test]
 fn detects_backend_in_hcl() {
     let table = [
-        ("", Keeping::Daemon),
-        ("terraform {}\n", Keeping::Daemon),
-        ("terraform {\n  required_version = \">= 1\"\n}\n", Keeping::Daemon),
+        ("", BackendMode::Daemon),
+        ("terraform {}\n", BackendMode::Daemon),
+        ("terraform {\n  required_version = \">= 1\"\n}\n", BackendMode::Daemon),
         ("terraform {\n  backend \"s3\" {\n    bucket = \"b\"\n  }\n}\n", backend("s3")),
         ("terraform {\n  backend s3 {}\n}\n", backend("s3")),
         ("  terraform /* c */ { # c\n  backend \"gcs\" {}\n}", backend("gcs")),
@@ -58,16 +58,16 @@ fn detects_backend_in_hcl() {
         // Several `terraform` blocks.
         ("terraform {\n  required_version = \"1\"\n}\nterraform {\n  backend \"s3\" {}\n}\n", backend("s3")),
         // Text that only resembles a backend block.
-        ("# terraform {\n#   backend \"s3\" {}\n# }\n", Keeping::Daemon),
-        ("/*\nterraform {\n  backend \"s3\" {}\n}\n*/\n", Keeping::Daemon),
+        ("# terraform {\n#   backend \"s3\" {}\n# }\n", BackendMode::Daemon),
+        ("/*\nterraform {\n  backend \"s3\" {}\n}\n*/\n", BackendMode::Daemon),
         ("// x /*\nterraform {\n  backend \"s3\" {}\n}\n", backend("s3")),
-        ("locals {\n  x = <<EOT\nterraform {\n  backend \"s3\" {}\n}\nEOT\n}\n", Keeping::Daemon),
-        ("locals {\n  x = {\nterraform {\n  backend \"s3\" {}\n}\n}\n}\n", Keeping::Daemon),
-        ("terraform = {\n  backend = \"s3\"\n}\n", Keeping::Daemon),
-        ("resource \"terraform_data\" \"backend\" {\n  input = \"cloud\"\n}\n", Keeping::Daemon),
+        ("locals {\n  x = <<EOT\nterraform {\n  backend \"s3\" {}\n}\nEOT\n}\n", BackendMode::Daemon),
+        ("locals {\n  x = {\nterraform {\n  backend \"s3\" {}\n}\n}\n}\n", BackendMode::Daemon),
+        ("terraform = {\n  backend = \"s3\"\n}\n", BackendMode::Daemon),
+        ("resource \"terraform_data\" \"backend\" {\n  input = \"cloud\"\n}\n", BackendMode::Daemon),
         (
             "terraform {\n  required_providers {\n    cloud = {\n      source = \"a/backend\"\n    }\n  }\n}\n",
-            Keeping::Daemon,
+            BackendMode::Daemon,
         ),
     ];
     for (text, expected) in table {
@@ -108,24 +108,24 @@ fn finds_backend_after_complex_expressions() {
         let hidden = format!(
             "locals {{\n  {line}\n  y = {{\n    z = 1\nterraform {{\n  backend \"s3\" {{}}\n}}\n}}\n}}\n"
         );
-        assert_eq!(of(&[("main.tf", &hidden)]).unwrap(), Keeping::Daemon, "{hidden}");
+        assert_eq!(of(&[("main.tf", &hidden)]).unwrap(), BackendMode::Daemon, "{hidden}");
     }
 }
 
 #[test]
 fn detects_backend_in_json() {
     let table = [
-        ("{}", Keeping::Daemon),
-        ("[]", Keeping::Daemon),
+        ("{}", BackendMode::Daemon),
+        ("[]", BackendMode::Daemon),
         (r#"{"terraform": {"backend": {"s3": {"bucket": "b"}}}}"#, backend("s3")),
         (r#"{"terraform": [{"backend": [{"s3": [{}]}]}]}"#, backend("s3")),
         (r#"[{"terraform": {"backend": {"s3": {}}}}]"#, backend("s3")),
         (r#"{"terraform": {"\u0062ackend": {"s3": {}}}}"#, backend("s3")),
-        (r#"{"terraform": {"backend": {"s3": null}}}"#, Keeping::Daemon),
-        (r#"{"terraform": {"backend": null}}"#, Keeping::Daemon),
+        (r#"{"terraform": {"backend": {"s3": null}}}"#, BackendMode::Daemon),
+        (r#"{"terraform": {"backend": null}}"#, BackendMode::Daemon),
         (r#"{"terraform": {"cloud": {"organization": "o"}}}"#, instead(CLOUD)),
         (r#"{"terraform": {"cloud": [{}]}}"#, instead(CLOUD)),
-        (r#"{"terraform": {"cloud": null}}"#, Keeping::Daemon),
+        (r#"{"terraform": {"cloud": null}}"#, BackendMode::Daemon),
         (r#"{"terraform": {"backend": {"remote": {}}}}"#, instead(REMOTE)),
         (r#"{"terraform": {"backend": {"local": {}}}}"#, instead(LOCAL)),
         (r#"{"terraform": {"backend": {"local": {"path": "x"}}}}"#, local("x")),
@@ -139,8 +139,8 @@ fn detects_backend_in_json() {
             r#"{"terraform": {"backend": {"s3": {}}, "required_version": "1", "required_version": "1"}}"#,
             backend("s3"),
         ),
-        (r#"{"locals": {"terraform": {"backend": {"s3": {}}}}}"#, Keeping::Daemon),
-        (r#"{"locals": {"x": [1, 1.5, -1, true, null, "a"]}}"#, Keeping::Daemon),
+        (r#"{"locals": {"terraform": {"backend": {"s3": {}}}}}"#, BackendMode::Daemon),
+        (r#"{"locals": {"x": [1, 1.5, -1, true, null, "a"]}}"#, BackendMode::Daemon),
     ];
     for (text, expected) in table {
         assert_eq!(of(&[("main.tf.json", text)]).unwrap(), expected, "{text}");
@@ -154,7 +154,7 @@ fn overrides_apply_in_terraform_order() {
     let json = r#"{"terraform": {"backend": {"azurerm": {}}}}"#;
     let cloud = "terraform {\n  cloud {}\n}\n";
     let none = "terraform {\n  required_version = \"1\"\n}\n";
-    let table: &[(&[(&str, &str)], Keeping)] = &[
+    let table: &[(&[(&str, &str)], BackendMode)] = &[
         (&[("main.tf", s3), ("a_override.tf", gcs)], backend("gcs")),
         (&[("z.tf", s3), ("override.tf", gcs)], backend("gcs")),
         (&[("main.tf", s3), ("override.tf", none)], backend("s3")),
@@ -167,7 +167,7 @@ fn overrides_apply_in_terraform_order() {
         (&[("main.tf", s3), ("myoverride.tf", none)], backend("s3")),
         (
             &[("main.tf", none), (".x.tf", s3), ("x.tf~", s3), ("#x.tf#", s3), ("x.tf.bak", s3)],
-            Keeping::Daemon,
+            BackendMode::Daemon,
         ),
     ];
     for (files, expected) in table {
@@ -190,7 +190,8 @@ fn generated_override_sorts_last() {
         "zz_signalbox_override.tf.json",
     ] {
         let text = if other.ends_with(".json") { "{}" } else { "" };
-        let Keeping::DaemonInstead { file, .. } = of(&[("main.tf", cloud), (other, text)]).unwrap() else {
+        let BackendMode::DaemonOverride { file, .. } = of(&[("main.tf", cloud), (other, text)]).unwrap()
+        else {
             panic!("{other}");
         };
         assert!(file.as_os_str() > OsStr::new(other), "{file:?} beside {other}");
@@ -235,7 +236,7 @@ fn unrelated_syntax_errors_are_ignored() {
         ("main.tf.json", "{"),
         ("main.tf.json", ""),
     ] {
-        assert_eq!(of(&[(name, text)]).unwrap(), Keeping::Daemon, "{text}");
+        assert_eq!(of(&[(name, text)]).unwrap(), BackendMode::Daemon, "{text}");
     }
     // A syntax error does not hide a backend elsewhere.
     let s3 = "terraform {\n  backend \"s3\" {}\n}\n";

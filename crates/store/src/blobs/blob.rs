@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use seal::{Keyring, OpenError, Opened};
+use seal::{EncryptedFile, Keyring, OpenError};
 
 use crate::Error;
 
@@ -17,7 +17,7 @@ pub struct Blob(Kind);
 enum Kind {
     Memory(Vec<u8>),
     Clear { file: File, length: u64 },
-    Sealed(Opened<File>),
+    Sealed(EncryptedFile<File>),
 }
 
 impl Blob {
@@ -26,15 +26,15 @@ impl Blob {
     }
 
     /// Wraps an unencrypted file.
-    pub(super) fn clear(file: File) -> io::Result<Self> {
+    pub(super) fn plaintext(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
         Ok(Self(Kind::Clear { file, length }))
     }
 
     /// Wraps an encrypted file.
-    pub(super) fn sealed(file: File, path: &Path, keys: &Keyring) -> Result<Self, Error> {
+    pub(super) fn encrypted(file: File, path: &Path, keys: &Keyring) -> Result<Self, Error> {
         let length = file.metadata().map_err(|error| Error::blob(path, &error))?.len();
-        let opened = Opened::new(file, length, keys).map_err(|error| Error::sealed(path, error))?;
+        let opened = EncryptedFile::new(file, length, keys).map_err(|error| Error::sealed(path, error))?;
         Ok(Self(Kind::Sealed(opened)))
     }
 

@@ -11,9 +11,9 @@ use std::time::SystemTime;
 use files::Hashed;
 
 use super::put::PublishError;
-use super::sink::Unfinished;
-use super::sweep::{GRACE, Swept};
-use super::{BlobStore, Blobs, checksum, digest_of, unfinished_name};
+use super::sink::TempFile;
+use super::sweep::{GRACE, SweepStats};
+use super::{BlobStore, Blobs, checksum, digest_of, temp_path};
 use crate::bucket::{Bucket, Object};
 use crate::data_dir::{BLOBS, private_dir};
 use crate::{Digest, Error};
@@ -36,14 +36,13 @@ impl Blobs {
     /// Downloads a blob into the cache, after verifying it. Returns whether the bucket has it.
     pub(super) fn fetch(&self, digest: Digest) -> Result<bool, Error> {
         let Some(bucket) = &self.bucket else { return Ok(false) };
-        let (sealed, clear) = (self.sealed_path(digest), self.clear_path(digest));
+        let (sealed, clear) = (self.encrypted_path(digest), self.plaintext_path(digest));
         let (usual, other) = if self.keys.current().is_some() { (sealed, clear) } else { (clear, sealed) };
         // A key rotation may rename it meanwhile.
         for (path, alternative) in [(&usual, &other), (&other, &usual), (&usual, &other)] {
             let cannot = |error: io::Error| Error::blob(path, &error);
-            let download = Unfinished {
-                path: unfinished_name(&self.dir).with_extension(path.extension().unwrap_or_default()),
-            };
+            let download =
+                TempFile { path: temp_path(&self.dir).with_extension(path.extension().unwrap_or_default()) };
             let mut file = files::create_private(&download.path).map_err(cannot)?;
             if !bucket.download(&self.object_name(path), &mut file)? {
                 continue;
@@ -87,17 +86,17 @@ impl BlobStore {
         referred_to: &HashSet<Digest>,
         now: SystemTime,
         may_delete: &dyn Fn() -> bool,
-    ) -> Result<Swept, Error> {
+    ) -> Result<SweepStats, Error> {
         let is_old = |object: &Object| now.duration_since(object.modified).is_ok_and(|age| age >= GRACE);
         bucket.keys()?;
         let objects = bucket.list()?;
-        let mut swept = Swept::default();
+        let mut swept = SweepStats::default();
         for (name, object) in &objects {
             if !is_old(object) || digest_of(name).is_none_or(|digest| referred_to.contains(&digest)) {
                 continue;
             }
             // It may have been put again since the listing.
-            let _alone = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
+            let _guard = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
             if bucket.find(name)?.is_some_and(|object| is_old(&object)) && may_delete() {
                 bucket.delete(name)?;
                 swept.files += 1;

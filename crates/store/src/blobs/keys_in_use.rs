@@ -16,32 +16,32 @@ use crate::bucket::Bucket;
 
 /// How a stored file is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Lies {
-    InClear,
-    SealedWith(KeyId),
+pub(crate) enum EncryptionState {
+    Plaintext,
+    EncryptedWith(KeyId),
 }
 
-impl Lies {
+impl EncryptionState {
     /// Returns the state of files written with this keyring.
     pub(crate) fn written_with(keys: &Keyring) -> Self {
-        keys.writes_with().map_or(Self::InClear, Self::SealedWith)
+        keys.current_id().map_or(Self::Plaintext, Self::EncryptedWith)
     }
 }
 
-impl fmt::Display for Lies {
+impl fmt::Display for EncryptionState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::InClear => f.write_str("clear"),
-            Self::SealedWith(key) => key.fmt(f),
+            Self::Plaintext => f.write_str("clear"),
+            Self::EncryptedWith(key) => key.fmt(f),
         }
     }
 }
 
-impl FromStr for Lies {
+impl FromStr for EncryptionState {
     type Err = seal::InvalidKeyId;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text == "clear" { Ok(Self::InClear) } else { text.parse().map(Self::SealedWith) }
+        if text == "clear" { Ok(Self::Plaintext) } else { text.parse().map(Self::EncryptedWith) }
     }
 }
 
@@ -50,7 +50,7 @@ impl FromStr for Lies {
 #[derive(Debug, Clone)]
 pub(crate) struct KeysInUse {
     path: PathBuf,
-    ways: BTreeSet<Lies>,
+    states: BTreeSet<EncryptionState>,
 }
 
 impl KeysInUse {
@@ -63,11 +63,11 @@ impl KeysInUse {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let there =
                     any_blob(&data_dir.join("blobs")).map_err(|error| Error::data_dir(&path, &error))?;
-                there.then_some(Lies::InClear).into_iter().collect()
+                there.then_some(EncryptionState::Plaintext).into_iter().collect()
             }
             Err(error) => return Err(Error::data_dir(&path, &error)),
         };
-        Ok(Self { path, ways })
+        Ok(Self { path, states: ways })
     }
 
     /// Reads the data directory's list, merged with the bucket's.
@@ -76,9 +76,9 @@ impl KeysInUse {
         if let Some(bucket) = bucket {
             if !in_use.path.exists() {
                 // The presence of cached files does not imply that they are plaintext.
-                in_use.ways.clear();
+                in_use.states.clear();
             }
-            in_use.ways.extend(parse(&bucket.keys()?, Path::new("`keys` in the bucket"))?);
+            in_use.states.extend(parse(&bucket.keys()?, Path::new("`keys` in the bucket"))?);
         }
         Ok(in_use)
     }
@@ -86,14 +86,14 @@ impl KeysInUse {
     /// Replaces the data directory's list and the bucket's.
     pub(crate) fn upload(&self, bucket: &Bucket) -> Result<(), Error> {
         self.write()?;
-        let text: String = self.ways.iter().map(|way| way.to_string() + "\n").collect();
+        let text: String = self.states.iter().map(|way| way.to_string() + "\n").collect();
         bucket.upload(Path::new(crate::data_dir::KEYS), &mut text.as_bytes())
     }
 
     /// Fails if the keyring lacks a key that is in use.
     pub(crate) fn check(&self, keys: &Keyring) -> Result<(), Error> {
-        for way in &self.ways {
-            if let Lies::SealedWith(key) = way
+        for way in &self.states {
+            if let EncryptionState::EncryptedWith(key) = way
                 && keys.key(*key).is_none()
             {
                 let path = self.path.parent().unwrap_or(&self.path).to_owned();
@@ -103,32 +103,32 @@ impl KeysInUse {
         Ok(())
     }
 
-    pub(crate) fn has(&self, way: Lies) -> bool {
-        self.ways.contains(&way)
+    pub(crate) fn has(&self, way: EncryptionState) -> bool {
+        self.states.contains(&way)
     }
 
     /// Durably adds an encryption state to the list.
-    pub(crate) fn add(&mut self, way: Lies) -> Result<(), Error> {
-        if self.ways.insert(way) { self.write() } else { Ok(()) }
+    pub(crate) fn add(&mut self, way: EncryptionState) -> Result<(), Error> {
+        if self.states.insert(way) { self.write() } else { Ok(()) }
     }
 
     /// Records that all files have this encryption state.
-    pub(crate) fn only(&mut self, way: Lies) -> Result<(), Error> {
-        self.ways = BTreeSet::from([way]);
+    pub(crate) fn only(&mut self, way: EncryptionState) -> Result<(), Error> {
+        self.states = BTreeSet::from([way]);
         self.write()
     }
 
     fn write(&self) -> Result<(), Error> {
         let write = || {
             let mut file = Replacement::begin(&self.path)?;
-            self.ways.iter().try_for_each(|way| writeln!(file.file(), "{way}"))?;
+            self.states.iter().try_for_each(|way| writeln!(file.file(), "{way}"))?;
             file.commit_durably()
         };
         write().map_err(|error| Error::data_dir(&self.path, &error))
     }
 }
 
-fn parse(text: &str, path: &Path) -> Result<BTreeSet<Lies>, Error> {
+fn parse(text: &str, path: &Path) -> Result<BTreeSet<EncryptionState>, Error> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     lines.map(|line| line.parse().map_err(|error| Error::damaged(path.display(), error))).collect()
 }

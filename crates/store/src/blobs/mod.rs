@@ -4,7 +4,7 @@ mod blob;
 mod cache;
 mod keys_in_use;
 mod put;
-mod reseal;
+mod reencrypt;
 mod scratch;
 mod sink;
 mod states;
@@ -22,12 +22,12 @@ use files::{Hashed, Replacement};
 use seal::Keyring;
 
 pub use self::blob::Blob;
-pub(crate) use self::keys_in_use::{KeysInUse, Lies, any_blob};
-pub use self::reseal::Resealed;
-pub(crate) use self::reseal::reseal;
+pub(crate) use self::keys_in_use::{EncryptionState, KeysInUse, any_blob};
+pub use self::reencrypt::ReencryptStats;
+pub(crate) use self::reencrypt::reencrypt;
 pub use self::scratch::Scratch;
 pub use self::sink::BlobSink;
-pub use self::sweep::Swept;
+pub use self::sweep::SweepStats;
 use crate::bucket::Bucket;
 use crate::data_dir::UNFINISHED;
 use crate::{Digest, Error, blocking};
@@ -79,21 +79,21 @@ impl Blobs {
     }
 
     /// Returns the path of a blob's unencrypted file.
-    fn clear_path(&self, digest: Digest) -> PathBuf {
+    fn plaintext_path(&self, digest: Digest) -> PathBuf {
         let name = digest.to_string();
         self.dir.join(&name[..2]).join(name)
     }
 
     /// Returns the path of a blob's encrypted file.
-    fn sealed_path(&self, digest: Digest) -> PathBuf {
-        self.clear_path(digest).with_extension(SEALED)
+    fn encrypted_path(&self, digest: Digest) -> PathBuf {
+        self.plaintext_path(digest).with_extension(SEALED)
     }
 
     /// Returns the path at which a blob would be written with the current keyring.
     pub fn path(&self, digest: Digest) -> PathBuf {
         match self.keys.current() {
-            Some(_) => self.sealed_path(digest),
-            None => self.clear_path(digest),
+            Some(_) => self.encrypted_path(digest),
+            None => self.plaintext_path(digest),
         }
     }
 
@@ -103,10 +103,10 @@ impl Blobs {
     /// [`Error::NotFound`] if it is missing; [`Error::NoKey`] or [`Error::BlobDamaged`] if it cannot be decrypted.
     pub async fn open(&self, digest: Digest) -> Result<Blob, Error> {
         let blobs = self.clone();
-        blocking(move || blobs.open_now(digest)).await
+        blocking(move || blobs.open_blocking(digest)).await
     }
 
-    fn open_now(&self, digest: Digest) -> Result<Blob, Error> {
+    fn open_blocking(&self, digest: Digest) -> Result<Blob, Error> {
         match self.open_file(digest) {
             Err(Error::NotFound(_) | Error::BlobDamaged { .. }) if self.fetch(digest)? => {
                 self.open_file(digest)
@@ -124,12 +124,12 @@ impl Blobs {
     }
 
     fn open_file(&self, digest: Digest) -> Result<Blob, Error> {
-        let (sealed, clear) = (self.sealed_path(digest), self.clear_path(digest));
+        let (sealed, clear) = (self.encrypted_path(digest), self.plaintext_path(digest));
         // Key rotation may replace one form with the other between attempts, so retry the first.
         for path in [&sealed, &clear, &sealed] {
             match File::open(path) {
-                Ok(file) if *path == sealed => return Blob::sealed(file, path, &self.keys),
-                Ok(file) => return Blob::clear(file).map_err(|error| Error::blob(path, &error)),
+                Ok(file) if *path == sealed => return Blob::encrypted(file, path, &self.keys),
+                Ok(file) => return Blob::plaintext(file).map_err(|error| Error::blob(path, &error)),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => return Err(Error::blob(path, &error)),
             }
@@ -143,16 +143,16 @@ impl Blobs {
     /// See [`read`](Self::read).
     pub async fn open_verified(&self, digest: Digest) -> Result<Blob, Error> {
         let blobs = self.clone();
-        blocking(move || blobs.open_verified_now(digest)).await
+        blocking(move || blobs.open_verified_blocking(digest)).await
     }
 
-    fn open_verified_now(&self, digest: Digest) -> Result<Blob, Error> {
+    fn open_verified_blocking(&self, digest: Digest) -> Result<Blob, Error> {
         self.repaired(digest, || self.open_and_hash(digest))
     }
 
     fn open_and_hash(&self, digest: Digest) -> Result<Blob, Error> {
         let path = self.path(digest);
-        let blob = self.open_now(digest)?;
+        let blob = self.open_blocking(digest)?;
         let mut sum = Hashed::new(io::sink());
         copy(&mut blob.reader(), &path, &mut sum, &path)?;
         let (_, sha256, _) = sum.into_parts();
@@ -169,7 +169,7 @@ impl Blobs {
             blobs.repaired(digest, || {
                 let path = blobs.path(digest);
                 let mut bytes = Vec::new();
-                let blob = blobs.open_now(digest)?;
+                let blob = blobs.open_blocking(digest)?;
                 blob.reader().read_to_end(&mut bytes).map_err(|error| Error::blob(&path, &error))?;
                 if Digest::of(&bytes) == digest { Ok(bytes) } else { Err(Error::BlobDamaged { path }) }
             })
@@ -190,13 +190,13 @@ impl Blobs {
     ///
     /// # Errors
     /// See [`read`](Self::read).
-    pub async fn in_clear(&self, digest: Digest, copy: PathBuf) -> Result<PathBuf, Error> {
+    pub async fn plaintext_file(&self, digest: Digest, copy: PathBuf) -> Result<PathBuf, Error> {
         let blobs = self.clone();
         blocking(move || {
-            let blob = blobs.open_verified_now(digest)?;
+            let blob = blobs.open_verified_blocking(digest)?;
             // A cached file may be evicted while the other process needs it.
             if blob.key().is_none() && blobs.bucket.is_none() {
-                return Ok(blobs.clear_path(digest));
+                return Ok(blobs.plaintext_path(digest));
             }
             let cannot = |error: io::Error| Error::blob(&copy, &error);
             if let Some(parent) = copy.parent() {
@@ -251,7 +251,7 @@ fn copy(
     into: &mut impl io::Write,
     into_name: &Path,
 ) -> Result<(), Error> {
-    let mut buffer = vec![0; seal::PIECE];
+    let mut buffer = vec![0; seal::CHUNK_SIZE];
     loop {
         let read = match source.read(&mut buffer) {
             Ok(0) => return Ok(()),
@@ -277,7 +277,7 @@ pub(crate) fn digest_of(path: &Path) -> Option<Digest> {
 }
 
 /// Returns a unique temporary path.
-fn unfinished_name(blobs: &Path) -> PathBuf {
+fn temp_path(blobs: &Path) -> PathBuf {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let name = format!("{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
     blobs.join(UNFINISHED).join(name)

@@ -8,7 +8,7 @@ use std::sync::PoisonError;
 
 use files::{Hashed, sync_directory};
 
-use super::{Blob, BlobStore, Blobs, PutBlob, SEALED, copy, unfinished_name};
+use super::{Blob, BlobStore, Blobs, PutBlob, SEALED, copy, temp_path};
 use crate::{Digest, Error, blocking};
 
 impl BlobStore {
@@ -87,7 +87,7 @@ impl BlobStore {
         self.try_publish(file, &path, digest).map_err(|error| error.of(&path))?;
         if self.keys.current().is_some() {
             // Remove any redundant plaintext copy.
-            match fs::remove_file(self.clear_path(digest)) {
+            match fs::remove_file(self.plaintext_path(digest)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(Error::blob(&path, &error));
                 }
@@ -109,7 +109,7 @@ impl BlobStore {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 if !self.holds(path, digest)? {
                     tracing::warn!(path = %path.display(), "replaced a damaged blob with its correct content");
-                    let other = unfinished_name(&self.dir);
+                    let other = temp_path(&self.dir);
                     fs::hard_link(file, &other)?;
                     fs::rename(&other, path)?;
                 }
@@ -134,13 +134,13 @@ impl Blobs {
     pub(super) fn holds(&self, path: &Path, digest: Digest) -> Result<bool, PublishError> {
         let file = File::open(path)?;
         let blob = if path.extension().is_some_and(|extension| extension == SEALED) {
-            match Blob::sealed(file, path, &self.keys) {
+            match Blob::encrypted(file, path, &self.keys) {
                 Ok(blob) => blob,
                 Err(Error::BlobDamaged { .. }) => return Ok(false),
                 Err(error) => return Err(PublishError::Store(error)),
             }
         } else {
-            Blob::clear(file)?
+            Blob::plaintext(file)?
         };
         let mut present = Hashed::new(io::sink());
         match io::copy(&mut blob.reader(), &mut present) {

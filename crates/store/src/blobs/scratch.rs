@@ -8,7 +8,7 @@ use seal::{Key, Keyring, Sealer};
 
 use super::Blobs;
 use super::blob::Blob;
-use super::unfinished_name;
+use super::temp_path;
 use crate::Error;
 
 /// The size above which content spills to disk.
@@ -40,9 +40,9 @@ impl Scratch {
         let dir = self.blobs.dir.clone();
         let done = match self.file {
             None => Ok(Blob::in_memory(self.memory)),
-            Some(Spilled::Clear(file)) => Blob::clear(file),
+            Some(Spilled::Clear(file)) => Blob::plaintext(file),
             Some(Spilled::Sealed { sealer, key }) => match sealer.finish() {
-                Ok(file) => return Blob::sealed(file, &dir, &Keyring::new(Some(key), [])),
+                Ok(file) => return Blob::encrypted(file, &dir, &Keyring::new(Some(key), [])),
                 Err(error) => Err(error),
             },
         };
@@ -51,7 +51,7 @@ impl Scratch {
 
     fn spill(&mut self) -> io::Result<&mut Spilled> {
         if self.file.is_none() {
-            let path = unfinished_name(&self.blobs.dir);
+            let path = temp_path(&self.blobs.dir);
             let file = OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
             fs::remove_file(&path)?;
             let file = if self.blobs.keys.current().is_some() {

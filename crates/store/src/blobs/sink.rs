@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use files::{Hashed, sync_directory};
 use seal::Sealer;
 
-use super::{BlobStore, PutBlob, unfinished_name};
+use super::{BlobStore, PutBlob, temp_path};
 use crate::{Digest, Error};
 
 /// A blocking writer for a new blob. Dropping it without calling [`finish`](Self::finish) discards the content.
 pub struct BlobSink {
     blobs: BlobStore,
-    unfinished: Unfinished,
+    unfinished: TempFile,
     into: Hashed<Into>,
 }
 
@@ -26,10 +26,10 @@ enum Into {
 impl BlobStore {
     /// Creates a writer for a new blob.
     pub fn sink(&self) -> Result<BlobSink, Error> {
-        let path = unfinished_name(&self.dir);
+        let path = temp_path(&self.dir);
         let begin = || {
             let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
-            let unfinished = Unfinished { path: path.clone() };
+            let unfinished = TempFile { path: path.clone() };
             let into = match self.keys.current() {
                 Some(key) => Into::Sealed(Box::new(Sealer::new(key, file)?)),
                 None => Into::Clear(file),
@@ -71,7 +71,7 @@ impl BlobSink {
         Ok(true)
     }
 
-    fn end(self) -> Result<(Unfinished, File, PutBlob), Error> {
+    fn end(self) -> Result<(TempFile, File, PutBlob), Error> {
         let Self { blobs: _, unfinished, into } = self;
         let (into, sha256, size) = into.into_parts();
         let finished = match into {
@@ -110,11 +110,11 @@ impl Write for BlobSink {
 }
 
 /// A temporary file, deleted on drop.
-pub(super) struct Unfinished {
+pub(super) struct TempFile {
     pub(super) path: PathBuf,
 }
 
-impl Drop for Unfinished {
+impl Drop for TempFile {
     fn drop(&mut self) {
         // The file may have been renamed. Leftovers are removed at the next start.
         let _ = fs::remove_file(&self.path);

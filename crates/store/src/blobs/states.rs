@@ -40,6 +40,6 @@ impl Blobs {
     ) -> Result<T, ReadStateError> {
         let blobs = self.clone();
         // The outer error comes from opening the blob, the inner one from parsing it.
-        blocking(move || Ok(read(&blobs.open_now(digest)?, &blobs.path(digest)))).await?
+        blocking(move || Ok(read(&blobs.open_blocking(digest)?, &blobs.path(digest)))).await?
     }
 }

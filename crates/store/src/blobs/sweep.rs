@@ -16,7 +16,7 @@ pub(super) const GRACE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The result of garbage collection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Swept {
+pub struct SweepStats {
     /// The number of files deleted.
     pub files: u64,
     /// The number of bytes freed.
@@ -31,14 +31,14 @@ impl BlobStore {
         referred_to: &HashSet<Digest>,
         now: SystemTime,
         may_delete: &dyn Fn() -> bool,
-    ) -> Result<Swept, Error> {
+    ) -> Result<SweepStats, Error> {
         if let Some(bucket) = &self.bucket {
             return self.sweep_bucket(bucket, referred_to, now, may_delete);
         }
         let mut unused = self.files()?;
         unused.retain(|file| digest_of(file).is_some_and(|digest| !referred_to.contains(&digest)));
         let sizes = unused.iter().filter_map(|file| self.remove_if_old(file, now));
-        Ok(sizes.fold(Swept::default(), |swept, size| Swept {
+        Ok(sizes.fold(SweepStats::default(), |swept, size| SweepStats {
             files: swept.files + 1,
             bytes: swept.bytes + size,
         }))
@@ -71,7 +71,7 @@ impl BlobStore {
 
     /// Holds the publishing lock, so a concurrent write of the same content waits and then recreates the blob.
     fn try_remove_if_old(&self, file: &Path, now: SystemTime) -> io::Result<Option<u64>> {
-        let _alone = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
         let metadata = fs::symlink_metadata(file)?;
         // Both linking and storing the blob again update its ctime.
         let changed = u64::try_from(metadata.ctime()).unwrap_or_default();

@@ -172,10 +172,10 @@ impl Client {
     }
 
     /// Returns whether the object exists.
-    pub(super) fn get(&self, name: &Path, most: Option<u64>, into: &mut dyn Write) -> Result<bool, Error> {
+    pub(super) fn get(&self, name: &Path, max: Option<u64>, into: &mut dyn Write) -> Result<bool, Error> {
         self.wait(async {
             let options =
-                GetOptions { range: most.map(|most| GetRange::Bounded(0..most)), ..GetOptions::default() };
+                GetOptions { range: max.map(|max| GetRange::Bounded(0..max)), ..GetOptions::default() };
             let Some(answer) = found(self.s3.get_opts(&self.key(name), options).await)? else {
                 return Ok(false);
             };

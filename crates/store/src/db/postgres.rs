@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use self::options::{CONNECT_LIMIT, Options};
-use self::probe::{check_primary, probe, silence};
+use self::probe::{check_primary, probe, timeout_error};
 use super::database_url::DatabaseUrl;
 use super::migrations::{self, POSTGRES, migrator};
 use super::row::Row;
@@ -26,7 +26,7 @@ use crate::{DatabaseFailure, Error};
 const READERS: u32 = 8;
 
 /// The timeout for each response. A network partition does not close a TCP connection.
-const SILENCE_LIMIT: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection that was idle this long is tested before use.
 const TEST_AFTER: Duration = Duration::from_millis(500);
@@ -157,7 +157,7 @@ impl Drop for Connection {
         match tokio::runtime::Handle::try_current() {
             Ok(_) if !self.is_busy && !self.in_transaction => {}
             Ok(runtime) if !self.is_busy => drop(runtime.spawn(async move {
-                if limited(db.execute("ROLLBACK")).await.is_err() {
+                if with_timeout(db.execute("ROLLBACK")).await.is_err() {
                     drop(db.detach());
                 }
             })),
@@ -186,7 +186,7 @@ impl Connection {
     }
 
     pub(super) async fn run(&mut self, text: &'static str) -> Result<(), Error> {
-        let answer = limited(self.start()?.execute(text)).await;
+        let answer = with_timeout(self.start()?.execute(text)).await;
         self.finish(answer).map(drop)
     }
 
@@ -202,7 +202,7 @@ impl Connection {
     }
 
     pub(super) async fn execute(&mut self, text: SqlStr, values: &[Value]) -> Result<u64, Error> {
-        let answer = limited(self.start()?.execute(query(text, values))).await;
+        let answer = with_timeout(self.start()?.execute(query(text, values))).await;
         self.finish(answer).map(|done| done.rows_affected())
     }
 
@@ -217,7 +217,7 @@ impl Connection {
         *is_busy = true;
         let start = (db.fetch(query(text, values)), None::<Arc<[String]>>, is_busy);
         stream::try_unfold(start, |(mut rows, names, is_busy)| async move {
-            let Some(row) = limited(rows.try_next()).await.map_err(convert)? else {
+            let Some(row) = with_timeout(rows.try_next()).await.map_err(convert)? else {
                 *is_busy = false;
                 return Ok(None);
             };
@@ -230,8 +230,8 @@ impl Connection {
     }
 }
 
-async fn limited<T>(answer: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
-    timeout(SILENCE_LIMIT, answer).await.unwrap_or_else(|_| Err(silence()))
+async fn with_timeout<T>(answer: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
+    timeout(RESPONSE_TIMEOUT, answer).await.unwrap_or_else(|_| Err(timeout_error()))
 }
 
 fn query(text: SqlStr, values: &[Value]) -> sqlx::query::Query<'static, Postgres, PgArguments> {

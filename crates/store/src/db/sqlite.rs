@@ -20,10 +20,10 @@ pub(crate) const BEGIN: &str = "BEGIN IMMEDIATE";
 const READERS: u32 = 4;
 
 /// How long to wait for another process that holds the database, or for a free reader.
-const PATIENCE: Duration = Duration::from_secs(5);
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn options(database: &Path) -> SqliteConnectOptions {
-    SqliteConnectOptions::new().filename(database).busy_timeout(PATIENCE).foreign_keys(true)
+    SqliteConnectOptions::new().filename(database).busy_timeout(BUSY_TIMEOUT).foreign_keys(true)
 }
 
 /// Opens the single write connection.
@@ -49,7 +49,7 @@ const LOG_SIZE: u64 = 1000 * (4096 + 24) + 32;
 ///
 /// Overwriting is much faster than appending, which also waits for the file system's journal. It also reserves space to
 /// record run results on a full disk. After an error, discard the connection: its transaction state is unknown.
-pub(crate) async fn lengthen_log(db: &mut SqliteConnection, database: &Path) -> Result<(), Error> {
+pub(crate) async fn preallocate_wal(db: &mut SqliteConnection, database: &Path) -> Result<(), Error> {
     if std::fs::metadata(crate::wal::path(database)).is_ok_and(|log| log.len() >= LOG_SIZE) {
         return Ok(());
     }
@@ -69,7 +69,7 @@ async fn fill_log(db: &mut SqliteConnection) -> Result<(), Error> {
 }
 
 /// Opens a database for verification or backup, without modifying it.
-pub(crate) async fn to_copy(database: &Path) -> Result<SqliteConnection, Error> {
+pub(crate) async fn open_for_inspection(database: &Path) -> Result<SqliteConnection, Error> {
     // Closing a writable connection checkpoints and removes the log, even a damaged one. A read-only connection
     // leaves an empty log behind if there was none.
     let has_log = crate::wal::path(database).exists();
@@ -81,7 +81,7 @@ pub(crate) fn reader_pool(database: &Path) -> SqlitePool {
     SqlitePoolOptions::new()
         .max_connections(READERS)
         .test_before_acquire(false)
-        .acquire_timeout(PATIENCE)
+        .acquire_timeout(BUSY_TIMEOUT)
         .connect_lazy_with(options(database).read_only(true))
 }
 
@@ -124,7 +124,7 @@ pub(crate) async fn is_migrated(db: &mut SqliteConnection, database: &Path) -> R
 }
 
 /// Runs SQLite's integrity check. `deep` also compares indexes with their tables and checks foreign keys.
-pub(crate) async fn structure(db: &mut SqliteConnection, deep: bool) -> Result<Vec<String>, Error> {
+pub(crate) async fn check_integrity(db: &mut SqliteConnection, deep: bool) -> Result<Vec<String>, Error> {
     let check = if deep { "PRAGMA integrity_check(20)" } else { "PRAGMA quick_check(20)" };
     let mut found: Vec<String> = sqlx::query_scalar(check).fetch_all(&mut *db).await?;
     found.retain(|line| line != "ok");
@@ -146,7 +146,7 @@ pub(crate) async fn erase_plaintext(database: &Path) -> Result<(), Error> {
         return Err(Error::Refused("another process is reading the database".to_owned()));
     }
     db.execute("DELETE FROM runs_with_plaintext").await?;
-    lengthen_log(&mut db, database).await?;
+    preallocate_wal(&mut db, database).await?;
     Ok(db.close().await?)
 }
 

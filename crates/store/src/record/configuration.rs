@@ -37,7 +37,7 @@ impl ConfigurationVersion {
     /// Returns the archive's digest, if it is uploaded and not deleted.
     pub const fn digest(&self) -> Option<Digest> {
         match self.status {
-            ConfigurationStatus::Uploaded { digest, .. } if matches!(self.backing, Backing::Kept) => {
+            ConfigurationStatus::Uploaded { digest, .. } if matches!(self.backing, Backing::Available) => {
                 Some(digest)
             }
             _ => None,
@@ -46,7 +46,7 @@ impl ConfigurationVersion {
 
     /// Whether the backing data was soft-deleted or permanently deleted.
     pub const fn is_archived(&self) -> bool {
-        !matches!(self.backing, Backing::Kept)
+        !matches!(self.backing, Backing::Available)
     }
 }
 

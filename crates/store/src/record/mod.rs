@@ -63,7 +63,7 @@ pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,
     RunEvent, RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
-pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, WorkspaceTask};
+pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};
 pub use run_trigger::RunTrigger;
 pub use settings::{ExecutionMode, Settings, Source};
 pub use sign_in::SignIn;
@@ -73,9 +73,11 @@ pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tag::TagKind;
 pub use tracked::{Tracked, TrackedWrite};
-pub use variable::{AppliedSet, Reach, SALT, Variable, VariableCategory, VariableSet, VariableValue};
+pub use variable::{
+    AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,
+};
 pub use workspace::{
-    NamePattern, NewWorkspace, Origin, StateKeeper, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+    NamePattern, NewWorkspace, Origin, StateStorage, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 
 /// Pagination parameters.

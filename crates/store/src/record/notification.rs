@@ -43,5 +43,5 @@ pub struct Delivery {
     /// The time of the next attempt, or `None` once finished.
     pub due_at: Option<Timestamp>,
     /// The result of the last attempt.
-    pub answer: Option<Value>,
+    pub response: Option<Value>,
 }

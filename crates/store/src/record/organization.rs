@@ -82,7 +82,7 @@ pub struct TeamProjectAccess {
     pub team: id::TeamId,
     /// `read`, `write`, `maintain`, `admin` or `custom`.
     pub level: String,
-    /// The project permissions, as [`lifecycle::access::ProjectRights`] bits.
+    /// The project permissions, as [`lifecycle::access::ProjectPermissionSet`] bits.
     pub project: u32,
     /// The permissions on each workspace in the project.
     pub workspaces: Access,
@@ -94,7 +94,7 @@ pub struct TeamProjectAccess {
 pub enum Access {
     /// A fixed level.
     Level(AccessLevel),
-    /// Custom permissions, as [`lifecycle::WorkspaceRights`] bits.
+    /// Custom permissions, as [`lifecycle::WorkspacePermissionSet`] bits.
     Custom(u32),
 }
 

@@ -9,7 +9,7 @@ use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::waiting::Stall;
 use lifecycle::{
-    Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights, queue,
+    Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspacePermissionSet, queue,
 };
 use serde::{Deserialize, Serialize};
 
@@ -79,7 +79,7 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
     queue::Entry {
         run,
         state,
-        beside: facts.is_beside_queue(state),
+        bypasses_queue: facts.bypasses_queue(state),
         fetch,
         on_agent: facts.on_agent,
         priority: facts.priority,
@@ -387,7 +387,7 @@ pub struct RunEvent {
     /// The event. For a force-cancel, the store checks the cool-off period against the run's record.
     pub event: Event,
     /// The current workspace permissions of the run's creator, on which auto-apply depends.
-    pub creator: WorkspaceRights,
+    pub creator: WorkspacePermissionSet,
     /// The event's initiator.
     pub by: Actor,
     /// A user's comment or the daemon's explanation.

@@ -49,12 +49,12 @@ impl ObjectData for WorkspaceTask {
 /// Records that the tasks for a stage of the parent run have been selected. The object's name is the stage's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct AskedStage {
+pub struct TaskStageRecord {
     /// The task stage.
     pub stage: TaskStage,
 }
 
-impl ObjectData for AskedStage {
+impl ObjectData for TaskStageRecord {
     type Kind = id::TaskStage;
 }
 

@@ -91,7 +91,7 @@ impl ObjectData for VariableSet {
 
 /// The scope through which a variable set applies to a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Reach {
+pub enum VariableSetScope {
     /// Attached to the workspace.
     Workspace,
     /// Attached to the workspace's project.
@@ -106,14 +106,14 @@ pub struct AppliedSet {
     /// The set.
     pub set: Object<VariableSet>,
     /// The widest scope through which the set applies.
-    pub reach: Reach,
+    pub reach: VariableSetScope,
     /// The set's variables, sorted by name.
     pub variables: Vec<Object<Variable>>,
 }
 
 impl AppliedSet {
     /// Whether a project owns the set.
-    pub fn is_of_project(&self) -> bool {
+    pub fn is_project_owned(&self) -> bool {
         self.set.parent.parse::<id::ProjectId>().is_ok()
     }
 }

@@ -70,8 +70,8 @@ impl NewWorkspace {
     pub fn named(name: impl Into<String>, created_at: Timestamp) -> Self {
         Self {
             id: WorkspaceId::generate(),
-            organization: OrganizationId::OF_FILE,
-            project: OrganizationId::OF_FILE.default_project(),
+            organization: OrganizationId::CONFIG_FILE,
+            project: OrganizationId::CONFIG_FILE.default_project(),
             name: name.into(),
             tags: BTreeMap::new(),
             tag_names: BTreeSet::new(),
@@ -103,7 +103,7 @@ pub struct Workspace {
     /// The newest state version, if there is any.
     pub current_state_version: Option<StateVersionId>,
     /// Where the last run stored its state, or `None` before the first run.
-    pub state_keeper: Option<StateKeeper>,
+    pub state_storage: Option<StateStorage>,
     /// The creation time.
     pub created_at: Timestamp,
     /// The time of the last update.
@@ -147,14 +147,14 @@ impl Workspace {
 
 /// Where a workspace's state is stored, according to its last run's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum StateKeeper {
+pub enum StateStorage {
     /// The daemon, as state versions.
     Daemon,
     /// The configuration's own backend, of this kind.
     Backend(String),
 }
 
-impl fmt::Display for StateKeeper {
+impl fmt::Display for StateStorage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Daemon => f.write_str("signalbox"),
@@ -163,7 +163,7 @@ impl fmt::Display for StateKeeper {
     }
 }
 
-impl FromStr for StateKeeper {
+impl FromStr for StateStorage {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {

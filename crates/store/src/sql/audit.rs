@@ -13,7 +13,7 @@ use crate::record::{AuditCursor, AuditEntry, AuditEvent, AuditResource};
 const ROWS_PER_INSERT: usize = 200;
 
 /// Further resources of an event are recorded without a name, so that one request cannot hold up other writes.
-const MOST_LOOKUPS: usize = 100;
+const MAX_LOOKUPS: usize = 100;
 
 /// A page ends with the entry that takes it over this size.
 const PAGE_BYTES: usize = 1 << 20;
@@ -39,7 +39,7 @@ pub(crate) async fn describe(
 ) -> Result<(), Error> {
     let mut seen: HashSet<String> = known.iter().map(|resource| resource.id.clone()).collect();
     let mut next = known.len();
-    let end = next + MOST_LOOKUPS;
+    let end = next + MAX_LOOKUPS;
     known.extend(added.into_iter().filter(|resource| seen.insert(resource.id.clone())));
     while let Some(resource) = known.get_mut(next).filter(|_| next < end) {
         next += 1;
@@ -101,9 +101,9 @@ pub(crate) async fn page(
 }
 
 /// Returns the number of entries removed.
-pub(crate) async fn remove_before(db: &mut Db, before: Timestamp, most: u32) -> Result<u64, Error> {
+pub(crate) async fn remove_before(db: &mut Db, before: Timestamp, max: u32) -> Result<u64, Error> {
     let delete = "DELETE FROM audit_log WHERE seq IN (SELECT seq FROM audit_log WHERE at < $1 ORDER BY at, seq LIMIT $2)";
-    query(delete).bind(time(before)).bind(i64::from(most)).execute(db).await
+    query(delete).bind(time(before)).bind(i64::from(max)).execute(db).await
 }
 
 pub(crate) async fn baseline(db: &mut Db) -> Result<Option<String>, Error> {

@@ -145,7 +145,7 @@ pub(crate) async fn insert(db: &mut Db, new: &NewConfigurationVersion) -> Result
 }
 
 /// Returns an unfinished run that uses the configuration version, if any.
-pub(crate) async fn run_in(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<RunId>, Error> {
+pub(crate) async fn unfinished_run(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<RunId>, Error> {
     let select = "SELECT id FROM runs WHERE configuration_version = $1 AND final = 0 LIMIT 1";
     let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     row.as_ref().map(|row| Record::new(row)?.parse("id")).transpose()

@@ -13,7 +13,7 @@ use crate::record::{
 };
 use crate::{Conflict, Error, SyncError};
 
-const ORGANIZATION: OrganizationId = OrganizationId::OF_FILE;
+const ORGANIZATION: OrganizationId = OrganizationId::CONFIG_FILE;
 const INVENTORY: FileInventoryId = ORGANIZATION.sibling();
 
 /// The maximum number of records named in a "project still in use" error.

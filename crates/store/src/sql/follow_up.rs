@@ -12,7 +12,7 @@ use crate::record::Delivery;
 const READER: &str = "follow-up";
 
 /// The number of deliveries retained per notification configuration.
-const KEPT: i64 = 20;
+const MAX_DELIVERIES: i64 = 20;
 
 pub(super) fn read(row: &Row) -> Result<Delivery, Error> {
     let record = Record::new(row)?;
@@ -22,16 +22,16 @@ pub(super) fn read(row: &Row) -> Result<Delivery, Error> {
         body: record.get("body")?,
         attempts: record.get("attempts")?,
         due_at: record.parse_some("due_at")?,
-        answer: record.json_some("answer")?,
+        response: record.json_some("answer")?,
     })
 }
 
-pub(crate) async fn followed_up(db: &mut Db) -> Result<i64, Error> {
+pub(crate) async fn cursor(db: &mut Db) -> Result<i64, Error> {
     let select = query("SELECT seq FROM journal_readers WHERE name = $1");
     Ok(select.bind(READER).optional(db).await?.unwrap_or_default())
 }
 
-pub(crate) async fn set_followed_up(db: &mut Db, seq: i64) -> Result<(), Error> {
+pub(crate) async fn set_cursor(db: &mut Db, seq: i64) -> Result<(), Error> {
     let update = query(
         "INSERT INTO journal_readers (name, seq) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET seq = excluded.seq",
     );
@@ -67,7 +67,7 @@ pub(crate) async fn due(db: &mut Db, now: Timestamp, limit: u32) -> Result<Vec<D
 /// Returns a notification's recent deliveries, newest first.
 pub(crate) async fn of(db: &mut Db, notification: NotificationId) -> Result<Vec<Delivery>, Error> {
     let select = query("SELECT * FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2");
-    all(&select.bind(notification.to_string()).bind(KEPT).fetch_all(db).await?, read)
+    all(&select.bind(notification.to_string()).bind(MAX_DELIVERIES).fetch_all(db).await?, read)
 }
 
 /// Upserts the result of a delivery attempt, and prunes the notification's old deliveries.
@@ -76,7 +76,7 @@ pub(crate) async fn update(db: &mut Db, tried: &Delivery) -> Result<(), Error> {
     query("UPDATE deliveries SET attempts = $1, due_at = $2, answer = $3 WHERE id = $4")
         .bind(tried.attempts)
         .bind(tried.due_at.map(time))
-        .bind(json(&tried.answer)?)
+        .bind(json(&tried.response)?)
         .bind(&tried.id)
         .execute(db)
         .await?;
@@ -85,7 +85,7 @@ pub(crate) async fn update(db: &mut Db, tried: &Delivery) -> Result<(), Error> {
          (SELECT seq FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2)",
     )
     .bind(tried.notification.to_string())
-    .bind(KEPT)
+    .bind(MAX_DELIVERIES)
     .execute(db)
     .await?;
     Ok(())

@@ -28,7 +28,7 @@ pub(crate) async fn all(db: &mut Db) -> Result<Vec<Stored>, Error> {
     let mut access = workspaces::all_access(db).await?;
     let select = "SELECT id, seq, name, origin, removed_at, renamed_from, conflict, resources, resources_stamp \
         FROM workspaces WHERE organization = $1 ORDER BY name";
-    let mut rows = query(select).bind(OrganizationId::OF_FILE.to_string()).fetch(db);
+    let mut rows = query(select).bind(OrganizationId::CONFIG_FILE.to_string()).fetch(db);
     let mut found = Vec::new();
     while let Some(row) = rows.try_next().await? {
         let record = Record::new(&row)?;

@@ -23,10 +23,10 @@ const OWN_TABLES: [&str; 3] = [Token::TABLE.name, TeamAccess::TABLE.name, TeamPr
 async fn require(db: &mut Db, organization: OrganizationId, id: &str) -> Result<(), Error> {
     // These can be defined in the config file, which the store does not see.
     let needs_no_row = id == Token::USERS
-        || id.parse() == Ok(OrganizationId::OF_FILE)
+        || id.parse() == Ok(OrganizationId::CONFIG_FILE)
         || id.parse::<TeamId>().is_ok()
         || id.parse::<AgentPoolId>().is_ok();
-    if organization == OrganizationId::OF_FILE && needs_no_row {
+    if organization == OrganizationId::CONFIG_FILE && needs_no_row {
         return Ok(());
     }
     let select = "SELECT 1 FROM objects WHERE id = $1 UNION ALL SELECT 1 FROM runs WHERE id = $1 \

@@ -14,9 +14,9 @@ use super::table::Table;
 use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, AskedStage, Comment, FileInventory, Lock, Membership, Module, ModuleVersion, Notification,
-    OAuthClient, ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project,
-    ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess,
+    AgentPool, Comment, FileInventory, Lock, Membership, Module, ModuleVersion, Notification, OAuthClient,
+    ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey,
+    RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, TaskStageRecord, Team, TeamAccess,
     TeamProjectAccess, Token, Variable, VariableSet, VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
@@ -205,7 +205,7 @@ impl References {
             decoded::<PolicySet>,
             decoded::<RunTrigger>,
             decoded::<WorkspaceTask>,
-            decoded::<AskedStage>,
+            decoded::<TaskStageRecord>,
             decoded::<Comment>,
             decoded::<ReservedTagKey>,
             decoded::<AgentPool>,

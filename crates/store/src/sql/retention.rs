@@ -2,7 +2,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
-use lifecycle::retention::{Keep, Kept, expired};
+use lifecycle::retention::{RetainedItem, RetentionLimit, expired};
 
 use super::configurations::CURRENT;
 use super::push_in;
@@ -15,7 +15,7 @@ use crate::record::DRIFT_CHECK;
 const DRIFT_CHECKS: usize = 20;
 
 /// Younger records never expire, because a client may be reading them.
-const FRESH: SignedDuration = SignedDuration::from_hours(24);
+const MIN_AGE: SignedDuration = SignedDuration::from_hours(24);
 
 /// Whether workspace `$1` was deleted, in which case its current run and state may expire too.
 const DELETED: &str = "(SELECT origin = 'api' AND removed_at IS NOT NULL FROM workspaces WHERE id = $1)";
@@ -24,7 +24,7 @@ const DELETED: &str = "(SELECT origin = 'api' AND removed_at IS NOT NULL FROM wo
 pub(crate) async fn expired_runs(
     db: &mut Db,
     workspace: WorkspaceId,
-    keep: Keep,
+    keep: RetentionLimit,
     now: Timestamp,
 ) -> Result<Vec<RunId>, Error> {
     // Retain the current run, and the run that created the current state.
@@ -38,8 +38,9 @@ pub(crate) async fn expired_runs(
     // Drift checks are counted separately, so that they never displace other runs.
     let is_check = |row: &Row| row.try_get("source").is_ok_and(|source: &str| source == DRIFT_CHECK);
     let (checks, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_check);
-    let mut expired = chosen(&checks, Keep { newest: keep.newest.min(DRIFT_CHECKS), ..keep }, now)?;
-    expired.extend(chosen::<RunId>(&others, keep, now)?);
+    let mut expired =
+        expired_ids(&checks, RetentionLimit { newest: keep.newest.min(DRIFT_CHECKS), ..keep }, now)?;
+    expired.extend(expired_ids::<RunId>(&others, keep, now)?);
     Ok(expired)
 }
 
@@ -47,7 +48,7 @@ pub(crate) async fn expired_runs(
 pub(crate) async fn expired_states(
     db: &mut Db,
     workspace: WorkspaceId,
-    keep: Keep,
+    keep: RetentionLimit,
     now: Timestamp,
 ) -> Result<Vec<StateVersionId>, Error> {
     let select = format!(
@@ -56,21 +57,28 @@ pub(crate) async fn expired_states(
          FROM state_versions WHERE workspace = $1 ORDER BY seq DESC",
     );
     let rows = Statement::new(select).bind(workspace.to_string()).fetch_all(db).await?;
-    chosen(&rows, keep, now)
+    expired_ids(&rows, keep, now)
 }
 
 /// Selects the expired IDs from rows of `id`, `at` and `may_go`, sorted newest first. Unreadable rows are retained.
-fn chosen<I: std::str::FromStr>(rows: &[Row], keep: Keep, now: Timestamp) -> Result<Vec<I>, Error>
+fn expired_ids<I: std::str::FromStr>(
+    rows: &[Row],
+    keep: RetentionLimit,
+    now: Timestamp,
+) -> Result<Vec<I>, Error>
 where
     I::Err: std::fmt::Display,
 {
     let read = |row: &Row| {
         let record = Record::new(row).ok()?;
         let at: Timestamp = record.parse("at").ok()?;
-        Some(Kept { at, needed: !record.get::<bool>("may_go").ok()? || now.duration_since(at) < FRESH })
+        Some(RetainedItem {
+            at,
+            needed: !record.get::<bool>("may_go").ok()? || now.duration_since(at) < MIN_AGE,
+        })
     };
-    let unreadable = Kept { at: now, needed: true };
-    let kept: Vec<Kept> = rows.iter().map(|row| read(row).unwrap_or(unreadable)).collect();
+    let unreadable = RetainedItem { at: now, needed: true };
+    let kept: Vec<RetainedItem> = rows.iter().map(|row| read(row).unwrap_or(unreadable)).collect();
     expired(keep, &kept, now).into_iter().map(|place| Record::new(&rows[place])?.parse("id")).collect()
 }
 
@@ -134,10 +142,10 @@ pub(crate) async fn remove_unused_configurations(
     Ok(())
 }
 
-/// Whether the workspace was deleted at least [`FRESH`] ago.
+/// Whether the workspace was deleted at least [`MIN_AGE`] ago.
 pub(crate) async fn is_deleted(db: &mut Db, workspace: WorkspaceId, now: Timestamp) -> Result<bool, Error> {
     let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND origin = 'api' AND removed_at < $2");
-    let select = select.bind(workspace.to_string()).bind(time(now - FRESH));
+    let select = select.bind(workspace.to_string()).bind(time(now - MIN_AGE));
     Ok(select.fetch_optional(db).await?.is_some())
 }
 

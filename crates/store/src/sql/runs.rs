@@ -162,7 +162,7 @@ pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
     let row = bind_changing(statement, run)?
         .bind(run.id.to_string())
         .bind(run.workspace.to_string())
-        .bind(run.entry().beside)
+        .bind(run.entry().bypasses_queue)
         .bind(run.operation().as_str())
         .bind(json(&run.facts)?)
         .bind(&run.options.message)
@@ -236,17 +236,17 @@ fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
 
 /// The query strategy for a filtered list of runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Strategy {
     /// Use an index on the filtered column, then sort.
-    LookUp,
+    Index,
     /// Scan in list order until the page is full.
-    Walk,
+    Scan,
 }
 
-impl Way {
+impl Strategy {
     /// Formats a column for a condition. A `+` stops SQLite from using the column's index and sorting every match.
     fn column(self, column: &str) -> String {
-        if self == Self::Walk { format!("+{column}") } else { column.to_owned() }
+        if self == Self::Scan { format!("+{column}") } else { column.to_owned() }
     }
 
     /// Returns the start of an `AND` condition on the column.
@@ -256,18 +256,18 @@ impl Way {
 }
 
 /// The largest result that is still cheap to sort.
-const FEW: i64 = 1_000;
+const MAX_SORTED_ROWS: i64 = 1_000;
 
-impl Way {
+impl Strategy {
     /// Chooses the strategy for `found` matches. PostgreSQL needs no hint.
-    fn to(found: i64, db: &Db) -> Self {
-        if found > FEW && !db.is_postgres() { Self::Walk } else { Self::LookUp }
+    fn choose(found: i64, db: &Db) -> Self {
+        if found > MAX_SORTED_ROWS && !db.is_postgres() { Self::Scan } else { Self::Index }
     }
 }
 
 pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Page<Run>, Error> {
     let mut count = Statement::new("SELECT count(*) FROM runs r ");
-    push_conditions(&mut count, filter, Way::LookUp);
+    push_conditions(&mut count, filter, Strategy::Index);
     let total: i64 = count.one(db).await?;
     let items = newest(db, filter, total, page.limit(), page.offset()).await?;
     Ok(Page { items, total: total.unsigned_abs() })
@@ -276,8 +276,8 @@ pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> 
 /// Returns a page without a total, counting only enough rows to choose a strategy.
 pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
     let mut count = Statement::new("SELECT count(*) FROM (SELECT 1 FROM runs r ");
-    push_conditions(&mut count, filter, Way::LookUp);
-    count.push(" LIMIT ").push_bind(FEW + 1).push(") found");
+    push_conditions(&mut count, filter, Strategy::Index);
+    count.push(" LIMIT ").push_bind(MAX_SORTED_ROWS + 1).push(") found");
     let found: i64 = count.one(db).await?;
     let mut items = newest(db, filter, found, page.limit() + 1, page.offset()).await?;
     let more = items.len() > page.size.max(1) as usize;
@@ -293,12 +293,12 @@ async fn newest(
     offset: i64,
 ) -> Result<Vec<Run>, Error> {
     let mut select = Statement::new("SELECT r.* FROM runs r ");
-    push_conditions(&mut select, filter, Way::to(found, db));
+    push_conditions(&mut select, filter, Strategy::choose(found, db));
     select.push(" ORDER BY r.seq DESC LIMIT ").push_bind(limit).push(" OFFSET ").push_bind(offset);
     Ok(readable(&select.fetch_all(db).await?, read))
 }
 
-fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Way) {
+fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
     let RunFilter {
         visible,
         workspace,

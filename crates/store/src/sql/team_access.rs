@@ -41,7 +41,7 @@ impl ObjectData for TeamProjectAccess {
 }
 
 fn columns(team: TeamId, access: Access) -> Columns {
-    let (level, rights) = match access {
+    let (level, permissions) = match access {
         Access::Level(level) => (Some(level.as_str().to_owned()), None),
         Access::Custom(bits) => (None, Some(bits.into())),
     };
@@ -49,7 +49,7 @@ fn columns(team: TeamId, access: Access) -> Columns {
         ("team", Value::text(team)),
         ("team_record", Value::Record(team.to_string())),
         ("workspace_level", Value::Text(level)),
-        ("workspace_rights", Value::Integer(rights)),
+        ("workspace_rights", Value::Integer(permissions)),
     ]
 }
 

@@ -8,18 +8,18 @@ use crate::db::Statement;
 use crate::record::Visibility;
 
 /// How long teams retain access to a removed workspace after its last run finishes.
-const LOOK_BACK: SignedDuration = SignedDuration::from_hours(24);
+const ACCESS_GRACE_PERIOD: SignedDuration = SignedDuration::from_hours(24);
 
 /// Appends a condition that [`Workspace::access`](crate::Workspace::access) still applies to the workspace aliased `w`.
 /// A destroy run queued after the removal does not restore access.
-pub(super) fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
+pub(super) fn push_access_is_active(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
         "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0 \
          AND u.created_at <= {w}.removed_at) \
          OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 AND u.created_at <= {w}.removed_at \
          AND u.state_changed_at >= {w}.removed_at AND u.state_changed_at >= ",
     ));
-    sql.push_bind(time(now - LOOK_BACK)).push("))");
+    sql.push_bind(time(now - ACCESS_GRACE_PERIOD)).push("))");
 }
 
 /// Appends a condition that the workspace ID in `column` is visible. Appends nothing for [`Visibility::All`].
@@ -35,7 +35,7 @@ pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &s
                 " IN (SELECT v.id FROM workspace_access a JOIN workspaces v ON v.id = a.workspace WHERE a.team",
             );
             push_in(sql, teams);
-            push_access_stands(sql.push(" AND "), "v", Timestamp::now());
+            push_access_is_active(sql.push(" AND "), "v", Timestamp::now());
             sql.push(")");
         }
         Visibility::Any(any) => {

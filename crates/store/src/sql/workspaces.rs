@@ -9,11 +9,11 @@ use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, json, time};
-use super::visibility::push_access_stands;
+use super::visibility::push_access_is_active;
 use super::{all as all_of, push_in};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{Lock, NewWorkspace, Origin, Relink, Settings, StateKeeper, TagKind, Workspace};
+use crate::record::{Lock, NewWorkspace, Origin, Relink, Settings, StateStorage, TagKind, Workspace};
 use crate::sync::TeamAccess;
 
 const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_access";
@@ -26,7 +26,7 @@ fn select(now: Timestamp) -> Statement {
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) \
          AS current_state_version, ",
     );
-    push_access_stands(&mut select, "w", now);
+    push_access_is_active(&mut select, "w", now);
     select.push(" AS access_stands FROM workspaces w");
     select
 }
@@ -47,7 +47,7 @@ fn read(row: &Row) -> Result<(Workspace, bool), Error> {
         lock,
         access: BTreeMap::new(),
         current_state_version: record.parse_some("current_state_version")?,
-        state_keeper: record.parse_some("state_keeper")?,
+        state_storage: record.parse_some("state_keeper")?,
         created_at: record.parse("created_at")?,
         updated_at: record.parse("updated_at")?,
         removed_at: record.parse_some("removed_at")?,
@@ -329,13 +329,13 @@ pub(crate) async fn set_removed(
     Ok(())
 }
 
-pub(crate) async fn set_state_keeper(
+pub(crate) async fn set_state_storage(
     db: &mut Db,
     id: WorkspaceId,
-    keeper: &StateKeeper,
+    storage: &StateStorage,
 ) -> Result<(), Error> {
     query("UPDATE workspaces SET state_keeper = $1 WHERE id = $2")
-        .bind(keeper.to_string())
+        .bind(storage.to_string())
         .bind(id.to_string())
         .execute(db)
         .await?;
@@ -361,13 +361,13 @@ pub(crate) async fn set_lock(
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
-/// Whether `source` is the workspace's last recorded source. See [`Store::made_of`](crate::Store::made_of).
-pub(crate) async fn is_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<bool, Error> {
+/// Whether `source` is the workspace's last recorded source. See [`Store::record_source`](crate::Store::record_source).
+pub(crate) async fn has_source(db: &mut Db, id: WorkspaceId, source: &str) -> Result<bool, Error> {
     let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND made_of = $2");
     Ok(select.bind(id.to_string()).bind(source).fetch_optional(db).await?.is_some())
 }
 
-pub(crate) async fn set_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<(), Error> {
+pub(crate) async fn set_source(db: &mut Db, id: WorkspaceId, source: &str) -> Result<(), Error> {
     let update = query("UPDATE workspaces SET made_of = $2 WHERE id = $1");
     update.bind(id.to_string()).bind(source).execute(db).await?;
     Ok(())
@@ -375,7 +375,7 @@ pub(crate) async fn set_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> R
 
 /// Returns the name of the most recently removed config file workspace that has the same source and still has
 /// resources.
-pub(crate) async fn removed_and_made_of(
+pub(crate) async fn removed_with_source(
     db: &mut Db,
     id: WorkspaceId,
     source: &str,
@@ -393,7 +393,7 @@ pub(crate) async fn set_restored(db: &mut Db, at: Timestamp) -> Result<(), Error
 }
 
 /// Clears the workspace's restore marker.
-pub(crate) async fn was_looked_at(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
+pub(crate) async fn clear_restored(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     let update = "UPDATE workspaces SET restored_at = NULL WHERE id = $1 AND restored_at IS NOT NULL";
     query(update).bind(id.to_string()).execute(db).await?;
     Ok(())

@@ -89,7 +89,7 @@ impl Binding {
     }
 
     /// Rejects settings that omit the bound database or bucket.
-    pub(super) fn check_nothing_is_left_out(&self, storage: &Storage) -> Result<(), Error> {
+    pub(super) fn check_configured(&self, storage: &Storage) -> Result<(), Error> {
         let missing = match self {
             Self { database: Some(_), .. } if storage.database_url.is_none() => {
                 "its records in PostgreSQL: set database_url"
@@ -107,7 +107,7 @@ impl Binding {
 
     /// Rejects settings that do not match the data's actual location.
     pub(super) fn check(&self, storage: &Storage, local: Local) -> Result<(), Error> {
-        self.check_nothing_is_left_out(storage)?;
+        self.check_configured(storage)?;
         let (setting, what) = match self {
             Self { database: None, .. } if storage.database_url.is_some() && local.records => {
                 ("database_url", "records")

@@ -63,7 +63,7 @@ impl LeaseRow {
 
 /// The lease's status, as observed by a follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum LeaseStatus {
     /// The holder has renewed the lease since the last poll.
     Renewed,
     /// It may still be valid.
@@ -77,15 +77,15 @@ pub(super) struct Watch(Option<(i64, Instant)>);
 
 impl Watch {
     /// `now` is a time after the row was read.
-    pub(super) fn see(&mut self, row: &LeaseRow, now: Instant) -> Standing {
+    pub(super) fn observe(&mut self, row: &LeaseRow, now: Instant) -> LeaseStatus {
         match self.0 {
-            _ if row.address.is_none() => Standing::Free,
+            _ if row.address.is_none() => LeaseStatus::Free,
             Some((renewals, since)) if renewals == row.renewals => {
-                if now.duration_since(since) >= EXPIRES_AFTER { Standing::Free } else { Standing::Held }
+                if now.duration_since(since) >= EXPIRES_AFTER { LeaseStatus::Free } else { LeaseStatus::Held }
             }
             earlier => {
                 self.0 = Some((row.renewals, now));
-                if earlier.is_some() { Standing::Renewed } else { Standing::Held }
+                if earlier.is_some() { LeaseStatus::Renewed } else { LeaseStatus::Held }
             }
         }
     }
@@ -103,17 +103,17 @@ mod tests {
     #[test]
     fn lease_expires_after_holder_validity_ends() {
         let (mut watch, start) = (Watch::default(), Instant::now());
-        assert_eq!(watch.see(&row(Some("a"), 1), start), Standing::Held);
-        assert_eq!(watch.see(&row(Some("a"), 1), start + VALID_FOR), Standing::Held);
+        assert_eq!(watch.observe(&row(Some("a"), 1), start), LeaseStatus::Held);
+        assert_eq!(watch.observe(&row(Some("a"), 1), start + VALID_FOR), LeaseStatus::Held);
         let renewed = start + EXPIRES_AFTER;
-        assert_eq!(watch.see(&row(Some("a"), 2), renewed), Standing::Renewed);
-        assert_eq!(watch.see(&row(Some("a"), 2), renewed + VALID_FOR), Standing::Held);
-        assert_eq!(watch.see(&row(Some("a"), 2), renewed + EXPIRES_AFTER), Standing::Free);
+        assert_eq!(watch.observe(&row(Some("a"), 2), renewed), LeaseStatus::Renewed);
+        assert_eq!(watch.observe(&row(Some("a"), 2), renewed + VALID_FOR), LeaseStatus::Held);
+        assert_eq!(watch.observe(&row(Some("a"), 2), renewed + EXPIRES_AFTER), LeaseStatus::Free);
     }
 
     #[test]
     fn released_lease_is_immediately_free() {
-        assert_eq!(Watch::default().see(&row(None, 7), Instant::now()), Standing::Free);
+        assert_eq!(Watch::default().observe(&row(None, 7), Instant::now()), LeaseStatus::Free);
     }
 
     #[test]

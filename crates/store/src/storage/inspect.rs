@@ -10,7 +10,7 @@ use super::open::Server;
 use crate::bucket::Bucket;
 use crate::data_dir::DATABASE;
 use crate::db::{Db, migrations, sqlite};
-use crate::{Error, Resealed};
+use crate::{Error, ReencryptStats};
 
 /// The external database and bucket in use, if any.
 pub(crate) struct Inspected {
@@ -23,7 +23,7 @@ impl Storage {
     /// The bucket, if the blobs are in it.
     fn bound_bucket(&self) -> Result<Option<Bucket>, Error> {
         let binding = Binding::read(&self.data_dir)?;
-        binding.check_nothing_is_left_out(self)?;
+        binding.check_configured(self)?;
         Bucket::of(self.bucket.as_ref(), binding.bucket.as_deref())
     }
 
@@ -81,7 +81,7 @@ impl Storage {
             _ if markers.is_empty() => Ok(()),
             Some(readers) => markers.verify(&mut readers.reader().await?).await,
             None => {
-                let mut db = Db::Sqlite(sqlite::to_copy(&self.data_dir.join(DATABASE)).await?);
+                let mut db = Db::Sqlite(sqlite::open_for_inspection(&self.data_dir.join(DATABASE)).await?);
                 let verified = markers.verify(&mut db).await;
                 verified.and(db.close().await)
             }
@@ -94,10 +94,16 @@ impl Storage {
 ///
 /// # Errors
 /// When a key is missing, a running daemon writes with another key, or the data directory or bucket cannot be used.
-pub fn reseal(
+pub fn reencrypt(
     storage: &Storage,
     beside: &[PathBuf],
-    progress: impl FnMut(&Resealed),
-) -> Result<Resealed, Error> {
-    crate::blobs::reseal(&storage.data_dir, &storage.keys, storage.bound_bucket()?.as_ref(), beside, progress)
+    progress: impl FnMut(&ReencryptStats),
+) -> Result<ReencryptStats, Error> {
+    crate::blobs::reencrypt(
+        &storage.data_dir,
+        &storage.keys,
+        storage.bound_bucket()?.as_ref(),
+        beside,
+        progress,
+    )
 }

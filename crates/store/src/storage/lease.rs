@@ -50,11 +50,11 @@ impl Lease {
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
             outage: watch::Sender::new(None),
         }));
-        tokio::spawn(lease.clone().keep());
+        tokio::spawn(lease.clone().keep_alive());
         Ok(Some(lease))
     }
 
-    async fn keep(self) {
+    async fn keep_alive(self) {
         loop {
             let next = Instant::now() + RENEW_EVERY;
             let outage = match timeout(VALID_FOR, self.renew()).await {

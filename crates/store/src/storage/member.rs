@@ -6,7 +6,7 @@ use lifecycle::id::RunId;
 
 use super::Storage;
 use super::binding::{Binding, DatabaseBinding, retire_sqlite};
-use super::election::{ConfigStamp, LeaseRow, Standing, VALID_FOR, Watch};
+use super::election::{ConfigStamp, LeaseRow, LeaseStatus, VALID_FOR, Watch};
 use super::lease::Lease;
 use super::open::{Candidate, Server, claim};
 use super::ownership::{self, Installation};
@@ -64,7 +64,7 @@ impl Member {
         binding.check(storage, local)?;
         let server = Server::connect(url).await?;
         if LeaseRow::find(&mut server.readers.reader().await?).await?.is_none() {
-            found(&server, &binding, has_files).await?;
+            create_cluster(&server, &binding, has_files).await?;
         }
         let (storage, address) = (storage.clone(), address.to_owned());
         let disk = DiskProbe::new(data_dir.path());
@@ -110,9 +110,9 @@ impl Member {
             None => self.save_binding().await.err().map(|error| error.to_string()),
         };
         let row = LeaseRow::read(&mut db).await?.ok_or(Error::NotOwner(NotOwner::Other))?;
-        let standing = self.watch.see(&row, Instant::now());
+        let standing = self.watch.observe(&row, Instant::now());
         let is_own = row.address.as_ref() == Some(&self.address);
-        if is_own && standing == Standing::Renewed {
+        if is_own && standing == LeaseStatus::Renewed {
             return Err(Error::Refused(format!(
                 "cluster.address: the leader uses {} too; give each daemon its own address",
                 self.address
@@ -126,7 +126,8 @@ impl Member {
             )
         };
         let obstacle = disk_problem.or(obstacle.map(str::to_owned));
-        self.free_since = (standing == Standing::Free).then(|| self.free_since.unwrap_or_else(Instant::now));
+        self.free_since =
+            (standing == LeaseStatus::Free).then(|| self.free_since.unwrap_or_else(Instant::now));
         let won = match (self.free_since, &obstacle) {
             (Some(since), None) if !is_low_on_space || since.elapsed() >= LAST_RESORT_DELAY => {
                 Lease::take(&row, &self.address, config.digest, self.server.writer.clone()).await?
@@ -175,7 +176,11 @@ impl Member {
 }
 
 /// Makes the installation a cluster. Only its owner may, or any daemon if the database is empty.
-async fn found(server: &Server, binding: &Binding, has_files: impl Fn(RunId) -> bool) -> Result<(), Error> {
+async fn create_cluster(
+    server: &Server,
+    binding: &Binding,
+    has_files: impl Fn(RunId) -> bool,
+) -> Result<(), Error> {
     ownership::check(binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
     server.migrate().await?;
     let mut db = Db::Postgres(server.writer.acquire().await?);

@@ -18,7 +18,7 @@ use seal::Keyring;
 pub use apply_markers::LostApply;
 pub use election::ConfigStamp;
 pub(crate) use inspect::Inspected;
-pub use inspect::reseal;
+pub use inspect::reencrypt;
 pub use lease::Lease;
 pub use member::{Leadership, Member};
 pub use open::{Adoption, Candidate};

@@ -8,7 +8,7 @@ use super::election::LeaseRow;
 use super::lease::Lease;
 use super::ownership::{self, Installation, Ownership};
 use super::{Primary, Storage, new_id};
-use crate::blobs::{BlobStore, KeysInUse, Lies};
+use crate::blobs::{BlobStore, EncryptionState, KeysInUse};
 use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 use crate::db::postgres::{self, Pool};
@@ -143,7 +143,7 @@ async fn open_checked(
         let database = data_dir.database();
         let mut db = sqlite::writer(&database).await?;
         sqlite::migrate(&mut db, &database).await?;
-        if let Err(error) = sqlite::lengthen_log(&mut db, &database).await {
+        if let Err(error) = sqlite::preallocate_wal(&mut db, &database).await {
             tracing::warn!(%error, "cannot preallocate the database's log; writes are slower until it has grown");
             db = sqlite::writer(&database).await?;
         }
@@ -174,13 +174,13 @@ async fn blobs(
     blocking(move || {
         let mut in_use = KeysInUse::read_with(&path, bucket.as_ref().filter(|_| !is_bucket_new))?;
         in_use.check(&keys)?;
-        in_use.add(Lies::written_with(&keys))?;
+        in_use.add(EncryptionState::written_with(&keys))?;
         if let Some(bucket) = &bucket {
             in_use.upload(bucket)?;
             // With KMS, reading needs another permission than writing.
             bucket.keys()?;
         }
-        Ok((blobs, in_use.has(Lies::InClear)))
+        Ok((blobs, in_use.has(EncryptionState::Plaintext)))
     })
     .await
 }

@@ -29,7 +29,7 @@ pub struct Moved {
 /// works as before.
 pub async fn move_storage(storage: &Storage) -> Result<Moved, Error> {
     let (data_dir, mut binding, local) = claim(storage).await?;
-    binding.check_nothing_is_left_out(storage)?;
+    binding.check_configured(storage)?;
     if !local.records && binding.database.is_none() {
         let path = data_dir.path().display();
         return Err(Error::Refused(format!(
@@ -86,7 +86,7 @@ pub async fn move_storage(storage: &Storage) -> Result<Moved, Error> {
 async fn records_of(data_dir: &DataDir) -> Result<Db, Error> {
     let path = data_dir.database();
     let mut db = sqlite::writer(&path).await?;
-    if let Some(damage) = sqlite::structure(&mut db, true).await?.first() {
+    if let Some(damage) = sqlite::check_integrity(&mut db, true).await?.first() {
         return Err(Error::Refused(format!("the database is damaged ({damage}): restore a backup first")));
     }
     sqlite::migrate(&mut db, &path).await?;

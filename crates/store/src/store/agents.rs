@@ -13,7 +13,7 @@ impl Store {
     /// Records an agent's contact.
     pub async fn put_agent(&self, agent: Agent) -> Result<(), Error> {
         self.write(move |tx| {
-            tx.stays_within_deliveries();
+            tx.invalidate_nothing();
             Box::pin(async move { sql::agents::put(tx.sql(), &agent).await })
         })
         .await
@@ -22,7 +22,7 @@ impl Store {
     /// Removes idle agents last seen before `since`.
     pub async fn remove_unseen_agents(&self, since: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
-            tx.stays_within_deliveries();
+            tx.invalidate_nothing();
             Box::pin(sql::agents::remove_unseen(tx.sql(), since))
         })
         .await
@@ -32,7 +32,7 @@ impl Store {
     pub async fn offer_job(&self, run: RunId, stage: Stage, pool: AgentPoolId) -> Result<JobRecord, Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
+                tx.invalidate_nothing();
                 if let Some(existing) = sql::jobs::of(tx.sql(), run, stage).await? {
                     return Ok(existing);
                 }
@@ -68,15 +68,15 @@ impl Store {
                 let Some((job, before)) =
                     before.and_then(|before| Some((before.job.after(event, now)?, before)))
                 else {
-                    tx.stays_within_deliveries();
+                    tx.invalidate_nothing();
                     return Ok(None);
                 };
                 let granted = before.execution.filter(|_| job.epoch == before.job.epoch);
                 if granted.is_some() && update.execution.is_some() && granted != update.execution {
-                    tx.stays_within_deliveries();
+                    tx.invalidate_nothing();
                     return Ok(None);
                 }
-                let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
+                let workspace = sql::repair::workspace_of(tx.sql(), run).await?;
                 if let Some(launch) = update.launch {
                     let mut current = sql::runs::by_id(tx.sql(), run).await?;
                     if current.entry().awaits_agent() == Some(stage) {
@@ -102,9 +102,9 @@ impl Store {
                 };
                 sql::jobs::put(tx.sql(), &record).await?;
                 if matches!(event, JobEvent::Renew(_)) {
-                    tx.stays_within_deliveries();
+                    tx.invalidate_nothing();
                 } else {
-                    tx.stays_within(workspace);
+                    tx.invalidate_only(workspace);
                     tx.changed(Change::Run { workspace, run });
                 }
                 Ok(Some(record))

@@ -7,13 +7,13 @@ use crate::record::{AuditCursor, AuditEntry, AuditEvent};
 use crate::{Error, audited, sql};
 
 /// The maximum number of deletions per write, which limits how long other writes wait.
-const AT_ONCE: u32 = 1000;
+const BATCH_SIZE: u32 = 1000;
 
 impl Store {
     /// Stores an event that has no write of its own, such as a download.
     pub async fn record_audit(&self, event: AuditEvent) -> Result<(), Error> {
         let nothing_else = self.write(|tx| {
-            tx.stays_within_deliveries();
+            tx.invalidate_nothing();
             Box::pin(async { Ok(()) })
         });
         audited(event, nothing_else).await.0
@@ -23,7 +23,7 @@ impl Store {
     pub async fn record_config_audit(&self, events: Vec<AuditEvent>, baseline: String) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
+                tx.invalidate_nothing();
                 sql::audit::insert(tx.sql(), &events, Timestamp::now()).await?;
                 sql::audit::set_baseline(tx.sql(), &baseline).await
             })
@@ -35,10 +35,10 @@ impl Store {
     pub async fn expire_audit_log(&self, before: Timestamp) -> Result<(), Error> {
         loop {
             let removed = self.write(move |tx| {
-                tx.stays_within_deliveries();
-                Box::pin(sql::audit::remove_before(tx.sql(), before, AT_ONCE))
+                tx.invalidate_nothing();
+                Box::pin(sql::audit::remove_before(tx.sql(), before, BATCH_SIZE))
             });
-            if removed.await? < AT_ONCE.into() {
+            if removed.await? < BATCH_SIZE.into() {
                 return Ok(());
             }
         }

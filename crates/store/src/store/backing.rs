@@ -6,7 +6,7 @@ use lifecycle::{Backing, BackingChange, BackingRefused, BackingUse};
 
 use super::{Change, Store};
 use crate::record::{ConfigurationStatus, ConfigurationVersion, StateVersion};
-use crate::sql::backing::Of;
+use crate::sql::backing::BackingOwner;
 use crate::writer::Tx;
 use crate::{BackingError, Error, sql};
 
@@ -29,10 +29,10 @@ impl Store {
                 let current = sql::configurations::current(tx.sql(), version.workspace).await?;
                 let used = match current.is_some_and(|current| current.id == id) {
                     true => Some(BackingUse::Current),
-                    false => sql::configurations::run_in(tx.sql(), id).await?.map(BackingUse::Run),
+                    false => sql::configurations::unfinished_run(tx.sql(), id).await?.map(BackingUse::Run),
                 };
                 let backing = version.backing.change(change, "configuration", used)?;
-                keep(tx, Of::Configuration(id), version.workspace, backing).await?;
+                set_backing(tx, BackingOwner::Configuration(id), version.workspace, backing).await?;
                 Ok(sql::configurations::by_id(tx.sql(), id).await?)
             })
         })
@@ -54,7 +54,7 @@ impl Store {
                 let current = sql::states::current(tx.sql(), version.workspace).await?;
                 let used = current.is_some_and(|current| current.id == id).then_some(BackingUse::Current);
                 let backing = version.backing.change(change, "state", used)?;
-                keep(tx, Of::State(id), version.workspace, backing).await?;
+                set_backing(tx, BackingOwner::State(id), version.workspace, backing).await?;
                 Ok(sql::states::by_id(tx.sql(), id).await?)
             })
         })
@@ -62,7 +62,12 @@ impl Store {
     }
 }
 
-async fn keep(tx: &mut Tx, of: Of, workspace: WorkspaceId, backing: Backing) -> Result<(), Error> {
+async fn set_backing(
+    tx: &mut Tx,
+    of: BackingOwner,
+    workspace: WorkspaceId,
+    backing: Backing,
+) -> Result<(), Error> {
     sql::backing::set(tx.sql(), of, backing).await?;
     tx.changed(Change::Workspace { id: workspace });
     Ok(())

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, State, TaskStage, Work, WorkspaceRights};
+use lifecycle::{Event, State, TaskStage, Work, WorkspacePermissionSet};
 
 use super::{Change, Records, Store, runs};
 use crate::record::{Actor, Declared, FileInventory, NewWorkspace, Origin, RunEvent, RunUpdate};
-use crate::sync::{self, FileWorkspaces, Plan, Stored, Surveys, Synced, TeamAccess, WorkspaceBlock};
+use crate::sync::{self, FileWorkspaces, Plan, Stored, Surveys, SyncReport, TeamAccess, WorkspaceBlock};
 use crate::writer::Tx;
 use crate::{Digest, Error, RecordError, SyncError, sql};
 
@@ -22,7 +22,7 @@ pub enum SyncMode {
 }
 
 /// The result of a write that is rolled back.
-struct RolledBack(Box<Result<Synced, SyncError>>);
+struct RolledBack(Box<Result<SyncReport, SyncError>>);
 
 impl From<Error> for RolledBack {
     fn from(error: Error) -> Self {
@@ -37,7 +37,7 @@ impl Store {
         &self,
         access: BTreeMap<String, TeamAccess>,
         now: Timestamp,
-    ) -> Result<Synced, Error> {
+    ) -> Result<SyncReport, Error> {
         let block = |(name, access)| (name, WorkspaceBlock { access, ..WorkspaceBlock::default() });
         let file = FileWorkspaces { blocks: access.into_iter().map(block).collect(), blocked_by: None };
         let (stored, surveys) = self.read_for_sync(&file).await?;
@@ -58,7 +58,7 @@ impl Store {
         mode: SyncMode,
         now: Timestamp,
         declare: impl Fn(&HashMap<&str, WorkspaceId>) -> Declared + Send + Sync + 'static,
-    ) -> Result<Synced, SyncError> {
+    ) -> Result<SyncReport, SyncError> {
         // most starts change nothing, and need not wait for the writer
         let (stored, surveys) = self.read_for_sync(&file).await?;
         if let Some(report) = if_unchanged(sync::plan(&stored, &file, &surveys)) {
@@ -96,7 +96,7 @@ impl Store {
     /// Records the blob with the settings that a destroy run needs after the workspace's block is removed.
     pub async fn set_last_settings(&self, id: WorkspaceId, blob: Digest) -> Result<(), Error> {
         self.write(move |tx| {
-            tx.stays_within(id);
+            tx.invalidate_only(id);
             Box::pin(sql::identity::set_last_settings(tx.sql(), id, blob))
         })
         .await
@@ -116,12 +116,12 @@ impl Records {
     }
 }
 
-fn if_unchanged(plan: Plan<'_>) -> Option<Synced> {
+fn if_unchanged(plan: Plan<'_>) -> Option<SyncReport> {
     (plan.updates.is_empty() && plan.inserts.is_empty()).then_some(plan.report)
 }
 
 fn ids(all: &[Stored]) -> HashMap<&str, WorkspaceId> {
-    let present = all.iter().filter(|workspace| workspace.is_of_file() && !workspace.is_removed);
+    let present = all.iter().filter(|workspace| workspace.is_file_managed() && !workspace.is_removed);
     present.map(|workspace| (workspace.name.as_str(), workspace.id)).collect()
 }
 
@@ -130,7 +130,7 @@ async fn store_workspaces(
     file: &FileWorkspaces,
     earlier: Surveys,
     now: Timestamp,
-) -> Result<Synced, Error> {
+) -> Result<SyncReport, Error> {
     let mut surveys = Surveys::default();
     for (id, survey) in earlier.0 {
         if sql::identity::stamp(tx.sql(), id).await?.as_ref() == Some(&survey.stamp) {
@@ -198,7 +198,7 @@ async fn cancel_unapplied(
         let cancel = RunEvent {
             run: entry.run,
             event: Event::Cancel,
-            creator: WorkspaceRights::NONE,
+            creator: WorkspacePermissionSet::NONE,
             by: Actor::System,
             why: Some(format!("{why}; start a new run")),
             at,
@@ -210,6 +210,6 @@ async fn cancel_unapplied(
         }
         pending.extend((entry.state == State::Pending).then_some(entry.run));
     }
-    tx.reaches_everywhere();
+    tx.invalidate_all();
     Ok(pending)
 }

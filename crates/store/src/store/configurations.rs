@@ -42,7 +42,7 @@ impl Store {
     ///
     /// # Errors
     /// See [`Store::create_configuration_version`] and [`Store::finish_configuration_version`].
-    pub async fn keep_configuration_version(
+    pub async fn put_configuration_version(
         &self,
         new: NewConfigurationVersion,
         result: ConfigurationResult,
@@ -57,7 +57,7 @@ impl Store {
                     Err(error) => return Err(error),
                 }
                 let version = finish(tx, id, result, now).await?;
-                tx.stays_within(version.workspace);
+                tx.invalidate_only(version.workspace);
                 Ok(version)
             })
         })

@@ -12,26 +12,26 @@ impl Store {
     pub async fn follow_up(&self, seq: i64, messages: Vec<Delivery>) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
+                tx.invalidate_nothing();
                 for message in &messages {
                     sql::follow_up::insert(tx.sql(), message).await?;
                 }
-                sql::follow_up::set_followed_up(tx.sql(), seq).await
+                sql::follow_up::set_cursor(tx.sql(), seq).await
             })
         })
         .await
     }
 
     /// Records the result of a delivery attempt.
-    pub async fn delivered(&self, tried: Delivery) -> Result<(), Error> {
+    pub async fn record_delivery(&self, tried: Delivery) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::follow_up::update(tx.sql(), &tried).await })).await
     }
 }
 
 impl Records {
     /// Returns the journal cursor set by [`Store::follow_up`].
-    pub async fn followed_up(&self) -> Result<i64, Error> {
-        sql::follow_up::followed_up(&mut self.reader().await?).await
+    pub async fn follow_up_cursor(&self) -> Result<i64, Error> {
+        sql::follow_up::cursor(&mut self.reader().await?).await
     }
 
     /// Returns the deliveries that are due. Each notification's first attempts happen in order, but retries do not

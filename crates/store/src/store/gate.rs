@@ -3,7 +3,7 @@
 use lifecycle::baseline::{ApplyEffect, Baseline};
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Rule, State, WorkspaceRights};
+use lifecycle::{Event, Rule, State, WorkspacePermissionSet};
 
 use super::{Change, Records, Store};
 use crate::db::Db;
@@ -34,7 +34,7 @@ impl Store {
     pub async fn record_late_apply(&self, run: RunId, lock: Lock) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                let id = sql::mend::workspace_of(tx.sql(), run).await?;
+                let id = sql::repair::workspace_of(tx.sql(), run).await?;
                 let mut baseline = sql::baselines::of(tx.sql(), id).await?;
                 baseline.record_apply(
                     run,
@@ -56,10 +56,10 @@ impl Store {
 }
 
 /// Determines how the run's apply was approved. For `creator`, see [`RunEvent::creator`].
-pub(super) fn approval(run: &Run, creator: WorkspaceRights) -> Approval {
+pub(super) fn approval(run: &Run, creator: WorkspacePermissionSet) -> Approval {
     if run.confirmed_by.is_some() || run.timestamps.contains_key("confirmed-at") {
         Approval::Confirmed
-    } else if run.facts.held_by(creator).can_be_auto_applied() {
+    } else if run.facts.with_creator_permissions(creator).can_be_auto_applied() {
         Approval::Automatic
     } else {
         Approval::Withdrawn
@@ -108,7 +108,7 @@ pub(super) async fn update_baseline(
     }
     if is_accepted(run, rule) && !baseline.outdated_runs.contains(&run.id) {
         baseline.accept(run.basis());
-        sql::workspaces::was_looked_at(db, run.workspace).await?;
+        sql::workspaces::clear_restored(db, run.workspace).await?;
     } else if effect.is_some() {
         baseline.record_partial(run.id, run.basis());
     }

@@ -29,7 +29,7 @@ impl Store {
     pub async fn set_inventory(&self, sources: InventorySources, inventory: Inventory) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within(sources.workspace);
+                tx.invalidate_only(sources.workspace);
                 sql::set(tx.sql(), &sources, inventory).await
             })
         })

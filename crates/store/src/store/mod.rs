@@ -50,7 +50,7 @@ pub use retention::Expired;
 const WRITE_SECONDS: &str = "signalbox_store_write_seconds";
 
 /// How many changes a reader of [`Records::changes`] may fall behind before it loses some.
-const CHANGES_KEPT: usize = 4096;
+const CHANGES_CAPACITY: usize = 4096;
 
 /// A read-only handle to the store. Cloning is cheap.
 #[derive(Clone)]
@@ -62,7 +62,7 @@ pub struct Records {
     path: Arc<Path>,
     disk: DiskProbe,
     claimed_at: SystemTime,
-    in_clear: bool,
+    may_have_plaintext: bool,
     lease: Option<Lease>,
 }
 
@@ -146,7 +146,7 @@ impl Store {
     ) -> Self {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
         let disk = DiskProbe::new(data_dir.path());
-        let (changes, _) = broadcast::channel(CHANGES_KEPT);
+        let (changes, _) = broadcast::channel(CHANGES_CAPACITY);
         let revisions = Revisions::default();
         let writer =
             Writer::start(connection, Arc::clone(&primary), changes.clone(), revisions.clone(), data_dir);
@@ -159,7 +159,7 @@ impl Store {
             path,
             disk,
             claimed_at,
-            in_clear,
+            may_have_plaintext: in_clear,
             lease,
         };
         Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() }
@@ -256,8 +256,8 @@ impl Records {
 
     /// Whether any stored file may be unencrypted: the store has been opened without a key, and
     /// [`reseal`](crate::reseal) has not encrypted it since.
-    pub const fn lies_in_clear(&self) -> bool {
-        self.in_clear
+    pub const fn may_have_plaintext(&self) -> bool {
+        self.may_have_plaintext
     }
 
     /// Returns the read-only blob store.

@@ -16,7 +16,7 @@ impl Store {
         content: ModuleVersion,
         now: Timestamp,
     ) -> Result<Object<ModuleVersion>, Error> {
-        let (id, owner) = (Module::id(module), OrganizationId::OF_FILE);
+        let (id, owner) = (Module::id(module), OrganizationId::CONFIG_FILE);
         let parent = Object { id, ..Object::new(owner, owner, Some(module.to_owned()), Module {}, now) };
         let same = ObjectFilter { names: Some(vec![version.clone()]), ..ObjectFilter::within(id) };
         let new = Object::new(owner, id, Some(version), content, now);

@@ -36,8 +36,8 @@ impl Store {
     async fn number_apply(&self, run: RunId) -> Result<Marker, Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
-                let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
+                tx.invalidate_nothing();
+                let workspace = sql::repair::workspace_of(tx.sql(), run).await?;
                 let number = match recovery::latest_apply(tx.sql(), workspace).await? {
                     Some(latest) if latest.run == run => latest.number,
                     earlier => {
@@ -70,7 +70,7 @@ impl Store {
                     },
                     Err(error) => {
                         tracing::warn!(%error, run = %started.run, "cannot record the end of an apply in the bucket");
-                        if !error.can_pass() {
+                        if !error.is_transient() {
                             return;
                         }
                         tokio::time::sleep(RETRY_INTERVAL).await;

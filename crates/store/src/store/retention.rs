@@ -8,12 +8,12 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::retention::Retention;
 
 use super::{Change, Records, Store};
-use crate::blobs::Swept;
+use crate::blobs::SweepStats;
 use crate::sql::blob_refs::Holder;
 use crate::{Error, sql};
 
 /// The maximum number of records per write, which limits how long other writes wait.
-const AT_ONCE: usize = 200;
+const BATCH_SIZE: usize = 200;
 
 /// The records deleted by one call to [`Store::expire`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -47,19 +47,19 @@ impl Store {
                 let mut runs = sql::retention::expired_runs(tx.sql(), workspace, retention.runs, now).await?;
                 let mut states =
                     sql::retention::expired_states(tx.sql(), workspace, retention.states, now).await?;
-                let more = runs.len() > AT_ONCE || states.len() > AT_ONCE;
+                let more = runs.len() > BATCH_SIZE || states.len() > BATCH_SIZE;
                 // the oldest first
                 runs.reverse();
                 states.reverse();
-                runs.truncate(AT_ONCE);
-                states.truncate(AT_ONCE);
+                runs.truncate(BATCH_SIZE);
+                states.truncate(BATCH_SIZE);
                 if !runs.is_empty() {
                     sql::retention::remove_runs(tx.sql(), workspace, &runs).await?;
                 }
                 if !states.is_empty() {
                     sql::retention::remove_states(tx.sql(), &states).await?;
                 }
-                if let Some(before) = oldest(retention, now) {
+                if let Some(before) = cutoff(retention, now) {
                     sql::retention::remove_unused_configurations(tx.sql(), workspace, before).await?;
                 }
                 if !more && sql::retention::is_deleted(tx.sql(), workspace, now).await? {
@@ -81,7 +81,7 @@ impl Store {
         for holder in Holder::ALL {
             let outdated = sql::blob_refs::outdated(&mut self.snapshot().await?, holder).await?;
             repaired += outdated.len();
-            for ids in outdated.chunks(AT_ONCE).map(<[String]>::to_vec) {
+            for ids in outdated.chunks(BATCH_SIZE).map(<[String]>::to_vec) {
                 self.write::<(), Error, _>(move |tx| {
                     Box::pin(async move {
                         for id in ids {
@@ -98,7 +98,7 @@ impl Store {
 
     /// Deletes unreferenced blobs that were last written over a day ago. The first call after opening the store also
     /// [repairs](Self::repair_blob_refs) the references.
-    pub async fn sweep_blobs(&self, now: SystemTime) -> Result<Swept, Error> {
+    pub async fn sweep_blobs(&self, now: SystemTime) -> Result<SweepStats, Error> {
         if !self.blob_refs_repaired.load(Ordering::Acquire) {
             self.repair_blob_refs().await?;
             self.blob_refs_repaired.store(true, Ordering::Release);
@@ -122,7 +122,7 @@ impl Records {
         now: Timestamp,
     ) -> Result<bool, Error> {
         let mut db = self.snapshot().await?;
-        let unused = match oldest(retention, now) {
+        let unused = match cutoff(retention, now) {
             Some(before) => sql::retention::has_unused_configurations(&mut db, workspace, before).await?,
             None => false,
         };
@@ -134,7 +134,7 @@ impl Records {
 }
 
 /// Returns the age cutoff, if there is an age limit.
-fn oldest(retention: Retention, now: Timestamp) -> Option<Timestamp> {
+fn cutoff(retention: Retention, now: Timestamp) -> Option<Timestamp> {
     let age = SignedDuration::from_hours(24 * i64::from(retention.runs.days?));
     Some(now.checked_sub(age).unwrap_or(Timestamp::MIN))
 }

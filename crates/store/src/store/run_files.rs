@@ -8,7 +8,7 @@ impl Store {
     pub async fn put_run_files(&self, files: Vec<RunFile>) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
+                tx.invalidate_nothing();
                 for file in &files {
                     sql::run_files::put(tx.sql(), file).await?;
                 }
@@ -33,7 +33,7 @@ impl Store {
     pub(super) async fn needed_run_files(&self) -> Result<Vec<RunFile>, Error> {
         self.write(|tx| {
             Box::pin(async move {
-                tx.stays_within_deliveries();
+                tx.invalidate_nothing();
                 sql::run_files::delete_finished(tx.sql()).await?;
                 sql::run_files::all(tx.sql()).await
             })

@@ -48,7 +48,7 @@ impl Store {
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
                 sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
-                tx.stays_within(run.workspace);
+                tx.invalidate_only(run.workspace);
                 tx.changed(Change::Run { workspace: run.workspace, run: run.id });
                 Ok(run)
             })
@@ -72,7 +72,7 @@ impl Store {
     /// plan, for example, does not cover an apply.
     ///
     /// # Errors
-    /// [`RecordError::GoneOn`] if the state has changed.
+    /// [`RecordError::StateChanged`] if the state has changed.
     pub async fn record_in(&self, decided_in: Option<State>, happened: RunEvent) -> Result<Run, RecordError> {
         self.write(move |tx| Box::pin(record(tx, decided_in, happened))).await
     }
@@ -82,7 +82,7 @@ impl Store {
         let (workspace, run) = (run.workspace, run.id);
         self.write(move |tx| {
             Box::pin(async move {
-                tx.stays_within(workspace);
+                tx.invalidate_only(workspace);
                 tx.changed(Change::Run { workspace, run });
                 sql::runs::set_stall(tx.sql(), run, stall.as_ref()).await
             })
@@ -95,11 +95,11 @@ impl Store {
     ///
     /// # Errors
     /// [`Error::NotFound`] if the run does not exist.
-    pub async fn mend_run(&self, run: RunId, now: Timestamp) -> Result<(), Error> {
+    pub async fn repair_run(&self, run: RunId, now: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
-                sql::mend::mend(tx.sql(), run, now).await?;
+                let workspace = sql::repair::workspace_of(tx.sql(), run).await?;
+                sql::repair::repair(tx.sql(), run, now).await?;
                 tx.changed(Change::Run { workspace, run });
                 Ok(())
             })
@@ -117,7 +117,7 @@ pub(super) async fn record(
     let run = sql::runs::by_id(tx.sql(), happened.run).await?;
     let from = run.state;
     if decided_in.is_some_and(|state| state != from) {
-        return Err(RecordError::GoneOn(run.id));
+        return Err(RecordError::StateChanged(run.id));
     }
     let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
     let mut permit = None;
@@ -136,13 +136,13 @@ pub(super) async fn record(
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
         let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
         if !queue::startable(&entries, locked).contains(&run.id) {
-            return Err(RecordError::NotItsTurn(run.id));
+            return Err(RecordError::NotNextInQueue(run.id));
         }
     }
     if rule == Rule::SavedPlanConfirmed {
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
         let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
-        if !queue::lets_saved_plan_in(&entries, locked) {
+        if !queue::can_apply_saved_plan(&entries, locked) {
             return Err(RecordError::WorkspaceInUse(run.id));
         }
         sql::runs::enters_queue(tx.sql(), run.id).await?;
@@ -165,11 +165,11 @@ pub(super) async fn record(
     }
     let RunEvent { by, why, .. } = happened;
     if let (Some(version), Some(verdict)) = (run.configuration_version, transition::verdict(&run, rule)) {
-        let who = by.user().unwrap_or(&run.created_by);
-        sql::configurations::set_verdict(tx.sql(), version, verdict, who).await?;
+        let principal = by.user().unwrap_or(&run.created_by);
+        sql::configurations::set_verdict(tx.sql(), version, verdict, principal).await?;
     }
     sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
-    tx.stays_within(run.workspace);
+    tx.invalidate_only(run.workspace);
     tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     Ok(run)
 }
@@ -203,7 +203,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`] if the run does not exist.
     pub async fn workspace_of_run(&self, run: RunId) -> Result<WorkspaceId, Error> {
-        sql::mend::workspace_of(&mut self.reader().await?, run).await
+        sql::repair::workspace_of(&mut self.reader().await?, run).await
     }
 
     /// Returns all unfinished runs in queue order, skipping damaged ones.

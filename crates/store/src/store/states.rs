@@ -44,7 +44,7 @@ impl Store {
                         _ => {}
                     }
                 }
-                tx.stays_within(new.workspace);
+                tx.invalidate_only(new.workspace);
                 add(tx, &new, rule).await
             })
         })
@@ -68,15 +68,15 @@ impl Store {
     ///
     /// # Errors
     /// [`PushStateError`] if the lock or the declared metadata already rules out the push.
-    pub async fn announce_state(&self, upload: StateUpload) -> Result<(), PushStateError> {
+    pub async fn create_state_upload(&self, upload: StateUpload) -> Result<(), PushStateError> {
         self.write(move |tx| {
             Box::pin(async move {
-                may_be_pushed(tx, upload.workspace, &upload.created_by).await?;
+                check_push_lock(tx, upload.workspace, &upload.created_by).await?;
                 if let Some(current) = sql::states::current(tx.sql(), upload.workspace).await? {
                     let lineage = upload.lineage.as_deref();
                     announced_succession(&current.meta, lineage, upload.serial, upload.force)?;
                 }
-                sql::state_uploads::remove_before(tx.sql(), upload.created_at - ANNOUNCED_FOR).await?;
+                sql::state_uploads::remove_before(tx.sql(), upload.created_at - UPLOAD_TTL).await?;
                 sql::state_uploads::insert(tx.sql(), &upload).await?;
                 tx.created(upload.id);
                 Ok(())
@@ -89,7 +89,10 @@ impl Store {
     ///
     /// # Errors
     /// [`Error::NotFound`] if there is no such pending upload. After any other error, the upload stays pending.
-    pub async fn finish_state(&self, mut new: NewStateVersion) -> Result<StateVersion, PushStateError> {
+    pub async fn finish_state_upload(
+        &self,
+        mut new: NewStateVersion,
+    ) -> Result<StateVersion, PushStateError> {
         self.write(move |tx| {
             Box::pin(async move {
                 let upload = sql::state_uploads::by_id(tx.sql(), new.id).await?;
@@ -117,10 +120,10 @@ impl Store {
 }
 
 /// How long a state upload may stay pending.
-const ANNOUNCED_FOR: SignedDuration = SignedDuration::from_hours(25);
+const UPLOAD_TTL: SignedDuration = SignedDuration::from_hours(25);
 
 /// Checks that the workspace's lock allows `by` to push a state.
-async fn may_be_pushed(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Result<(), PushStateError> {
+async fn check_push_lock(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Result<(), PushStateError> {
     let holder = queue::holder(&sql::runs::queue(tx.sql(), workspace).await?);
     match sql::workspaces::by_id(tx.sql(), workspace).await?.lock {
         // Name the holding run, because a client responds to "not locked" by trying to lock.
@@ -137,7 +140,7 @@ async fn may_be_pushed(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Result<
 }
 
 async fn push(tx: &mut Tx, new: &NewStateVersion, force: bool) -> Result<StateVersion, PushStateError> {
-    may_be_pushed(tx, new.workspace, &new.created_by).await?;
+    check_push_lock(tx, new.workspace, &new.created_by).await?;
     add(tx, new, if force { forced_succession } else { succession }).await
 }
 

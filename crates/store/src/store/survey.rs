@@ -4,7 +4,7 @@ use lifecycle::State;
 use lifecycle::id::WorkspaceId;
 
 use super::Records;
-use crate::record::{Lock, Resources, Run, StateKeeper, Workspace};
+use crate::record::{Lock, Resources, Run, StateStorage, Workspace};
 use crate::sync::{Stored, Survey, Surveys};
 use crate::{Error, sql};
 
@@ -65,7 +65,7 @@ impl Records {
         if workspace.lock.as_ref().is_some_and(|lock| lock.by == Lock::DAEMON) {
             return Ok(Some(Resources::Unknown));
         }
-        if matches!(workspace.state_keeper, Some(StateKeeper::Backend(_))) {
+        if matches!(workspace.state_storage, Some(StateStorage::Backend(_))) {
             let mut db = self.reader().await?;
             // Outputs outlast the runs that retention removes.
             let has_outputs = sql::state_bindings::of(&mut db, id).await?.outputs.is_some();

@@ -23,10 +23,10 @@ impl Store {
             Box::pin(async move {
                 match shown_in {
                     Some(id) => {
-                        tx.stays_within(id);
+                        tx.invalidate_only(id);
                         tx.changed(Change::Workspace { id });
                     }
-                    None => tx.stays_within_deliveries(),
+                    None => tx.invalidate_nothing(),
                 }
                 sql::tracked::write(tx.sql(), &writes).await
             })

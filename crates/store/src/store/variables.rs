@@ -3,7 +3,7 @@
 use lifecycle::id::ProjectId;
 
 use super::Records;
-use crate::record::{AppliedSet, Link, Object, ObjectFilter, Reach, VariableSet, Workspace};
+use crate::record::{AppliedSet, Link, Object, ObjectFilter, VariableSet, VariableSetScope, Workspace};
 use crate::{Error, sql};
 
 impl Records {
@@ -27,9 +27,9 @@ impl Records {
                 return None;
             }
             match set.data.global {
-                true => Some(Reach::Organization),
-                false if to_project.contains(&id) => Some(Reach::Project),
-                false => to_workspace.contains(&id).then_some(Reach::Workspace),
+                true => Some(VariableSetScope::Organization),
+                false if to_project.contains(&id) => Some(VariableSetScope::Project),
+                false => to_workspace.contains(&id).then_some(VariableSetScope::Workspace),
             }
         };
         let mut applied = Vec::new();

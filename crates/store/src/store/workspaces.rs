@@ -9,7 +9,7 @@ use lifecycle::{State, queue};
 use super::{Change, Records, Store};
 use crate::db::Db;
 use crate::record::{
-    Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateKeeper,
+    Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateStorage,
     TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 use crate::{Digest, Error, LockError, sql};
@@ -41,16 +41,16 @@ impl Store {
 
     /// Records a config file workspace's source. Returns the name of a removed workspace that has the same source and
     /// still has resources, which suggests an undeclared rename.
-    pub async fn made_of(&self, id: WorkspaceId, source: Digest) -> Result<Option<String>, Error> {
+    pub async fn record_source(&self, id: WorkspaceId, source: Digest) -> Result<Option<String>, Error> {
         let source = source.to_string();
-        if !sql::workspaces::is_made_of(&mut self.reader().await?, id, &source).await? {
+        if !sql::workspaces::has_source(&mut self.reader().await?, id, &source).await? {
             let source = source.clone();
             self.write(move |tx| {
-                Box::pin(async move { sql::workspaces::set_made_of(tx.sql(), id, &source).await })
+                Box::pin(async move { sql::workspaces::set_source(tx.sql(), id, &source).await })
             })
             .await?;
         }
-        sql::workspaces::removed_and_made_of(&mut self.reader().await?, id, &source).await
+        sql::workspaces::removed_with_source(&mut self.reader().await?, id, &source).await
     }
 
     /// Atomically updates the name, project and settings of an API-managed workspace. `tags`, if given, replaces its
@@ -193,10 +193,10 @@ impl Store {
     }
 
     /// Records where the workspace's state is stored.
-    pub async fn set_state_keeper(&self, id: WorkspaceId, keeper: StateKeeper) -> Result<(), Error> {
+    pub async fn set_state_storage(&self, id: WorkspaceId, storage: StateStorage) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
-                sql::workspaces::set_state_keeper(tx.sql(), id, &keeper).await?;
+                sql::workspaces::set_state_storage(tx.sql(), id, &storage).await?;
                 tx.changed(Change::Workspace { id });
                 Ok(())
             })
@@ -324,7 +324,7 @@ impl Records {
 
     /// Like [`Self::workspace_named`], in the config file's organization.
     pub async fn workspace_by_name(&self, name: &str) -> Result<Option<Workspace>, Error> {
-        self.workspace_named(OrganizationId::OF_FILE, name).await
+        self.workspace_named(OrganizationId::CONFIG_FILE, name).await
     }
 
     /// Finds a workspace by name, including one that was removed from the config file.

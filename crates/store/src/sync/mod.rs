@@ -4,6 +4,6 @@ mod model;
 mod plan;
 mod renames;
 
-pub use model::{FileWorkspaces, Synced, WorkspaceBlock};
+pub use model::{FileWorkspaces, SyncReport, WorkspaceBlock};
 pub(crate) use model::{Stored, Survey, Surveys, TeamAccess};
 pub(crate) use plan::{Plan, plan, to_survey};

@@ -34,7 +34,7 @@ pub struct WorkspaceBlock {
 
 /// A report of a sync's changes to existing workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Synced {
+pub struct SyncReport {
     /// The workspaces that leave the config file, with the resources that they leave behind.
     pub removed: Vec<(String, Option<Resources>)>,
     /// The removed workspaces that return with resources.
@@ -72,7 +72,7 @@ pub(crate) struct Stored {
 }
 
 impl Stored {
-    pub(crate) fn is_of_file(&self) -> bool {
+    pub(crate) fn is_file_managed(&self) -> bool {
         self.origin == Origin::ConfigFile
     }
 

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::WorkspaceId;
 
-use super::model::{FileWorkspaces, Stored, Surveys, Synced, WorkspaceBlock};
+use super::model::{FileWorkspaces, Stored, Surveys, SyncReport, WorkspaceBlock};
 use super::renames::{Renames, Resolver, by_name};
 use crate::record::Origin;
 
@@ -15,7 +15,7 @@ pub(crate) struct Plan<'a> {
     pub(crate) updates: Vec<(&'a Stored, Stored)>,
     /// The name, block and conflict of each new workspace.
     pub(crate) inserts: Vec<(&'a str, &'a WorkspaceBlock, Option<String>)>,
-    pub(crate) report: Synced,
+    pub(crate) report: SyncReport,
 }
 
 /// The workspaces whose contents [`plan`] depends on.
@@ -26,8 +26,10 @@ pub(crate) fn to_survey<'a>(stored: &'a [Stored], file: &FileWorkspaces) -> Vec<
     });
     let in_rename: HashSet<_> = renames.flatten().collect();
     let matters = |one: &&Stored| match one.is_removed {
-        true => one.is_of_file(),
-        false => one.is_of_file() != file.blocks.contains_key(&one.name) || in_rename.contains(&*one.name),
+        true => one.is_file_managed(),
+        false => {
+            one.is_file_managed() != file.blocks.contains_key(&one.name) || in_rename.contains(&*one.name)
+        }
     };
     stored.iter().filter(matters).collect()
 }
@@ -47,7 +49,7 @@ pub(crate) fn plan<'a>(stored: &'a [Stored], file: &'a FileWorkspaces, surveys: 
             plan.inserts.push((name, block, conflict));
             continue;
         };
-        if !workspace.is_of_file() && !moves.contains_key(name) {
+        if !workspace.is_file_managed() && !moves.contains_key(name) {
             if let Some(obstacle) = resolver.adoption_obstacle(block, workspace) {
                 conflicts
                     .entry(name)
@@ -71,7 +73,7 @@ pub(crate) fn plan<'a>(stored: &'a [Stored], file: &'a FileWorkspaces, surveys: 
                     after.renamed_from.clone_from(&block.renamed_from);
                 }
             }
-            None if before.is_of_file() => {
+            None if before.is_file_managed() => {
                 after.is_removed = true;
                 // Another workspace takes its name. Its history stays readable under a unique one.
                 if file.blocks.contains_key(&before.name) && !api_names.contains(&*before.name) {
@@ -81,7 +83,7 @@ pub(crate) fn plan<'a>(stored: &'a [Stored], file: &'a FileWorkspaces, surveys: 
             None => {}
         }
         after.conflict = conflicts.get(&*after.name).filter(|_| !after.is_removed).cloned();
-        if after.conflict.is_some() || after.is_removed && after.is_of_file() {
+        if after.conflict.is_some() || after.is_removed && after.is_file_managed() {
             after.resources = surveys.resources(before);
             after.stamp = Some(surveys.of(before).map(|survey| survey.stamp.clone()).unwrap_or_default());
         }
@@ -93,7 +95,7 @@ pub(crate) fn plan<'a>(stored: &'a [Stored], file: &'a FileWorkspaces, surveys: 
     plan
 }
 
-fn report(before: &Stored, after: &Stored, surveys: &Surveys, report: &mut Synced) {
+fn report(before: &Stored, after: &Stored, surveys: &Surveys, report: &mut SyncReport) {
     let name = || after.name.clone();
     report.held.extend(after.conflict.clone().map(|conflict| (name(), conflict)));
     if before.origin != after.origin {

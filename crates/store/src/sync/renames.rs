@@ -6,7 +6,7 @@ use super::model::{FileWorkspaces, Stored, Surveys, WorkspaceBlock};
 
 /// The workspace that has each name: a live one, or else the newest that was removed from the config file.
 pub(super) fn by_name(stored: &[Stored]) -> HashMap<&str, &Stored> {
-    let mut named: Vec<_> = stored.iter().filter(|one| one.is_of_file() || !one.is_removed).collect();
+    let mut named: Vec<_> = stored.iter().filter(|one| one.is_file_managed() || !one.is_removed).collect();
     named.sort_by_key(|one| (!one.is_removed, one.seq));
     named.into_iter().map(|one| (one.name.as_str(), one)).collect()
 }
@@ -74,7 +74,7 @@ impl<'a> Resolver<'a> {
 
     /// Whether the workspace remains in use under its name unless it is renamed.
     fn stays(&self, workspace: &Stored) -> bool {
-        !workspace.is_of_file() || self.file.blocks.contains_key(&workspace.name)
+        !workspace.is_file_managed() || self.file.blocks.contains_key(&workspace.name)
     }
 
     /// Whether the rename happened earlier, and `source` is another workspace that reuses the old name.
@@ -90,7 +90,8 @@ impl<'a> Resolver<'a> {
     /// does not count, because its block would inherit unrelated resources.
     fn is_moot(&self, source: &Stored, target: &Stored) -> bool {
         let is_gone = source.is_removed && !self.stays(source) && self.surveys.resources(source).is_none();
-        let is_in_use = target.is_of_file() && !target.is_removed && self.surveys.resources(target).is_some();
+        let is_in_use =
+            target.is_file_managed() && !target.is_removed && self.surveys.resources(target).is_some();
         is_gone && is_in_use && (target.conflict.is_none() || source.resources.is_some())
     }
 
@@ -118,7 +119,7 @@ impl<'a> Resolver<'a> {
             return Some(conflict.clone());
         }
         if let Some(target) = target.filter(|_| !claims.contains_key(name)) {
-            if !target.is_of_file() {
+            if !target.is_file_managed() {
                 return Some(format!(
                     "a workspace named {name} was created through the API; rename or delete it, or give the block an \
                      unused name"
@@ -132,7 +133,7 @@ impl<'a> Resolver<'a> {
             }
         }
         match self.file.blocks.get(name) {
-            Some(block) if !source.is_of_file() => self.adoption_obstacle(block, source),
+            Some(block) if !source.is_file_managed() => self.adoption_obstacle(block, source),
             _ => self.file.blocked_by.clone(),
         }
     }

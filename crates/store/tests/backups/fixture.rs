@@ -42,7 +42,7 @@ pub(super) fn write_files(root: &Path, files: &Files) {
 async fn object<D: ObjectData>(store: &Store, data: Value) {
     let data: D = serde_json::from_value(data).unwrap();
     store
-        .create(Object::new(OrganizationId::OF_FILE, OrganizationId::OF_FILE, None, data, at(0)))
+        .create(Object::new(OrganizationId::CONFIG_FILE, OrganizationId::CONFIG_FILE, None, data, at(0)))
         .await
         .unwrap();
 }
@@ -68,7 +68,7 @@ pub(super) async fn populated(data_dir: &Path, keys: &Keyring) -> Store {
     };
     let uploaded =
         ConfigurationResult::Uploaded { digest: blob("configuration").await, size: 1, commit: None };
-    store.keep_configuration_version(configuration, uploaded, at(0)).await.unwrap();
+    store.put_configuration_version(configuration, uploaded, at(0)).await.unwrap();
 
     let run = through(&store, &queued(&store, &net).await, &[Event::Start, Event::Launch]).await;
     let plan = json!({
@@ -116,7 +116,7 @@ pub(super) async fn populated(data_dir: &Path, keys: &Keyring) -> Store {
         created_at: at(0),
         created_by: "operator".into(),
     };
-    store.announce_state(upload).await.unwrap();
+    store.create_state_upload(upload).await.unwrap();
 
     for value in [json!({ "sensitive": blob("variable").await }), json!({ "clear": no_blob })] {
         let data =

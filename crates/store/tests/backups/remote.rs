@@ -141,7 +141,7 @@ async fn key_rotation_rewrites_bucket() {
         }
         let both = Storage { keys: Keyring::new(new.cloned(), old.cloned()), ..remote.clone() };
         let done =
-            tokio::task::spawn_blocking(move || store::reseal(&both, &[], |_| ())).await.unwrap().unwrap();
+            tokio::task::spawn_blocking(move || store::reencrypt(&both, &[], |_| ())).await.unwrap().unwrap();
         assert_eq!((done.rewritten, done.failed), (files as u64, vec![]));
         let examined = examine(&only_new, true).await.unwrap();
         assert_eq!(
@@ -150,7 +150,7 @@ async fn key_rotation_rewrites_bucket() {
         );
         fs::remove_file(dir.path().join("keys")).unwrap();
         let store = Store::open_storage(&only_new).await.unwrap();
-        assert_eq!(store.lies_in_clear(), new.is_none());
+        assert_eq!(store.may_have_plaintext(), new.is_none());
         store.close().await;
     }
 }

@@ -34,7 +34,7 @@ async fn old_sqlite_schema() -> Migrator {
 
 /// Returns SQL that inserts valid and damaged workspaces, and the queries that should find each.
 fn old_rows() -> (AssertSqlSafe<String>, Expected) {
-    let (organization, now) = (OrganizationId::OF_FILE, at(0));
+    let (organization, now) = (OrganizationId::CONFIG_FILE, at(0));
     let project = organization.default_project();
     let valid = cases().into_iter().map(|(settings, queries)| (settings.to_string(), queries));
     let rows = valid.chain(DAMAGED.map(|text| (text.to_owned(), ""))).map(|(settings, queries)| {

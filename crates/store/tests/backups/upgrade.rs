@@ -16,7 +16,7 @@ use super::fixture::{populated, read_files};
 use super::{DATABASE, back_up, blobs, restore_to};
 use crate::suite::at;
 
-const ACME: OrganizationId = OrganizationId::OF_FILE;
+const ACME: OrganizationId = OrganizationId::CONFIG_FILE;
 const LAST_OLD_MIGRATION: i64 = 16;
 
 /// A populated data directory with the old schema.
@@ -106,7 +106,7 @@ async fn upgrade_preserves_tokens_access_and_blobs() {
         // the daemon stops after the migration and before its first sweep
         Store::open_with(data_dir, keys.clone()).await.unwrap().close().await;
         let rotating = Keyring::new(Some(second_key.clone()), [first_key.clone()]);
-        store::reseal(&store::Storage::local(data_dir, &rotating), &[], |_| ()).unwrap();
+        store::reencrypt(&store::Storage::local(data_dir, &rotating), &[], |_| ()).unwrap();
         let keys = Keyring::new(Some(second_key.clone()), []);
         let store = Store::open_with(data_dir, keys.clone()).await.unwrap();
         assert_eq!(store.all_objects().await.unwrap(), tokens);

@@ -228,7 +228,7 @@ async fn write_waits_for_external_database_lock() {
 
 #[tokio::test]
 async fn schema_enforces_run_invariants() {
-    use lifecycle::{Event, Facts, WorkspaceRights};
+    use lifecycle::{Event, Facts, WorkspacePermissionSet};
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let workspace = store.create_workspace(NewWorkspace::named("network", now())).await.unwrap().id;
@@ -249,7 +249,7 @@ async fn schema_enforces_run_invariants() {
     let event = |run: &store::Run, event| store::RunEvent {
         run: run.id,
         event,
-        creator: WorkspaceRights::NONE,
+        creator: WorkspacePermissionSet::NONE,
         by: store::Actor::System,
         why: None,
         at: now(),

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use jiff::Timestamp;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, WorkspaceRights};
+use lifecycle::{Event, Facts, WorkspacePermissionSet};
 use store::{Actor, NewRun, NewWorkspace, Run, RunEvent, RunOptions, RunUpdate, Store};
 
 /// The environment variable with the child's data directory.
@@ -72,7 +72,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
         let happened = RunEvent {
             run: run.id,
             event,
-            creator: WorkspaceRights::NONE,
+            creator: WorkspacePermissionSet::NONE,
             by: Actor::System,
             why: None,
             at: Timestamp::now(),

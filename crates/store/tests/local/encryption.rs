@@ -5,7 +5,7 @@ use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use seal::{Key, Keyring};
-use store::{Blob, Digest, Error, Store, reseal};
+use store::{Blob, Digest, Error, Store, reencrypt};
 
 const SECRET: &[u8] = b"the password is hunter2";
 
@@ -61,9 +61,9 @@ async fn all_write_paths_encrypt_and_round_trip() {
     assert_eq!(blobs.read(digest).await.unwrap(), SECRET);
     assert_eq!(content(&blobs.open(digest).await.unwrap()), SECRET);
     let copy = outside.path().join("copy");
-    assert_eq!(blobs.in_clear(digest, copy.clone()).await.unwrap(), copy);
+    assert_eq!(blobs.plaintext_file(digest, copy.clone()).await.unwrap(), copy);
     assert_eq!(fs::read(copy).unwrap(), SECRET);
-    assert!(!store.lies_in_clear());
+    assert!(!store.may_have_plaintext());
 }
 
 #[tokio::test]
@@ -80,7 +80,7 @@ async fn open_requires_every_key_in_use() {
         refused.to_string().contains(&id.to_string())
             && refused.to_string().contains("previous_encryption_keys")
     );
-    assert!(!refused.can_pass());
+    assert!(!refused.is_transient());
     let both = Keyring::new(Some(second), [first]);
     Store::open_with(dir.path(), both).await.unwrap();
 }
@@ -112,7 +112,7 @@ async fn swapped_blob_is_rejected() {
         let damaged = Error::BlobDamaged { path };
         assert_eq!(blobs.open_verified(mine.digest).await.unwrap_err(), damaged);
         let copy = dir.path().join("copy");
-        assert_eq!(blobs.in_clear(mine.digest, copy.clone()).await, Err(damaged));
+        assert_eq!(blobs.plaintext_file(mine.digest, copy.clone()).await, Err(damaged));
         assert!(!copy.exists());
     }
 }
@@ -130,14 +130,14 @@ async fn encryption_can_be_enabled_rotated_and_disabled() {
 
     let rings = [with(&first), Keyring::new(Some(second.clone()), [first]), Keyring::new(None, [second])];
     for keys in rings {
-        let clear = keys.writes_with().is_none();
+        let clear = keys.current_id().is_none();
         let store = Store::open_with(dir.path(), keys.clone()).await.unwrap();
-        assert!(store.lies_in_clear() || !clear);
+        assert!(store.may_have_plaintext() || !clear);
         // Re-encrypt while a store is open with the same keys.
         let one = std::slice::from_ref(&beside);
-        let done = reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap();
+        let done = reencrypt(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap();
         assert_eq!((done.rewritten, done.failed.as_slice()), (2, [].as_slice()));
-        assert_eq!(reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap().unchanged, 2);
+        assert_eq!(reencrypt(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap().unchanged, 2);
         assert_eq!(contains_plaintext(dir.path()), clear);
         assert_eq!(store.blobs().read(blob.digest).await.unwrap(), large);
         let settings = fs::read(&beside).unwrap();
@@ -146,7 +146,7 @@ async fn encryption_can_be_enabled_rotated_and_disabled() {
         // The previous keys are no longer needed.
         let alone = Keyring::new(keys.current().cloned(), []);
         let store = Store::open_with(dir.path(), alone).await.unwrap();
-        assert_eq!(store.lies_in_clear(), clear);
+        assert_eq!(store.may_have_plaintext(), clear);
         assert_eq!(store.blobs().read(blob.digest).await.unwrap(), large);
         store.close().await;
     }
@@ -159,10 +159,10 @@ async fn rotation_rejects_daemon_with_old_key() {
     let store = Store::open_with(dir.path(), with(&first)).await.unwrap();
     store.blobs().put_bytes(SECRET).await.unwrap();
     let keys = Keyring::new(Some(second), [first]);
-    let refused = reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap_err();
+    let refused = reencrypt(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap_err();
     assert!(matches!(&refused, Error::Refused(words) if words.contains("restart")), "{refused}");
     store.close().await;
-    assert_eq!(reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap().rewritten, 1);
+    assert_eq!(reencrypt(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap().rewritten, 1);
 }
 
 #[tokio::test]
@@ -175,7 +175,7 @@ async fn unreadable_blob_keeps_old_key_required() {
     fs::write(store.blobs().path(bad.digest), "damaged").unwrap();
     store.close().await;
     let keys = Keyring::new(Some(second.clone()), [first.clone()]);
-    let done = reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap();
+    let done = reencrypt(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap();
     assert_eq!((done.rewritten, done.failed.len()), (1, 1));
     assert!(done.failed[0].contains(&bad.digest.to_string()), "{:?}", done.failed);
     let refused = Store::open_with(dir.path(), with(&second)).await.unwrap_err();

@@ -242,7 +242,7 @@ pub(crate) async fn workspaces_filter_by_name_and_run_state(store: Store) {
         assert_eq!(names(&store, &filter, WorkspaceOrder::Name, false).await, expected, "{filter:?}");
     }
     let removed = store.sync_workspaces(BTreeMap::from([("file".to_owned(), BTreeMap::new())]), at(1)).await;
-    assert_eq!(removed.unwrap(), store::Synced::default());
+    assert_eq!(removed.unwrap(), store::SyncReport::default());
     store.sync_workspaces(BTreeMap::new(), at(2)).await.unwrap();
     let all = names(&store, &WorkspaceFilter::default(), WorkspaceOrder::Name, false).await;
     assert!(!all.contains("file"), "a removed workspace is in no list");

@@ -15,7 +15,7 @@ pub(crate) mod workspaces;
 
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, PlanOutcome, State, WorkspaceRights};
+use lifecycle::{Event, Facts, PlanOutcome, State, WorkspacePermissionSet};
 use store::{
     Actor, NewRun, NewWorkspace, RecordError, Run, RunEvent, RunOptions, RunUpdate, Store, Workspace,
 };
@@ -157,7 +157,7 @@ pub(crate) fn event(run: &Run, event: Event) -> RunEvent {
     RunEvent {
         run: run.id,
         event,
-        creator: WorkspaceRights::OWNER,
+        creator: WorkspacePermissionSet::OWNER,
         by: if event.is_action() { Actor::User("grace".into()) } else { Actor::System },
         why: None,
         at: run.updated_at + SignedDuration::from_secs(1),

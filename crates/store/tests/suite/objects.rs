@@ -11,7 +11,7 @@ use store::{
 
 use super::{at, workspace};
 
-const ACME: OrganizationId = OrganizationId::OF_FILE;
+const ACME: OrganizationId = OrganizationId::CONFIG_FILE;
 
 async fn create<D: ObjectData>(store: &Store, parent: impl ToString, data: D) -> Result<Object<D>, Error> {
     store.create(Object::new(ACME, parent, None, data, at(0))).await

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use lifecycle::id::RunId;
-use lifecycle::{Event, Execution, Facts, Rule, State, WorkspaceRights, queue, step};
+use lifecycle::{Event, Execution, Facts, Rule, State, WorkspacePermissionSet, queue, step};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
@@ -12,7 +12,7 @@ use store::{Actor, Lock, LockError, NewWorkspace, RecordError, Run, RunEvent, Ru
 use super::{at, new_run};
 
 #[derive(Debug, Clone)]
-enum Act {
+enum Action {
     Queue { workspace: usize, facts: Facts },
     Record { run: prop::sample::Index, event: prop::sample::Index },
     Lock { workspace: usize },
@@ -25,21 +25,21 @@ fn facts() -> impl Strategy<Value = Facts> {
     proptest::sample::select(Facts::all().collect::<Vec<_>>())
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn act() -> impl Strategy<Value = Action> {
     prop_oneof![
-        5 => (0..WORKSPACES, facts()).prop_map(|(workspace, facts)| Act::Queue { workspace, facts }),
+        5 => (0..WORKSPACES, facts()).prop_map(|(workspace, facts)| Action::Queue { workspace, facts }),
         24 => (any::<prop::sample::Index>(), any::<prop::sample::Index>())
-            .prop_map(|(run, event)| Act::Record { run, event }),
-        1 => (0..WORKSPACES).prop_map(|workspace| Act::Lock { workspace }),
-        3 => (0..WORKSPACES).prop_map(|workspace| Act::Unlock { workspace }),
+            .prop_map(|(run, event)| Action::Record { run, event }),
+        1 => (0..WORKSPACES).prop_map(|workspace| Action::Lock { workspace }),
+        3 => (0..WORKSPACES).prop_map(|workspace| Action::Unlock { workspace }),
     ]
 }
 
 /// An expected journal entry: old state, new state, rule and actor.
-type Told = (Option<State>, State, Option<Rule>, Actor);
+type ExpectedEntry = (Option<State>, State, Option<Rule>, Actor);
 
 struct Model {
-    runs: Vec<(Run, Vec<Told>)>,
+    runs: Vec<(Run, Vec<ExpectedEntry>)>,
     locked: [bool; WORKSPACES],
 }
 
@@ -67,7 +67,7 @@ pub(crate) async fn random_runs_match_model(store: Store) {
 }
 
 /// Applies the actions in new workspaces, and returns the number of runs started.
-async fn play(store: &Store, round: u32, acts: &[Act]) -> u32 {
+async fn play(store: &Store, round: u32, acts: &[Action]) -> u32 {
     let mut starts = 0;
     let mut workspaces = Vec::new();
     for n in 0..WORKSPACES {
@@ -78,19 +78,19 @@ async fn play(store: &Store, round: u32, acts: &[Act]) -> u32 {
     for (n, act) in acts.iter().enumerate() {
         let now = at(i64::try_from(n).unwrap());
         match act {
-            Act::Queue { workspace, facts } => {
+            Action::Queue { workspace, facts } => {
                 let run = store.create_run(new_run(&workspaces[*workspace], *facts)).await.unwrap();
                 let told = (None, State::Pending, None, Actor::User("ada".into()));
                 model.runs.push((run, std::vec![told]));
             }
-            Act::Record { run, event } if !model.runs.is_empty() => {
+            Action::Record { run, event } if !model.runs.is_empty() => {
                 let chosen = run.index(model.runs.len());
                 let event = likely(&model.runs[chosen].0, event);
                 starts += u32::from(record(store, &workspaces, &mut model, chosen, event, now).await);
             }
-            Act::Record { .. } => {}
-            Act::Lock { workspace } => lock(store, &workspaces, &mut model, *workspace).await,
-            Act::Unlock { workspace } => {
+            Action::Record { .. } => {}
+            Action::Lock { workspace } => lock(store, &workspaces, &mut model, *workspace).await,
+            Action::Unlock { workspace } => {
                 let unlocked = store.force_unlock_workspace(workspaces[*workspace].id, now).await;
                 assert_eq!(unlocked.is_ok(), std::mem::take(&mut model.locked[*workspace]));
             }
@@ -129,7 +129,7 @@ async fn record(
     let happened = RunEvent {
         run: run.id,
         event,
-        creator: WorkspaceRights::OWNER,
+        creator: WorkspacePermissionSet::OWNER,
         by: by.clone(),
         why: Some(event.name().into()),
         at: now,
@@ -148,12 +148,12 @@ async fn record(
             *kept = changed;
             transition.rule == Rule::T1
         }
-        (Err(RecordError::NotItsTurn(_)), Ok(transition)) => {
+        (Err(RecordError::NotNextInQueue(_)), Ok(transition)) => {
             assert!(transition.rule == Rule::T1 && !may_start);
             false
         }
         (Err(RecordError::WorkspaceInUse(_)), Ok(transition)) => {
-            let let_in = queue::lets_saved_plan_in(&entries, model.locked[place]);
+            let let_in = queue::can_apply_saved_plan(&entries, model.locked[place]);
             assert!(transition.rule == Rule::SavedPlanConfirmed && !let_in);
             false
         }
@@ -183,13 +183,13 @@ async fn compare(store: &Store, workspaces: &[Workspace], model: &Model) {
     for workspace in workspaces {
         let entries = model.entries(workspace);
         assert_eq!(store.queue(workspace.id).await.unwrap(), entries);
-        let final_runs = |(run, told): &&(Run, Vec<Told>)| {
+        let final_runs = |(run, told): &&(Run, Vec<ExpectedEntry>)| {
             let applied = told.iter().any(|(_, _, rule, _)| *rule == Some(Rule::SavedPlanConfirmed));
             let was_in_queue = !run.facts.plan_only && (!run.facts.save_plan || applied);
             run.workspace == workspace.id && run.state.is_final() && was_in_queue
         };
         let newest = model.runs.iter().rfind(final_runs).map(|(run, _)| run.id);
-        let first: Option<RunId> = entries.iter().find(|entry| !entry.beside).map(|entry| entry.run);
+        let first: Option<RunId> = entries.iter().find(|entry| !entry.bypasses_queue).map(|entry| entry.run);
         let shown = queue::holder(&entries).or(newest).or(first);
         assert_eq!(
             store.current_runs(&[workspace.id]).await.unwrap().get(&workspace.id).map(|run| run.id),

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
-use lifecycle::retention::{Keep, Retention};
+use lifecycle::retention::{Retention, RetentionLimit};
 use lifecycle::{Backing, BackingChange, Event, Facts};
 use store::{
     ConfigurationPurpose, ConfigurationResult, Digest, Error, NewConfigurationVersion, NewRun,
@@ -28,7 +28,7 @@ async fn ended_on(store: &Store, workspace: &Workspace, day: i64) -> (Run, Diges
     let archive = store.blobs().put_bytes(format!("configuration of day {day}")).await.unwrap();
     let result = ConfigurationResult::Uploaded { digest: archive.digest, size: archive.size, commit: None };
     let id = configuration.id;
-    store.keep_configuration_version(configuration, result, at(day * DAY)).await.unwrap();
+    store.put_configuration_version(configuration, result, at(day * DAY)).await.unwrap();
     let new = NewRun { configuration_version: Some(id), ..new_run(workspace, Facts::default()) };
     let run = store.create_run(NewRun { created_at: at(day * DAY), ..new }).await.unwrap();
     let mut run = through(store, &run, &[Event::Start, Event::Launch]).await;
@@ -60,8 +60,8 @@ async fn state_of(store: &Store, workspace: &Workspace, run: Option<&Run>, day: 
     id
 }
 
-fn keep(runs: usize, states: usize) -> Retention {
-    let of = |newest| Keep { newest, days: None };
+fn retain_newest(runs: usize, states: usize) -> Retention {
+    let of = |newest| RetentionLimit { newest, days: None };
     Retention { runs: of(runs), states: of(states) }
 }
 
@@ -90,9 +90,9 @@ pub(crate) async fn expiry_deletes_records_and_frees_blobs(store: Store) {
         runs.push((run, log));
     }
     // The newest records are retained.
-    assert_eq!(expire(&store, &network, keep(1000, 200), 60).await, (0, 0));
-    assert_eq!(expire(&store, &network, keep(10, 5), 60).await, (20, 25));
-    assert_eq!(expire(&store, &network, keep(10, 5), 60).await, (0, 0), "once is enough");
+    assert_eq!(expire(&store, &network, retain_newest(1000, 200), 60).await, (0, 0));
+    assert_eq!(expire(&store, &network, retain_newest(10, 5), 60).await, (20, 25));
+    assert_eq!(expire(&store, &network, retain_newest(10, 5), 60).await, (0, 0), "once is enough");
     let left = store.runs(&RunFilter::default(), PageRequest::first(100)).await.unwrap();
     let expected: Vec<_> = runs[20..].iter().rev().map(|(run, _)| run.id).collect();
     assert_eq!(left.items.iter().map(|run| run.id).collect::<Vec<_>>(), expected);
@@ -124,7 +124,7 @@ pub(crate) async fn active_runs_and_current_state_never_expire(store: Store) {
     let (_, log) = ended_on(&store, &network, 1).await;
     let waiting = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
     let pending = queued(&store, &network).await;
-    let retention = keep(1, 1);
+    let retention = retain_newest(1, 1);
     assert_eq!(expire(&store, &network, retention, 1000).await, (1, 0));
     for run in [&first, &waiting, &pending] {
         assert_eq!(store.run(run.id).await.unwrap().id, run.id);
@@ -178,7 +178,7 @@ pub(crate) async fn only_soft_deleted_data_is_restorable(store: Store) {
     assert!(change(current, BackingChange::SoftDelete).await.is_err());
     assert_eq!(change(older, BackingChange::SoftDelete).await, Ok(Backing::SoftDeleted));
     store.sweep_blobs(later()).await.unwrap();
-    assert_eq!(change(older, BackingChange::Restore).await, Ok(Backing::Kept));
+    assert_eq!(change(older, BackingChange::Restore).await, Ok(Backing::Available));
     let digest = store.state_version(older).await.unwrap().digest;
     store.blobs().open_verified(digest).await.unwrap();
 

@@ -265,7 +265,7 @@ pub(crate) async fn only_manual_confirmation_records_user(store: Store) {
 pub(crate) async fn runs_start_in_queue_order(store: Store) {
     let network = workspace(&store, "network").await;
     let (first, second) = (queued(&store, &network).await, queued(&store, &network).await);
-    let wait = Err(RecordError::NotItsTurn(second.id));
+    let wait = Err(RecordError::NotNextInQueue(second.id));
     assert_eq!(record(&store, &second, Event::Start).await, wait);
     let first = through(&store, &first, &TO_CONFIRMATION).await;
     assert_eq!(record(&store, &second, Event::Start).await, wait);
@@ -278,7 +278,7 @@ pub(crate) async fn lock_blocks_all_but_plan_only_runs(store: Store) {
     let (run, speculative) = (queued(&store, &network).await, queued_plan_only(&store, &network).await);
     let lock = Lock { by: "ada".into(), reason: String::new(), at: at(2) };
     store.lock_workspace(network.id, lock).await.unwrap();
-    assert_eq!(record(&store, &run, Event::Start).await, Err(RecordError::NotItsTurn(run.id)));
+    assert_eq!(record(&store, &run, Event::Start).await, Err(RecordError::NotNextInQueue(run.id)));
     record(&store, &speculative, Event::Start).await.unwrap();
     store.unlock_workspace(network.id, "ada", at(3)).await.unwrap();
     record(&store, &run, Event::Start).await.unwrap();

@@ -25,9 +25,9 @@ fn state(workspace: &Workspace, serial: u64, lineage: &str, content: &str) -> Ne
     }
 }
 
-fn kept(new: NewStateVersion) -> StateVersion {
+fn stored(new: NewStateVersion) -> StateVersion {
     let NewStateVersion { id, workspace, run, meta, digest, size, created_at, created_by, json } = new;
-    let backing = Backing::Kept;
+    let backing = Backing::Available;
     StateVersion { id, workspace, run, meta, digest, size, created_at, created_by, json, backing }
 }
 
@@ -36,7 +36,7 @@ pub(crate) async fn state_must_succeed_current_version(store: Store) {
     let run = queued(&store, &network).await;
     assert_eq!(store.current_state(network.id).await, Ok(None));
     let first = NewStateVersion { run: Some(run.id), ..state(&network, 3, "a", "three") };
-    assert_eq!(store.add_state_version(first.clone()).await, Ok(kept(first.clone())));
+    assert_eq!(store.add_state_version(first.clone()).await, Ok(stored(first.clone())));
 
     let older = StateConflict::OlderSerial { current: 3, given: 2 };
     let other = StateConflict::OtherLineage { current: "a".into(), given: "b".into() };
@@ -52,9 +52,9 @@ pub(crate) async fn state_must_succeed_current_version(store: Store) {
     }
     let second = state(&network, 7, "a", "seven");
     store.add_state_version(second.clone()).await.unwrap();
-    assert_eq!(store.current_state(network.id).await, Ok(Some(kept(second.clone()))));
+    assert_eq!(store.current_state(network.id).await, Ok(Some(stored(second.clone()))));
     let page = store.state_versions(network.id, PageRequest::first(1)).await.unwrap();
-    assert_eq!((page.items, page.total), (vec![kept(second)], 2));
+    assert_eq!((page.items, page.total), (vec![stored(second)], 2));
     assert_eq!(store.state_version_ids(&[run.id]).await, Ok(HashMap::from([(run.id, vec![first.id])])));
 
     let refused = async |new: NewStateVersion| match store.add_state_version(new).await {

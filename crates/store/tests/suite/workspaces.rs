@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use lifecycle::id::WorkspaceId;
 use lifecycle::{AccessLevel, Event};
 use store::{
-    Change, Error, Lock, LockError, NewWorkspace, PageRequest, RunEvent, RunFilter, Settings, Store, Synced,
-    Visibility, Workspace,
+    Change, Error, Lock, LockError, NewWorkspace, PageRequest, RunEvent, RunFilter, Settings, Store,
+    SyncReport, Visibility, Workspace,
 };
 
 use super::{TO_CONFIRMATION, at, event, new_run, queued, queued_plan_only, through, workspace};
@@ -22,7 +22,7 @@ async fn configure(
     names: &[&str],
     access: &BTreeMap<String, AccessLevel>,
     now: Timestamp,
-) -> Synced {
+) -> SyncReport {
     let configured = names.iter().map(|name| ((*name).to_owned(), access.clone())).collect();
     store.sync_workspaces(configured, now).await.unwrap()
 }
@@ -37,14 +37,14 @@ pub(crate) async fn readded_workspace_keeps_id(store: Store) {
     configure(&store, &["network", "Network"], &nobody, at(0)).await;
     let first = named(&store, "network").await;
     assert_ne!(named(&store, "Network").await.id, first.id);
-    assert_eq!(configure(&store, &["network", "Network"], &nobody, at(1)).await, Synced::default());
+    assert_eq!(configure(&store, &["network", "Network"], &nobody, at(1)).await, SyncReport::default());
     assert_eq!(named(&store, "network").await, first);
 
     let synced = configure(&store, &["Network"], &nobody, at(2)).await;
-    assert_eq!(synced, Synced { removed: vec![("network".into(), None)], ..Synced::default() });
+    assert_eq!(synced, SyncReport { removed: vec![("network".into(), None)], ..SyncReport::default() });
     let removed = named(&store, "network").await;
     assert_eq!((removed.removed_at, removed.updated_at), (Some(at(2)), at(2)));
-    assert_eq!(configure(&store, &["Network"], &nobody, at(3)).await, Synced::default());
+    assert_eq!(configure(&store, &["Network"], &nobody, at(3)).await, SyncReport::default());
     assert_eq!(store.workspaces().await.unwrap().len(), 2);
 
     configure(&store, &["network", "Network"], &nobody, at(4)).await;
@@ -71,9 +71,9 @@ pub(crate) async fn readded_workspace_does_not_regain_old_access(store: Store) {
 
 pub(crate) async fn sync_preserves_api_managed_workspaces(store: Store) {
     let settings = Settings { auto_apply: true, ..Settings::default() };
-    let made = NewWorkspace { settings: settings.clone(), ..NewWorkspace::named("made", at(0)) };
-    let made = store.create_workspace(made).await.unwrap();
-    assert_eq!(store.workspace_settings(made.id).await.unwrap(), Some(settings));
+    let created = NewWorkspace { settings: settings.clone(), ..NewWorkspace::named("made", at(0)) };
+    let created = store.create_workspace(created).await.unwrap();
+    assert_eq!(store.workspace_settings(created.id).await.unwrap(), Some(settings));
     let taken = store.create_workspace(NewWorkspace::named("made", at(1))).await;
     assert_eq!(taken, Err(Error::Exists("workspace made".into())));
 
@@ -83,7 +83,7 @@ pub(crate) async fn sync_preserves_api_managed_workspaces(store: Store) {
     let synced = configure(&store, &["made"], &nobody, at(3)).await;
     assert_eq!(synced.removed, [("network".into(), None)]);
     let conflict = Some(synced.held[0].1.clone());
-    assert_eq!(store.workspace(made.id).await.unwrap(), Workspace { conflict, ..made });
+    assert_eq!(store.workspace(created.id).await.unwrap(), Workspace { conflict, ..created });
     assert_eq!(store.held_or_orphaned().await.unwrap().len(), 1);
     assert!(!store.is_sync_outdated().await.unwrap());
 }

@@ -185,9 +185,9 @@ impl Scope<'_, '_> {
             _ => self.reader.report.problem(Subject::Command, self.file, "calls run_cmd"),
         }
         for argument in arguments {
-            self.name_paths(argument);
+            self.record_paths(argument);
             if !self.reader.report.is_exhausted() {
-                self.reader.report.name_relative_paths(argument, self.directory, self.file);
+                self.reader.report.record_relative_paths(argument, self.directory, self.file);
             }
         }
         Value::Unknown

@@ -98,12 +98,12 @@ impl<'a> Scope<'a, '_> {
         let mut merged = self.body(body);
         // A merge with unknown inputs would lose these paths.
         if let Some(inputs) = merged.get("inputs").filter(|_| subject == Subject::Configuration) {
-            self.name_paths(inputs);
+            self.record_paths(inputs);
         }
         merged.insert("locals".into(), Value::map(locals));
         for Included { settings, configuration } in parents.into_iter().rev() {
             let strategy = settings.setting("merge_strategy").pattern();
-            if let Some(parent) = self.paid(configuration).as_map().filter(|_| &*strategy != "no_merge") {
+            if let Some(parent) = self.charged(configuration).as_map().filter(|_| &*strategy != "no_merge") {
                 merged = merge::configurations(parent.clone(), merged, &*strategy == "deep");
             }
         }

@@ -19,7 +19,7 @@ impl<'a> Scope<'a, '_> {
                 number.exact().and_then(|number| number.as_i64()).map_or(Value::Unknown, Value::Integer)
             }
             Kind::Number(_) | Kind::Computed(_) => Value::Unknown,
-            Kind::String(text) => self.paid(Value::text(text)),
+            Kind::String(text) => self.charged(Value::text(text)),
             Kind::List(items) => list(items.iter().map(|item| self.value(item)).collect()),
             Kind::Map(entries) => {
                 let pairs =
@@ -38,7 +38,7 @@ impl<'a> Scope<'a, '_> {
     /// Evaluates an expression whose result will be traversed.
     fn operand(&mut self, expression: &'a Expression<'a>) -> Value {
         let value = self.value(expression);
-        self.paid(value)
+        self.charged(value)
     }
 
     fn variable(&mut self, name: &str) -> Value {
@@ -66,11 +66,11 @@ impl<'a> Scope<'a, '_> {
     fn map(&mut self, pairs: Vec<(Value, Value)>) -> Value {
         let fails = pairs.iter().any(|(key, value)| *key == Value::Error || *value == Value::Error);
         let entries =
-            pairs.iter().map(|(key, value)| Some((self.paid(key.clone()).known_text()?, value.clone())));
+            pairs.iter().map(|(key, value)| Some((self.charged(key.clone()).known_text()?, value.clone())));
         if let Some(map) = entries.collect::<Option<Map>>().filter(|_| !fails) {
             return Value::map(map);
         }
-        pairs.iter().for_each(|(_, value)| self.name_paths(value));
+        pairs.iter().for_each(|(_, value)| self.record_paths(value));
         if fails { Value::Error } else { Value::Unknown }
     }
 
@@ -85,7 +85,7 @@ impl<'a> Scope<'a, '_> {
                 Part::Value(expression) => values.push(self.operand(expression)),
             }
         }
-        self.paid(match values.as_slice() {
+        self.charged(match values.as_slice() {
             [only] => only.clone(),
             _ if values.contains(&Value::Error) || values.contains(&Value::Null) => Value::Error,
             _ => Value::interpolate(&values),
@@ -93,10 +93,10 @@ impl<'a> Scope<'a, '_> {
     }
 
     fn either(&mut self, left: &Value, right: &Value) -> Value {
-        let both = self.paid(left.clone()).or(&self.paid(right.clone()));
+        let both = self.charged(left.clone()).or(&self.charged(right.clone()));
         if !matches!(both, Value::OneOf(_)) {
-            self.name_paths(left);
-            self.name_paths(right);
+            self.record_paths(left);
+            self.record_paths(right);
         }
         both
     }
@@ -139,14 +139,14 @@ impl<'a> Scope<'a, '_> {
         };
         for step in steps {
             let key = match step {
-                Step::Attribute(name) => self.paid(Value::text(name)),
+                Step::Attribute(name) => self.charged(Value::text(name)),
                 Step::Index(index) => self.operand(index),
                 Step::Splat | Step::AttributeSplat => Value::Unknown,
             };
             if key.is_known() || key == Value::Error || value == Value::Error {
                 value = value.index(&key);
             } else {
-                self.name_paths(&std::mem::replace(&mut value, Value::Unknown));
+                self.record_paths(&std::mem::replace(&mut value, Value::Unknown));
             }
         }
         value
@@ -180,11 +180,11 @@ impl<'a> Scope<'a, '_> {
         let values = pairs.iter().map(|(_, value)| value);
         match (output, pairs.as_slice()) {
             (Output::List(_), _) if is_exact => list(values.cloned().collect()),
-            (Output::Text(_), _) if is_exact => self.paid(Value::concat(values.map(Value::pattern))),
+            (Output::Text(_), _) if is_exact => self.charged(Value::concat(values.map(Value::pattern))),
             (Output::Map { grouped: false, .. }, _) if is_exact => self.map(pairs),
             (Output::List(_), [(_, Value::Text(form))]) => Value::Matches(form.clone()),
             _ => {
-                values.for_each(|value| self.name_paths(value));
+                values.for_each(|value| self.record_paths(value));
                 Value::Unknown
             }
         }
@@ -200,15 +200,15 @@ impl<'a> Scope<'a, '_> {
             return if name == "can" { Value::Bool(false) } else { Value::Error };
         }
         if let Some(last) = arguments.pop_if(|_| call.expands) {
-            arguments.extend(self.paid(last).as_list().unwrap_or(&[Value::Unknown]).iter().cloned());
+            arguments.extend(self.charged(last).as_list().unwrap_or(&[Value::Unknown]).iter().cloned());
         }
         if !self.reader.report.spend(functions::cost(name, &arguments)) {
             return Value::Unknown;
         }
         match self.builtin(name, &arguments).or_else(|| functions::call(name, &arguments)) {
-            Some(value) => self.paid(value),
+            Some(value) => self.charged(value),
             None => {
-                arguments.iter().for_each(|argument| self.name_paths(argument));
+                arguments.iter().for_each(|argument| self.record_paths(argument));
                 Value::Unknown
             }
         }
@@ -228,7 +228,7 @@ impl<'a> Scope<'a, '_> {
             let succeeds = match value {
                 Value::Error => continue,
                 Value::Unknown => false,
-                _ => is_stored || self.paid(value.clone()).is_known(),
+                _ => is_stored || self.charged(value.clone()).is_known(),
             };
             result = if result == Value::Error { value } else { self.either(&result, &value) };
             if succeeds {

@@ -83,14 +83,14 @@ impl<'a, 'f> Scope<'a, 'f> {
     }
 
     /// Charges a value's weight to the budget. Returns an unknown value if the budget is exhausted.
-    pub(super) fn paid(&mut self, value: Value) -> Value {
+    pub(super) fn charged(&mut self, value: Value) -> Value {
         if self.reader.report.spend(value.weight()) { value } else { Value::Unknown }
     }
 
     /// Records the paths in a value that escapes the analysis.
-    pub(super) fn name_paths(&mut self, value: &Value) {
+    pub(super) fn record_paths(&mut self, value: &Value) {
         if self.reader.report.spend(value.weight()) {
-            self.reader.report.name_paths(value, self.file);
+            self.reader.report.record_paths(value, self.file);
         }
     }
 }

@@ -6,7 +6,7 @@ use reqwest::{Method, Response};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::transport::{Api, Fault, RESPONSE_TIMEOUT, next_chunk};
+use super::transport::{Api, AttemptError, RESPONSE_TIMEOUT, next_chunk};
 use crate::document::{Resource, elements};
 use crate::error::{Error, Result};
 
@@ -30,7 +30,7 @@ impl Api {
         self.retry(&action, attempt).await
     }
 
-    pub(super) async fn read(&self, mut response: Response, action: &str) -> Result<Value, Fault> {
+    pub(super) async fn read(&self, mut response: Response, action: &str) -> Result<Value, AttemptError> {
         let mut bytes = Vec::new();
         while let Some(chunk) = next_chunk(&mut response).await? {
             bytes.extend_from_slice(&chunk);

@@ -30,13 +30,13 @@ pub struct Api {
 }
 
 /// Why one attempt failed.
-pub(super) enum Fault {
+pub(super) enum AttemptError {
     Throttled(Duration),
     Transient(String),
     Final(Error),
 }
 
-impl<E: Into<Error>> From<E> for Fault {
+impl<E: Into<Error>> From<E> for AttemptError {
     fn from(error: E) -> Self {
         Self::Final(error.into())
     }
@@ -115,7 +115,7 @@ impl Api {
     }
 
     /// Sends a GET, and follows its redirects.
-    pub(super) async fn follow(&self, url: &Url, accept: &str) -> Result<Response, Fault> {
+    pub(super) async fn follow(&self, url: &Url, accept: &str) -> Result<Response, AttemptError> {
         let mut url = url.clone();
         for _ in 0..=MAX_REDIRECTS {
             let request = self.request(Method::GET, &url).header("accept", accept);
@@ -128,19 +128,23 @@ impl Api {
         Err(Error::Check(format!("{} redirected too often", self.name)).into())
     }
 
-    pub(super) async fn send(&self, request: RequestBuilder, limit: Duration) -> Result<Response, Fault> {
+    pub(super) async fn send(
+        &self,
+        request: RequestBuilder,
+        limit: Duration,
+    ) -> Result<Response, AttemptError> {
         while Instant::now() < self.next_turn.get() {
             sleep_until(self.next_turn.get()).await;
         }
         // The limit is per user, so a fifth is left for that user's other clients.
         self.next_turn.set(Instant::now() + Duration::from_secs_f64(1.25 / self.rate.get()));
-        let response = within(limit, request.send()).await?;
+        let response = with_timeout(limit, request.send()).await?;
         if let Some(rate) = number(response.headers(), "x-ratelimit-limit").filter(|rate| *rate >= 1.0) {
             self.rate.set(rate);
         }
         match response.status().as_u16() {
-            429 => Err(Fault::Throttled(requested_pause(response.headers()))),
-            408 | 500 | 502..=504 => Err(Fault::Transient(response.status().to_string())),
+            429 => Err(AttemptError::Throttled(requested_pause(response.headers()))),
+            408 | 500 | 502..=504 => Err(AttemptError::Transient(response.status().to_string())),
             _ => Ok(response),
         }
     }
@@ -149,22 +153,22 @@ impl Api {
     pub(super) async fn retry<T>(
         &self,
         action: &str,
-        attempt: impl AsyncFn() -> Result<T, Fault>,
+        attempt: impl AsyncFn() -> Result<T, AttemptError>,
     ) -> Result<T> {
         let (mut failures, mut throttled) = (0, Duration::ZERO);
         let cause = loop {
             match Box::pin(attempt()).await {
                 Ok(value) => return Ok(value),
-                Err(Fault::Final(error)) => return Err(error),
-                Err(Fault::Throttled(pause)) => {
+                Err(AttemptError::Final(error)) => return Err(error),
+                Err(AttemptError::Throttled(pause)) => {
                     throttled += pause;
                     if throttled >= MAX_THROTTLING {
                         break "rate-limited for 15 minutes or more".to_owned();
                     }
                     self.next_turn.set(self.next_turn.get().max(Instant::now() + pause));
                 }
-                Err(Fault::Transient(cause)) if failures == MAX_FAILURES => break cause,
-                Err(Fault::Transient(_)) => {
+                Err(AttemptError::Transient(cause)) if failures == MAX_FAILURES => break cause,
+                Err(AttemptError::Transient(_)) => {
                     sleep(Duration::from_millis(50 << failures)).await;
                     failures += 1;
                 }
@@ -174,13 +178,16 @@ impl Api {
     }
 }
 
-pub(super) async fn next_chunk(response: &mut Response) -> Result<Option<Bytes>, Fault> {
-    within(RESPONSE_TIMEOUT, response.chunk()).await
+pub(super) async fn next_chunk(response: &mut Response) -> Result<Option<Bytes>, AttemptError> {
+    with_timeout(RESPONSE_TIMEOUT, response.chunk()).await
 }
 
-async fn within<T>(limit: Duration, step: impl Future<Output = reqwest::Result<T>>) -> Result<T, Fault> {
-    let result = timeout(limit, step).await.map_err(|_| Fault::Transient("timed out".into()))?;
-    result.map_err(|error| Fault::Transient(text::innermost(&error.without_url())))
+async fn with_timeout<T>(
+    limit: Duration,
+    step: impl Future<Output = reqwest::Result<T>>,
+) -> Result<T, AttemptError> {
+    let result = timeout(limit, step).await.map_err(|_| AttemptError::Transient("timed out".into()))?;
+    result.map_err(|error| AttemptError::Transient(text::innermost(&error.without_url())))
 }
 
 fn number(headers: &HeaderMap, name: &str) -> Option<f64> {

@@ -93,7 +93,7 @@ impl Writer<'_> {
         attributes["global"] = json!(original.flag("global") && is_empty);
         let projects: Vec<&str> = original
             .all_related("projects")
-            .filter_map(|id| pairing.namesake(List::PROJECTS, Some(id)))
+            .filter_map(|id| pairing.counterpart(List::PROJECTS, Some(id)))
             .filter(|project| !original.flag("global") && is_unused(pairing, project))
             .map(|project| project.id.as_str())
             .collect();
@@ -101,7 +101,7 @@ impl Writer<'_> {
         if !projects.is_empty() {
             related["projects"] = to_many("projects", &projects);
         }
-        if let Some(parent) = pairing.namesake(List::PROJECTS, original.related("parent")) {
+        if let Some(parent) = pairing.counterpart(List::PROJECTS, original.related("parent")) {
             related["parent"] = to_one("projects", &parent.id);
         }
         let path = List::SETS.of(&pairing.destination.organization);

@@ -29,7 +29,7 @@ impl Writer<'_> {
     async fn prepare(&self, source: &Api, pairing: &Pairing<'_>, original: &Object, id: &str) -> Result<()> {
         let mut related = json!({});
         let project = original.related("project");
-        match pairing.namesake(List::PROJECTS, project) {
+        match pairing.counterpart(List::PROJECTS, project) {
             Some(project) => related["project"] = to_one("projects", &project.id),
             None => ensure(project.is_none(), "its project could not be read or created")?,
         }

@@ -76,7 +76,7 @@ impl<'a> Writer<'a> {
         let (relationship, owners) =
             if list == List::ACCESS { ("workspace", "workspaces") } else { ("project", "projects") };
         for grant in original.items(list) {
-            let Some(team) = pairing.namesake(List::TEAMS, grant.related("team")) else { continue };
+            let Some(team) = pairing.counterpart(List::TEAMS, grant.related("team")) else { continue };
             let is_it = |other: &Resource| other.related("team") == Some(&team.id);
             if copy.items(list).iter().any(is_it) {
                 continue;

@@ -28,7 +28,7 @@ fn root(directory: &str, files: &[&str], patterns: &[&str]) -> Root {
     }
 }
 
-fn why(tree: &Tree, roots: &[Root], path: &str) -> Option<String> {
+fn trigger_reason(tree: &Tree, roots: &[Root], path: &str) -> Option<String> {
     Triggers::of(&roots[0], tree).affected_by(&Changes::new([path.to_owned()].into(), tree, roots))
 }
 
@@ -65,7 +65,7 @@ fn modules_links_submodules_files_and_patterns_are_triggers() {
         "scripts/deep/a.sh",
         ".terraformignore",
     ] {
-        assert!(why(&tree, &roots, path).is_some(), "{path}");
+        assert!(trigger_reason(&tree, &roots, path).is_some(), "{path}");
     }
     for path in [
         "README.md",
@@ -75,10 +75,10 @@ fn modules_links_submodules_files_and_patterns_are_triggers() {
         "v1/db/main.tf",
         "policies/x/a.json",
     ] {
-        assert_eq!(why(&tree, &roots, path), None, "{path}");
+        assert_eq!(trigger_reason(&tree, &roots, path), None, "{path}");
     }
     assert_eq!(
-        why(&tree, &roots, "modules/subnet/a.tf").unwrap(),
+        trigger_reason(&tree, &roots, "modules/subnet/a.tf").unwrap(),
         "modules/subnet/a.tf changed; modules/subnet is a module that modules/net/main.tf.json calls; \
              modules/net is a module that prod/main.tf calls; prod is the working directory"
     );
@@ -87,7 +87,7 @@ fn modules_links_submodules_files_and_patterns_are_triggers() {
 #[test]
 fn other_workspace_var_file_does_not_trigger() {
     let roots = [root("app", &["prod.tfvars"], &[]), root("app", &["test.tfvars", "all.auto.tfvars"], &[])];
-    let affects = |path| why(&Tree::default(), &roots, path).is_some();
+    let affects = |path| trigger_reason(&Tree::default(), &roots, path).is_some();
     assert!(affects("app/prod.tfvars") && affects("app/all.auto.tfvars") && affects("app/unnamed.tfvars"));
     assert!(!affects("app/test.tfvars"));
 }
@@ -101,7 +101,7 @@ fn unknown_module_calls_trigger_on_any_change() {
         ("app/main.tf.json", r#"{"module": {"a": {"source": "${local.x}"}}}"#),
     ] {
         assert!(
-            why(&tree(&[file]), &[root("app", &[], &[])], "README.md")
+            trigger_reason(&tree(&[file]), &[root("app", &[], &[])], "README.md")
                 .unwrap()
                 .contains("every change counts")
         );
@@ -121,7 +121,7 @@ fn assert_reads(expression: &str, read: &[&str], unread: &[&str]) {
     for file in [("app/main.tf", native.as_str()), ("app/main.tf.json", &json)] {
         let tree = tree(&[file, ("app/names.tf", NAMES), ("config/linked", "-> ../elsewhere")]);
         for path in read.iter().chain(unread).chain(&["README.md"]) {
-            let why = why(&tree, &[root("app", &[], &[])], path);
+            let why = trigger_reason(&tree, &[root("app", &[], &[])], path);
             assert_eq!(why.is_some(), read.contains(path), "{path}, {file:?}: {why:?}");
         }
     }
@@ -200,7 +200,7 @@ fn paths_in_child_modules() {
         ("modules/a/main.tf", child),
     ]);
     let roots = [root("envs/app", &[], &[]), root("envs/app", &["test.tfvars"], &[])];
-    let affects = |path| why(&tree, &roots, path).is_some();
+    let affects = |path| trigger_reason(&tree, &roots, path).is_some();
     assert!(["envs/a", "modules/b", "envs/c", "envs/app/test.tfvars"].into_iter().all(affects));
     assert!(!["envs/b", "modules/c"].into_iter().any(affects));
 }
@@ -211,7 +211,9 @@ fn expansion_is_bounded() {
         (0..28).map(|n| format!("a{n} = \"${{local.a{0}}}${{local.a{0}}}\"", n + 1)).collect();
     for locals in ["a0 = [local.a0, local.a0]", &doubling.join("\n")] {
         let tree = tree(&[("app/main.tf", &format!("locals {{\n{locals}\nb = file(local.a0)\n}}"))]);
-        assert!(why(&tree, &[root("app", &[], &[])], "README.md").unwrap().contains("too complex"));
+        assert!(
+            trigger_reason(&tree, &[root("app", &[], &[])], "README.md").unwrap().contains("too complex")
+        );
     }
 }
 
@@ -221,7 +223,7 @@ fn exclusions() {
         [root("app", &[], &["docs", "!**/*.md", "app/motd.md", "!app/tests", &PathPatterns::escape("!a")])];
     for content in [r#"locals { a = file("../a.md") }"#, "broken {"] {
         let tree = tree(&[("app/main.tf", content)]);
-        let affects = |path| why(&tree, &roots, path).is_some();
+        let affects = |path| trigger_reason(&tree, &roots, path).is_some();
         assert!(["docs/a.txt", "app/motd.md", "app/main.tf", "!a/b"].into_iter().all(affects));
         assert!(!["docs/a.md", "a.md", "app/README.md", "app/tests/a.tf"].into_iter().any(affects));
         let both = Changes::new(["app/README.md".to_owned(), "app/main.tf".to_owned()].into(), &tree, &roots);
@@ -271,13 +273,13 @@ fn terragrunt_unit_triggers_on_files_read() {
         ("modules/extra/main.tf", "extra.tf calls"),
         ("modules/tags/main.tf", "generated code"),
     ] {
-        let found = why(&tree, &roots, path).unwrap_or_default();
+        let found = trigger_reason(&tree, &roots, path).unwrap_or_default();
         assert!(found.contains(reason), "{path}: {found}");
     }
     for path in
         ["live/prod/db/terragrunt.hcl", "live/prod/app/dns/terragrunt.hcl", "modules/db/main.tf", "root.hcl"]
     {
-        assert_eq!(why(&tree, &roots, path), None);
+        assert_eq!(trigger_reason(&tree, &roots, path), None);
     }
 }
 
@@ -288,8 +290,10 @@ fn unresolved_unit_widens_triggers() {
         [("{", true), ("a = file(get_env(\"A\"))", true), ("a = run_cmd(\"x\")", false)]
     {
         let tree = terragrunt_tree(shared);
-        assert!(why(&tree, &roots, "account.json").unwrap().contains("counts, because live/root.hcl"));
-        assert_eq!(why(&tree, &roots, "live/prod/db/values.yaml").is_some(), by_other_units);
-        assert_eq!(why(&tree, &roots, "README.md"), None);
+        assert!(
+            trigger_reason(&tree, &roots, "account.json").unwrap().contains("counts, because live/root.hcl")
+        );
+        assert_eq!(trigger_reason(&tree, &roots, "live/prod/db/values.yaml").is_some(), by_other_units);
+        assert_eq!(trigger_reason(&tree, &roots, "README.md"), None);
     }
 }

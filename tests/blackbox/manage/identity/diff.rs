@@ -45,7 +45,7 @@ async fn diff_predicts_api_object_conflicts() {
         ("tasks", json!({ "name": "taken", "url": url, "category": "task", "enabled": false })),
         ("reserved-tag-keys", json!({ "key": "team", "disable-overrides": true })),
     ] {
-        world.makes(&format!("organizations/acme/{kind}"), attributes).await;
+        world.create(&format!("organizations/acme/{kind}"), attributes).await;
     }
     ok(&world, &format!("notification create taken --workspace a --type slack --url {url} --enabled=false"));
     ok(&world, "workspace edit a --tag tier=1");

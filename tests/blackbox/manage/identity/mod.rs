@@ -25,7 +25,7 @@ fn renamed(old: &str, name: &str, source: &str) -> String {
 }
 
 fn start(blocks: &[String]) -> World {
-    let mut world = Setup::new().block(&(MARKER.to_owned() + &blocks.concat())).at_rest();
+    let mut world = Setup::new().block(&(MARKER.to_owned() + &blocks.concat())).build();
     for source in ["one", "two"].map(|name| world.source(name)) {
         std::fs::create_dir_all(&source).unwrap();
         std::fs::write(source.join("main.tf"), terraform::SIMPLE).unwrap();

@@ -30,9 +30,9 @@ async fn removed_workspace_is_destroyed_with_last_settings() {
     back_up_and_restore(&mut world);
     assert_eq!(listed(&world), json!(["app"]));
     assert!(ok(&world, "doctor --config signalbox.hcl").contains("still has 1 resource"));
-    let owner = Visitor::signs_in(&world, "owner").await;
-    assert!(owner.sees("/app/acme/workspaces").await.1.contains(">removed<"));
-    assert!(owner.sees("/app/acme/workspaces/app").await.1.contains("Plan a destroy"));
+    let owner = Visitor::sign_in(&world, "owner").await;
+    assert!(owner.get("/app/acme/workspaces").await.1.contains(">removed<"));
+    assert!(owner.get("/app/acme/workspaces/app").await.1.contains("Plan a destroy"));
     fails(&world, "owner", "run start app", 1, "only destroy runs");
 
     ok(&world, "variable-set create unrelated --global");

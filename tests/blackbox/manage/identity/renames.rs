@@ -47,7 +47,7 @@ async fn rename_onto_populated_workspace_blocks_runs() {
     let refusal = world.act("owner", &waiting, RunAction::Apply).await.unwrap_err().to_string();
     let (status, doctor, _) = piped(&world, "owner", "doctor --config signalbox.hcl", "");
     assert_eq!(status, 1);
-    let page = Visitor::signs_in(&world, "operator").await.sees("/app/acme/workspaces/new/state").await.1;
+    let page = Visitor::sign_in(&world, "operator").await.get("/app/acme/workspaces/new/state").await.1;
     for report in [refusal, doctor, page, world.daemon().log(), piped(&world, "owner", "config diff", "").1] {
         assert!(report.contains(cause), "{report}");
     }

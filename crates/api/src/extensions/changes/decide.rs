@@ -6,13 +6,13 @@ use store::{AuditEvent, AuditResource};
 use wire::{ChangeDecision, DecisionResult, SelectedRun};
 
 use crate::jsonapi::{ApiError, Fault, Result};
-use crate::operation::{Action, Ask, InChange, Plain};
+use crate::operation::{Action, AuthorizedRequest, InChange, Plain};
 
 pub(super) async fn selected<const CONFIRMS: bool>(
     on: InChange,
-    ask: Ask<ChangeDecision>,
+    request: AuthorizedRequest<ChangeDecision>,
 ) -> Result<Plain<Vec<DecisionResult>>> {
-    let ChangeDecision { runs, comment } = ask.body;
+    let ChangeDecision { runs, comment } = request.body;
     if runs.len() > ChangeDecision::MAX_RUNS {
         let detail = format!("a request can select at most {} runs", ChangeDecision::MAX_RUNS);
         return Err(ApiError::invalid(vec![Fault::at("/runs", detail)]));

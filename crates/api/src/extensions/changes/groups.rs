@@ -16,7 +16,7 @@ const MAX_PLAN_BYTES: u64 = 64 << 20;
 const MAX_CHANGED_BYTES: usize = 2 << 20;
 /// Size limit for all distinct steps and values together.
 const MAX_GROUP_BYTES: usize = 12 << 20;
-const READ_AT_ONCE: usize = 4;
+const READ_CONCURRENCY: usize = 4;
 
 /// Why a plan is in no group.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +39,7 @@ pub(super) async fn group(api: &ApiState, runs: &[(&Run, &Workspace)], rows: &mu
     order.sort_by_key(|index| !runs[*index].0.state.waits_for_person());
     let mut read = futures::stream::iter(order)
         .map(|index| steps(api, runs[index].0).map(move |steps| (index, steps)))
-        .buffered(READ_AT_ONCE);
+        .buffered(READ_CONCURRENCY);
     let mut grouper = Grouper::new(MAX_GROUP_BYTES);
     while let Some((index, steps)) = read.next().await {
         let row = &mut rows[index];
@@ -57,7 +57,7 @@ async fn steps(api: &ApiState, run: &Run) -> Result<PlanSteps, Ungrouped> {
     if let Some(steps) = api.steps().get(run.id) {
         return Ok(steps);
     }
-    let digest = plan_json::shown(run).ok().flatten().ok_or(Ungrouped::Unreadable)?;
+    let digest = plan_json::masked_digest(run).ok().flatten().ok_or(Ungrouped::Unreadable)?;
     let plan = Reviewed::open(api.store().blobs(), run, digest).await.map_err(|_| Ungrouped::Unreadable)?;
     if plan.size() > MAX_PLAN_BYTES {
         return Err(Ungrouped::TooLarge);

@@ -10,23 +10,23 @@ pub(super) fn operations() -> Vec<Operation> {
     const EACH: &str = "records an entry for each run instead";
     vec![
         get("/api/signalbox/v1/organizations/{organization}/changes", Visible)
-            .says("Lists changes: the runs of one push, pull request or command.")
-            .parameters(&read::OF_LIST)
+            .summary("Lists changes: the runs of one push, pull request or command.")
+            .parameters(&read::LIST_PARAMETERS)
             .to(read::list),
         get("/api/signalbox/v1/organizations/{organization}/changes/{change}", Visible)
-            .says("Reads the runs of a change, and groups their plans.")
-            .parameters(&read::OF_REVIEW)
+            .summary("Reads the runs of a change, and groups their plans.")
+            .parameters(&read::REVIEW_PARAMETERS)
             .to(read::review),
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/confirm", Visible)
-            .says("Confirms the selected plans, with a permission check and a result for each.")
+            .summary("Confirms the selected plans, with a permission check and a result for each.")
             .unaudited(EACH)
             .to(decide::selected::<true>),
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/discard", Visible)
-            .says("Discards the selected runs, with a permission check and a result for each.")
+            .summary("Discards the selected runs, with a permission check and a result for each.")
             .unaudited(EACH)
             .to(decide::selected::<false>),
         get("/api/signalbox/v1/organizations/{organization}/dependencies", Visible)
-            .says("Lists the workspaces in dependency order.")
+            .summary("Lists the workspaces in dependency order.")
             .to(read::dependencies),
     ]
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use engine::Standing;
+use engine::ReviewStatus;
 use lifecycle::{State, wire as status};
 use store::{ChangeOutline, PolicyCounts, Run, Workspace};
 use wire::{
@@ -13,19 +13,19 @@ use wire::{
 use super::groups::group;
 use crate::document::commit::pull_request;
 use crate::jsonapi::{ApiError, Parameter, Result, User};
-use crate::operation::{Action, Ask, InChange, InOrganization, Plain};
+use crate::operation::{Action, AuthorizedRequest, InChange, InOrganization, Plain};
 
-pub(super) const OF_LIST: [Parameter; 2] = [
+pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
     Parameter::new("page[number]", "The page number, starting at 1."),
     Parameter::new("page[size]", "The number of changes on a page, up to 100."),
 ];
 
-pub(super) const OF_REVIEW: [Parameter; 1] =
+pub(super) const REVIEW_PARAMETERS: [Parameter; 1] =
     [Parameter::new("groups", "Set to false to skip plan grouping when polling for progress.")];
 
 pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Plain<ChangeList>> {
     let found = reader.api.store().newest_changes(&reader.user.visible(id), ask.query.page()?).await?;
     let visible = reader.visible_of(found.items.iter().map(|change| change.first.workspace)).await?;
@@ -40,13 +40,13 @@ pub(super) async fn list(
 
 pub(super) async fn review(
     InChange { reader, organization, id, .. }: InChange,
-    ask: Ask,
+    ask: AuthorizedRequest,
 ) -> Result<Plain<ChangeReview>> {
     let with_groups = ask.query.get("groups").map_or(Ok(true), str::parse);
     let with_groups =
         with_groups.map_err(|_| ApiError::bad_parameter("groups", "groups must be true or false"))?;
     let (engine, not_found) = (reader.api.engine(), || ApiError::not_found(id.described()));
-    let followed_up = reader.api.store().followed_up().await?;
+    let followed_up = reader.api.store().follow_up_cursor().await?;
     let found = reader.api.store().change_with_runs(id, &reader.user.visible(organization)).await?;
     let (outline, runs) = found.ok_or_else(not_found)?;
     let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
@@ -63,7 +63,7 @@ pub(super) async fn review(
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
     runs.sort_by_key(|(run, workspace)| (graph[&workspace.id].0, &workspace.name, run.seq));
-    let standings = Box::pin(engine.standings(&runs)).await?;
+    let standings = Box::pin(engine.review_statuses(&runs)).await?;
     let mut rows: Vec<_> = runs
         .iter()
         .zip(standings)
@@ -78,7 +78,7 @@ pub(super) async fn review(
 
 pub(super) async fn dependencies(
     InOrganization { reader, id, .. }: InOrganization,
-    _: Ask,
+    _: AuthorizedRequest,
 ) -> Result<Plain<Vec<Dependency>>> {
     let mut all = reader.api.store().workspaces().await?;
     all.retain(|one| {
@@ -129,7 +129,7 @@ fn row(
     user: &User,
     run: &Run,
     workspace: &Workspace,
-    standing: Standing,
+    standing: ReviewStatus,
     (level, depends_on): (usize, Vec<String>),
 ) -> ChangeRun {
     let access = user.access(workspace).on_run(user.name == run.created_by, run.state);

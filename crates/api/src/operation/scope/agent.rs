@@ -5,9 +5,9 @@ use engine::{AgentCaller, AgentError};
 use runner::protocol::{KEY_HEADER, VERSION_HEADER};
 
 use super::super::audit::Actor;
+use super::super::permission::{Permission, PoolToken, Requirement};
 use super::super::purpose::{Bearer, Purpose};
-use super::super::right::{PoolToken, Requirement, Right};
-use super::{Names, Scope, Variable};
+use super::{PathValues, Scope, Variable};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result, bearer};
 
@@ -20,14 +20,14 @@ pub(crate) struct OnAgent {
 impl Requirement for PoolToken {
     type Caller = OnAgent;
 
-    fn right(self) -> Right {
-        Right::Agent
+    fn permission(self) -> Permission {
+        Permission::Agent
     }
 
-    fn admit(api: &ApiState, headers: &HeaderMap) -> Result<OnAgent> {
+    fn authenticate(api: &ApiState, headers: &HeaderMap) -> Result<OnAgent> {
         let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
         let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let caller = api.engine().admit_agent(token, header(VERSION_HEADER), header(KEY_HEADER))?;
+        let caller = api.engine().authenticate_agent(token, header(VERSION_HEADER), header(KEY_HEADER))?;
         Ok(OnAgent { api: api.clone(), caller })
     }
 }
@@ -43,14 +43,14 @@ impl Bearer for OnAgent {
 }
 
 impl Scope for OnAgent {
-    type Right = PoolToken;
+    type Permission = PoolToken;
     const NAME: &'static str = "agent";
 
     fn variables() -> Vec<Variable> {
         vec![]
     }
 
-    async fn resolve(agent: Self, _: Names, _: PoolToken) -> Result<Self> {
+    async fn resolve(agent: Self, _: PathValues, _: PoolToken) -> Result<Self> {
         Ok(agent)
     }
 }

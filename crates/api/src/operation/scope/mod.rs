@@ -4,7 +4,7 @@
 //! skip the permission check.
 
 mod agent;
-mod beside;
+mod auxiliary;
 mod module;
 mod organization;
 mod policy;
@@ -19,24 +19,26 @@ mod workspace;
 use std::collections::VecDeque;
 
 pub(crate) use self::vcs::{OnAssessment, OnConnection, OnOAuthClient};
-use super::right::{Public, Requirement, Token};
+use super::permission::{Public, Requirement, Token};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Identity, Result, identity};
 use crate::reader::Reader;
 pub(crate) use agent::OnAgent;
-pub(crate) use beside::{OnAgentPool, OnComment, OnNotification, OnReservedTagKey, OnRunTrigger, OnSshKey};
+pub(crate) use auxiliary::{
+    OnAgentPool, OnComment, OnNotification, OnReservedTagKey, OnRunTrigger, OnSshKey,
+};
 pub(crate) use module::{OnModule, OnModuleArchive, OnModuleVersion};
 pub(crate) use organization::{
-    InChange, InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,
+    InChange, InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnVisibleWorkspaces,
 };
 pub(crate) use policy::{OnParameter, OnPolicy, OnPolicySet, OnPolicySetUpload, OnPolicySetVersion};
-pub(crate) use run::{OnLogAddress, OnRun, OnRunEvent, OnRunPart, OnStage};
-pub(crate) use task::{OnOwnAnswer, OnRunTask, OnTaskResult, OnTaskStage, OnWorkspaceTask};
+pub(crate) use run::{OnLogUrl, OnRun, OnRunEvent, OnRunPart, OnStage};
+pub(crate) use task::{OnRunTask, OnTaskCallback, OnTaskResult, OnTaskStage, OnWorkspaceTask};
 pub(crate) use team::{
-    OnMembership, OnOwnAccount, OnProjectAsked, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,
+    OnMembership, OnOwnAccount, OnRequestedProject, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,
     OnToken, OnUser,
 };
-pub(crate) use variable::{OnNewVariableSet, OnSetVariable, OnVariable, OnVariableAlone, OnVariableSet};
+pub(crate) use variable::{OnNewVariableSet, OnSetVariable, OnVariable, OnVariableById, OnVariableSet};
 pub(crate) use version::{
     AnyStateVersion, JsonState, OnAnyStateVersion, OnConfigurationUpload, OnConfigurationVersion, OnOutput,
     OnStateUpload, OnStateVersion, RawState,
@@ -49,11 +51,11 @@ pub struct Variable {
     /// The parameter's name, without braces.
     pub name: String,
     /// The parameter's description.
-    pub about: String,
+    pub description: String,
 }
 
 fn path_variable(name: &str, about: &str) -> Variable {
-    Variable { name: name.to_owned(), about: about.to_owned() }
+    Variable { name: name.to_owned(), description: about.to_owned() }
 }
 
 fn id_variable<T: Identity>() -> Variable {
@@ -61,9 +63,9 @@ fn id_variable<T: Identity>() -> Variable {
 }
 
 /// The values of a request's path parameters, in order.
-pub(crate) struct Names(VecDeque<String>);
+pub(crate) struct PathValues(VecDeque<String>);
 
-impl Names {
+impl PathValues {
     pub(super) fn new(values: impl IntoIterator<Item = String>) -> Self {
         Self(values.into_iter().collect())
     }
@@ -80,7 +82,7 @@ impl Names {
 /// The resource that an operation acts on.
 pub(crate) trait Scope: Sized + Send + 'static {
     /// The kind of permission that guards the resource.
-    type Right: Requirement;
+    type Permission: Requirement;
     /// A human-readable name for the scope.
     const NAME: &'static str;
 
@@ -104,27 +106,27 @@ pub(crate) trait Scope: Sized + Send + 'static {
 
     /// Looks up the resource and checks the permission. Either failure is a 404.
     fn resolve(
-        caller: <Self::Right as Requirement>::Caller,
-        names: Names,
-        right: Self::Right,
+        caller: <Self::Permission as Requirement>::Caller,
+        names: PathValues,
+        right: Self::Permission,
     ) -> impl Future<Output = Result<Self>> + Send;
 }
 
 /// The scope of unauthenticated operations.
-pub(crate) struct Anybody {
+pub(crate) struct Anonymous {
     pub(crate) api: ApiState,
     _checked: (),
 }
 
-impl Scope for Anybody {
-    type Right = Public;
+impl Scope for Anonymous {
+    type Permission = Public;
     const NAME: &'static str = "daemon";
 
     fn variables() -> Vec<Variable> {
         vec![]
     }
 
-    async fn resolve(api: ApiState, _: Names, _: Public) -> Result<Self> {
+    async fn resolve(api: ApiState, _: PathValues, _: Public) -> Result<Self> {
         Ok(Self { api, _checked: () })
     }
 }
@@ -136,14 +138,14 @@ pub(crate) struct OnAccount {
 }
 
 impl Scope for OnAccount {
-    type Right = Token;
+    type Permission = Token;
     const NAME: &'static str = "caller";
 
     fn variables() -> Vec<Variable> {
         vec![]
     }
 
-    async fn resolve(reader: Reader, _: Names, _: Token) -> Result<Self> {
+    async fn resolve(reader: Reader, _: PathValues, _: Token) -> Result<Self> {
         Ok(Self { reader, _checked: () })
     }
 }

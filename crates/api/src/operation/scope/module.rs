@@ -5,11 +5,11 @@ use jiff::Timestamp;
 use lifecycle::id::ModuleVersionId;
 use store::{Digest, ModuleVersion};
 
-use super::super::right::{SecretInPath, Visible};
+use super::super::permission::{SecretInPath, Visible};
 use super::organization::organization_variable;
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::ApiState;
-use crate::jsonapi::{ApiError, Result, Secret, Subject};
+use crate::jsonapi::{ApiError, Result, SignatureStatus, Subject};
 use crate::reader::Reader;
 
 /// A module, for the members and runs of its organization.
@@ -18,14 +18,14 @@ pub(crate) struct OnModule {
     _checked: (),
 }
 
-async fn module(reader: &Reader, names: &mut Names) -> Result<RegistryModule> {
+async fn module(reader: &Reader, names: &mut PathValues) -> Result<RegistryModule> {
     let (organization, name) = (names.name()?, format!("{}/{}", names.name()?, names.name()?));
     let found = Box::pin(reader.api.engine().module_for(reader.user.principal(), &organization, &name)).await;
     found.map_err(|refusal| ApiError::from(refusal).in_status_line())
 }
 
 impl Scope for OnModule {
-    type Right = Visible;
+    type Permission = Visible;
     const NAME: &'static str = "module";
 
     fn variables() -> Vec<Variable> {
@@ -36,7 +36,7 @@ impl Scope for OnModule {
         ]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Visible) -> Result<Self> {
         Ok(Self { module: module(&reader, &mut names).await?, _checked: () })
     }
 }
@@ -50,14 +50,14 @@ pub(crate) struct OnModuleVersion {
 }
 
 impl Scope for OnModuleVersion {
-    type Right = Visible;
+    type Permission = Visible;
     const NAME: &'static str = "module version";
 
     fn variables() -> Vec<Variable> {
         [OnModule::variables(), vec![path_variable("version", "The version number.")]].concat()
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Visible) -> Result<Self> {
         let module = module(&reader, &mut names).await?;
         Ok(Self { api: reader.api, module, version: names.name()?, _checked: () })
     }
@@ -71,7 +71,7 @@ pub(crate) struct OnModuleArchive {
 }
 
 impl Scope for OnModuleArchive {
-    type Right = SecretInPath;
+    type Permission = SecretInPath;
     const NAME: &'static str = "module archive";
 
     fn variables() -> Vec<Variable> {
@@ -79,15 +79,17 @@ impl Scope for OnModuleArchive {
         vec![id_variable::<ModuleVersionId>(), secret]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: SecretInPath) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: SecretInPath) -> Result<Self> {
         let id = names.id()?;
-        match api.address_key().check(Subject::ModuleArchive(id), &names.name()?, Timestamp::now()) {
-            Secret::Good => {
+        match api.signing_key().check(Subject::ModuleArchive(id), &names.name()?, Timestamp::now()) {
+            SignatureStatus::Valid => {
                 let archive = api.store().object::<ModuleVersion>(id).await?.data.archive;
                 Ok(Self { api, archive, _checked: () })
             }
-            Secret::Expired => Err(ApiError::absent("this URL has expired; request the download again")),
-            Secret::Wrong => Err(ApiError::not_found(Self::NAME)),
+            SignatureStatus::Expired => {
+                Err(ApiError::absent("this URL has expired; request the download again"))
+            }
+            SignatureStatus::Invalid => Err(ApiError::not_found(Self::NAME)),
         }
     }
 }

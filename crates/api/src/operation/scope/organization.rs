@@ -1,12 +1,12 @@
 //! Scopes for organizations and projects.
 
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{ChangeId, OrganizationId, ProjectId};
 use store::{Object, Project};
 
-use super::super::right::Visible;
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::super::permission::Visible;
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::Reader;
 
@@ -23,17 +23,21 @@ pub(super) fn organization_variable() -> Variable {
 }
 
 impl Scope for OnOrganization {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "organization";
 
     fn variables() -> Vec<Variable> {
         vec![organization_variable()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
         let name = names.name()?;
         let id = reader.user.organization(&name)?;
-        reader.api.admin().authorize_in_organization(reader.user.principal(), id, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), id, permission)?;
         Ok(Self { reader, id, name, _checked: () })
     }
 }
@@ -45,7 +49,7 @@ pub(crate) struct OnDaemon {
 }
 
 impl Scope for OnDaemon {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "organization of the config file";
 
     fn variables() -> Vec<Variable> {
@@ -56,9 +60,9 @@ impl Scope for OnDaemon {
         true
     }
 
-    async fn resolve(reader: Reader, _: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(reader: Reader, _: PathValues, permission: OrganizationPermissionSet) -> Result<Self> {
         let admin = reader.api.admin();
-        admin.authorize_in_organization(reader.user.principal(), OrganizationId::OF_FILE, right)?;
+        admin.authorize_in_organization(reader.user.principal(), OrganizationId::CONFIG_FILE, permission)?;
         Ok(Self { reader, _checked: () })
     }
 }
@@ -67,7 +71,7 @@ impl Scope for OnDaemon {
 pub(crate) struct OnNamedProject {
     pub(crate) reader: Reader,
     pub(crate) organization: OrganizationId,
-    right: ProjectRights,
+    permission: ProjectPermissionSet,
     _checked: (),
 }
 
@@ -76,7 +80,7 @@ impl OnNamedProject {
     pub(crate) async fn project(&self, id: Option<ProjectId>) -> Result<Object<Project>> {
         let id = id.unwrap_or_else(|| self.organization.default_project());
         let project =
-            self.reader.api.admin().project_for(self.reader.user.principal(), id, self.right).await?;
+            self.reader.api.admin().project_for(self.reader.user.principal(), id, self.permission).await?;
         if project.organization == self.organization {
             Ok(project)
         } else {
@@ -86,16 +90,20 @@ impl OnNamedProject {
 }
 
 impl Scope for OnNamedProject {
-    type Right = ProjectRights;
+    type Permission = ProjectPermissionSet;
     const NAME: &'static str = "project named in the request";
 
     fn variables() -> Vec<Variable> {
         vec![organization_variable()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: ProjectRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: ProjectPermissionSet,
+    ) -> Result<Self> {
         let organization = reader.user.organization(&names.name()?)?;
-        Ok(Self { reader, organization, right, _checked: () })
+        Ok(Self { reader, organization, permission, _checked: () })
     }
 }
 
@@ -107,14 +115,14 @@ pub(crate) struct InOrganization {
 }
 
 impl Scope for InOrganization {
-    type Right = Visible;
+    type Permission = Visible;
     const NAME: &'static str = "workspaces of organization";
 
     fn variables() -> Vec<Variable> {
         vec![organization_variable()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Visible) -> Result<Self> {
         let id = reader.user.organization(&names.name()?)?;
         Ok(Self { reader, id, _checked: () })
     }
@@ -129,14 +137,14 @@ pub(crate) struct InChange {
 }
 
 impl Scope for InChange {
-    type Right = Visible;
+    type Permission = Visible;
     const NAME: &'static str = "runs of change";
 
     fn variables() -> Vec<Variable> {
         vec![organization_variable(), id_variable::<ChangeId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Visible) -> Result<Self> {
         let organization = reader.user.organization(&names.name()?)?;
         Ok(Self { reader, organization, id: names.id()?, _checked: () })
     }
@@ -150,34 +158,39 @@ pub(crate) struct OnProject {
 }
 
 impl Scope for OnProject {
-    type Right = ProjectRights;
+    type Permission = ProjectPermissionSet;
     const NAME: &'static str = "project";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<ProjectId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: ProjectRights) -> Result<Self> {
-        let project = reader.api.admin().project_for(reader.user.principal(), names.id()?, right).await?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: ProjectPermissionSet,
+    ) -> Result<Self> {
+        let project =
+            reader.api.admin().project_for(reader.user.principal(), names.id()?, permission).await?;
         Ok(Self { reader, project, _checked: () })
     }
 }
 
 /// All workspaces that the caller may read. Handlers must recheck access, because it can change during a stream.
-pub(crate) struct OnWhatIsVisible {
+pub(crate) struct OnVisibleWorkspaces {
     pub(crate) reader: Reader,
     _checked: (),
 }
 
-impl Scope for OnWhatIsVisible {
-    type Right = Visible;
+impl Scope for OnVisibleWorkspaces {
+    type Permission = Visible;
     const NAME: &'static str = "workspaces";
 
     fn variables() -> Vec<Variable> {
         vec![]
     }
 
-    async fn resolve(reader: Reader, _: Names, _: Visible) -> Result<Self> {
+    async fn resolve(reader: Reader, _: PathValues, _: Visible) -> Result<Self> {
         Ok(Self { reader, _checked: () })
     }
 }

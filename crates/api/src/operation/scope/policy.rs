@@ -1,26 +1,26 @@
 //! Scopes for API-managed policies and policy sets.
 
 use jiff::Timestamp;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{PolicyId, PolicySetId, PolicySetVersionId, VariableId};
 use store::{Object, Policy, PolicySet, PolicySetVersion};
 
-use super::super::right::SecretInPath;
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::super::permission::SecretInPath;
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::ApiState;
-use crate::jsonapi::{ApiError, Result, Secret, Subject};
-use crate::reader::{Reader, present};
+use crate::jsonapi::{ApiError, Result, SignatureStatus, Subject};
+use crate::reader::{Reader, or_not_found};
 
 /// Loads the object in the path and checks the permission in its organization.
-async fn found<D: store::ObjectData>(
+async fn load_authorized<D: store::ObjectData>(
     reader: &Reader,
-    names: &mut Names,
-    right: OrganizationRights,
+    names: &mut PathValues,
+    permission: OrganizationPermissionSet,
 ) -> Result<Object<D>> {
     let id: lifecycle::id::Id<D::Kind> = names.id()?;
     let object: Object<D> =
-        present(reader.api.store().object(id).await, || ApiError::not_found(id.described()))?;
-    reader.api.admin().authorize_in_organization(reader.user.principal(), object.organization, right)?;
+        or_not_found(reader.api.store().object(id).await, || ApiError::not_found(id.described()))?;
+    reader.api.admin().authorize_in_organization(reader.user.principal(), object.organization, permission)?;
     Ok(object)
 }
 
@@ -32,15 +32,19 @@ pub(crate) struct OnPolicy {
 }
 
 impl Scope for OnPolicy {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "policy";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<PolicyId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let policy = found(&reader, &mut names, right).await?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
+        let policy = load_authorized(&reader, &mut names, permission).await?;
         Ok(Self { reader, policy, _checked: () })
     }
 }
@@ -53,15 +57,19 @@ pub(crate) struct OnPolicySet {
 }
 
 impl Scope for OnPolicySet {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "policy set";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<PolicySetId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let set = found(&reader, &mut names, right).await?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
+        let set = load_authorized(&reader, &mut names, permission).await?;
         Ok(Self { reader, set, _checked: () })
     }
 }
@@ -75,15 +83,19 @@ pub(crate) struct OnParameter {
 }
 
 impl Scope for OnParameter {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "parameter of a policy set";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<PolicySetId>(), path_variable("parameter", "The ID of the parameter.")]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let set: Object<PolicySet> = found(&reader, &mut names, right).await?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
+        let set: Object<PolicySet> = load_authorized(&reader, &mut names, permission).await?;
         let id: VariableId = names.id()?;
         let parameter = reader.object_in(&set.id.to_string(), id).await?;
         Ok(Self { reader, set, parameter, _checked: () })
@@ -98,15 +110,19 @@ pub(crate) struct OnPolicySetVersion {
 }
 
 impl Scope for OnPolicySetVersion {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "policy set version";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<PolicySetVersionId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let version = found(&reader, &mut names, right).await?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
+        let version = load_authorized(&reader, &mut names, permission).await?;
         Ok(Self { reader, version, _checked: () })
     }
 }
@@ -119,7 +135,7 @@ pub(crate) struct OnPolicySetUpload {
 }
 
 impl Scope for OnPolicySetUpload {
-    type Right = SecretInPath;
+    type Permission = SecretInPath;
     const NAME: &'static str = "policy set upload";
 
     fn variables() -> Vec<Variable> {
@@ -128,16 +144,16 @@ impl Scope for OnPolicySetUpload {
         vec![id_variable::<PolicySetVersionId>(), secret]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: SecretInPath) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: SecretInPath) -> Result<Self> {
         let not_found = || ApiError::not_found("policy set upload");
         let id: PolicySetVersionId = names.name()?.parse().map_err(|_| not_found())?;
-        match api.address_key().check(Subject::PolicySetUpload(id), &names.name()?, Timestamp::now()) {
-            Secret::Good => {
-                let version = present(api.store().object(id).await, not_found)?;
+        match api.signing_key().check(Subject::PolicySetUpload(id), &names.name()?, Timestamp::now()) {
+            SignatureStatus::Valid => {
+                let version = or_not_found(api.store().object(id).await, not_found)?;
                 Ok(Self { api, version, _checked: () })
             }
-            Secret::Expired => Err(ApiError::upload_expired("policy set version")),
-            Secret::Wrong => Err(not_found()),
+            SignatureStatus::Expired => Err(ApiError::upload_expired("policy set version")),
+            SignatureStatus::Invalid => Err(not_found()),
         }
     }
 }

@@ -7,11 +7,11 @@ use lifecycle::Stage;
 use lifecycle::id::{self, Id, Kind, RunEventId, RunId};
 use store::{Run, Workspace};
 
-use super::super::right::{Action, SecretInPath};
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::super::permission::{Action, SecretInPath};
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::ApiState;
-use crate::document::run_event::Moment;
-use crate::jsonapi::{ApiError, Result, Secret, Subject};
+use crate::document::run_event::TimelineEntry;
+use crate::jsonapi::{ApiError, Result, SignatureStatus, Subject};
 use crate::reader::Reader;
 
 /// A run and its workspace. Plan, apply and policy check IDs also resolve to their run.
@@ -23,7 +23,7 @@ pub(crate) struct OnRun<K = id::Run> {
 }
 
 impl<K: Kind + 'static> Scope for OnRun<K> {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = K::NAME;
 
     fn run(&self) -> Option<RunId> {
@@ -34,8 +34,8 @@ impl<K: Kind + 'static> Scope for OnRun<K> {
         vec![id_variable::<Id<K>>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
-        let (run, workspace) = reader.run_for(names.id::<Id<K>>()?, right).await?;
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
+        let (run, workspace) = reader.run_for(names.id::<Id<K>>()?, permission).await?;
         Ok(Self { reader, run, workspace, by: PhantomData })
     }
 }
@@ -54,7 +54,7 @@ impl<K: Kind> OnRunPart<K> {
 }
 
 impl<K: Kind + 'static> Scope for OnRunPart<K> {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = K::NAME;
 
     fn run(&self) -> Option<RunId> {
@@ -65,10 +65,10 @@ impl<K: Kind + 'static> Scope for OnRunPart<K> {
         OnRun::<K>::variables()
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id = names.name()?;
         let run = id.rsplit_once('-').map_or(id.as_str(), |(run, _)| run);
-        Ok(Self { of: OnRun::resolve(reader, Names::new([run.to_owned()]), right).await?, id })
+        Ok(Self { of: OnRun::resolve(reader, PathValues::new([run.to_owned()]), permission).await?, id })
     }
 }
 
@@ -90,7 +90,7 @@ pub(crate) fn stage_of(name: &str) -> Option<Stage> {
 }
 
 impl Scope for OnStage {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "stage of run";
 
     fn run(&self) -> Option<RunId> {
@@ -101,46 +101,46 @@ impl Scope for OnStage {
         vec![id_variable::<RunId>(), stage_variable()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let run = names.id()?;
         let stage = names.name()?;
         let stage = stage_of(&stage).ok_or_else(|| ApiError::not_found(format_args!("stage {stage:.64}")))?;
-        reader.run_for(run, right).await?;
+        reader.run_for(run, permission).await?;
         Ok(Self { reader, run, stage, _checked: () })
     }
 }
 
 /// A run event or comment.
 pub(crate) struct OnRunEvent {
-    pub(crate) moment: Moment,
+    pub(crate) entry: TimelineEntry,
     _checked: (),
 }
 
 impl Scope for OnRunEvent {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "run event";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<RunEventId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: RunEventId = names.id()?;
-        let moment = reader.moment(id, right, &id.described().to_string()).await?;
-        Ok(Self { moment, _checked: () })
+        let moment = reader.timeline_entry(id, permission, &id.described().to_string()).await?;
+        Ok(Self { entry: moment, _checked: () })
     }
 }
 
 /// A stage's log, authorized by its signed URL.
-pub(crate) struct OnLogAddress {
+pub(crate) struct OnLogUrl {
     pub(crate) api: ApiState,
     pub(crate) run: Run,
     pub(crate) stage: Stage,
     _checked: (),
 }
 
-impl Scope for OnLogAddress {
-    type Right = SecretInPath;
+impl Scope for OnLogUrl {
+    type Permission = SecretInPath;
     const NAME: &'static str = "log";
 
     fn variables() -> Vec<Variable> {
@@ -149,14 +149,14 @@ impl Scope for OnLogAddress {
         vec![id_variable::<RunId>(), stage_variable(), secret]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: SecretInPath) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: SecretInPath) -> Result<Self> {
         let not_found = || ApiError::not_found("log");
         let run: RunId = names.name()?.parse().map_err(|_| not_found())?;
         let stage = stage_of(&names.name()?).ok_or_else(not_found)?;
-        match api.address_key().check(Subject::Log(run, stage), &names.name()?, Timestamp::now()) {
-            Secret::Good => Ok(Self { run: api.store().run(run).await?, api, stage, _checked: () }),
-            Secret::Expired => Err(ApiError::expired()),
-            Secret::Wrong => Err(not_found()),
+        match api.signing_key().check(Subject::Log(run, stage), &names.name()?, Timestamp::now()) {
+            SignatureStatus::Valid => Ok(Self { run: api.store().run(run).await?, api, stage, _checked: () }),
+            SignatureStatus::Expired => Err(ApiError::expired()),
+            SignatureStatus::Invalid => Err(not_found()),
         }
     }
 }

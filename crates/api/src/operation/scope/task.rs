@@ -1,14 +1,14 @@
 //! Scopes for run tasks and their results.
 
 use authz::Principal;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{RunId, RunTaskId, TaskResultId, TaskStageId, WorkspaceTaskId};
-use store::{AskedStage, Object, Run, RunTask, TaskResult, Workspace, WorkspaceTask};
+use store::{Object, Run, RunTask, TaskResult, TaskStageRecord, Workspace, WorkspaceTask};
 
-use super::super::right::{Action, Asked};
-use super::{Names, Scope, Variable, id_variable};
+use super::super::permission::{Action, RunTaskToken};
+use super::{PathValues, Scope, Variable, id_variable};
 use crate::jsonapi::{ApiError, Result};
-use crate::reader::{Reader, present};
+use crate::reader::{Reader, or_not_found};
 
 /// A run task. Requires the declared permission in its organization.
 pub(crate) struct OnRunTask {
@@ -18,18 +18,26 @@ pub(crate) struct OnRunTask {
 }
 
 impl Scope for OnRunTask {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "run task";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<RunTaskId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
         let id: RunTaskId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let task: Object<RunTask> = present(reader.api.store().object(id).await, not_found)?;
-        reader.api.admin().authorize_in_organization(reader.user.principal(), task.organization, right)?;
+        let task: Object<RunTask> = or_not_found(reader.api.store().object(id).await, not_found)?;
+        reader.api.admin().authorize_in_organization(
+            reader.user.principal(),
+            task.organization,
+            permission,
+        )?;
         Ok(Self { reader, task, _checked: () })
     }
 }
@@ -43,15 +51,15 @@ pub(crate) struct OnWorkspaceTask {
 }
 
 impl Scope for OnWorkspaceTask {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "run task in a workspace";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<lifecycle::id::WorkspaceId>(), id_variable::<WorkspaceTaskId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
-        let workspace = reader.workspace_for(names.id()?, right).await?;
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
+        let workspace = reader.workspace_for(names.id()?, permission).await?;
         let task = reader.object_in(&workspace.id.to_string(), names.id()?).await?;
         Ok(Self { reader, workspace, task, _checked: () })
     }
@@ -68,7 +76,7 @@ pub(crate) struct OnTaskStage {
 }
 
 impl Scope for OnTaskStage {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "task stage";
 
     fn run(&self) -> Option<RunId> {
@@ -79,16 +87,16 @@ impl Scope for OnTaskStage {
         vec![id_variable::<TaskStageId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: TaskStageId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let run = match reader.api.store().object::<AskedStage>(id).await {
+        let run = match reader.api.store().object::<TaskStageRecord>(id).await {
             // A policy-only stage has no record, and its ID derives from the run's.
             Err(store::Error::NotFound(_)) => id.sibling(),
             stage => stage?.parent.parse().map_err(|_| not_found())?,
         };
-        let run = present(reader.api.store().run(run).await, not_found)?;
-        let workspace = reader.within(run.workspace, right, not_found).await?;
+        let run = or_not_found(reader.api.store().run(run).await, not_found)?;
+        let workspace = reader.within(run.workspace, permission, not_found).await?;
         Ok(Self { reader, run, workspace, stage: id, _checked: () })
     }
 }
@@ -102,7 +110,7 @@ pub(crate) struct OnTaskResult {
 }
 
 impl Scope for OnTaskResult {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "task result";
 
     fn run(&self) -> Option<RunId> {
@@ -113,27 +121,27 @@ impl Scope for OnTaskResult {
         vec![id_variable::<TaskResultId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: TaskResultId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let result: Object<TaskResult> = present(reader.api.store().object(id).await, not_found)?;
+        let result: Object<TaskResult> = or_not_found(reader.api.store().object(id).await, not_found)?;
         let run = result.parent.parse().map_err(|_| not_found())?;
-        let run = present(reader.api.store().run(run).await, not_found)?;
-        reader.within(run.workspace, right, not_found).await?;
+        let run = or_not_found(reader.api.store().run(run).await, not_found)?;
+        reader.within(run.workspace, permission, not_found).await?;
         Ok(Self { reader, run, result, _checked: () })
     }
 }
 
 /// A task result, accessible only with the callback token that was issued for it.
-pub(crate) struct OnOwnAnswer {
+pub(crate) struct OnTaskCallback {
     pub(crate) reader: Reader,
     pub(crate) run: Run,
     pub(crate) result: Object<TaskResult>,
     _checked: (),
 }
 
-impl Scope for OnOwnAnswer {
-    type Right = Asked;
+impl Scope for OnTaskCallback {
+    type Permission = RunTaskToken;
     const NAME: &'static str = "own answer";
 
     fn run(&self) -> Option<RunId> {
@@ -144,16 +152,16 @@ impl Scope for OnOwnAnswer {
         vec![id_variable::<TaskResultId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Asked) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: RunTaskToken) -> Result<Self> {
         let id: TaskResultId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         match reader.user.principal() {
             Principal::Task(asked, _) if asked == id => {}
             _ => return Err(not_found()),
         }
-        let result: Object<TaskResult> = present(reader.api.store().object(id).await, not_found)?;
+        let result: Object<TaskResult> = or_not_found(reader.api.store().object(id).await, not_found)?;
         let run = result.parent.parse().map_err(|_| not_found())?;
-        let run = present(reader.api.store().run(run).await, not_found)?;
+        let run = or_not_found(reader.api.store().run(run).await, not_found)?;
         Ok(Self { reader, run, result, _checked: () })
     }
 }

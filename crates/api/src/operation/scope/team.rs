@@ -2,18 +2,18 @@
 
 use admin::membership_id;
 use authz::{KnownTeam, Principal};
-use lifecycle::OrganizationRights;
-use lifecycle::access::ProjectRights;
+use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{
     MembershipId, OrganizationId, ProjectId, TeamAccessId, TeamId, TeamProjectAccessId, TokenId, UserId,
 };
 use store::{Object, Project, TeamAccess, TeamProjectAccess, Workspace};
 
-use super::super::right::{Action, Own, Token};
-use super::{Names, Scope, Variable, id_variable};
+use super::super::permission::{Action, Own, Token};
+use super::{PathValues, Scope, Variable, id_variable};
 use crate::document::user;
 use crate::jsonapi::{ApiError, Result};
-use crate::reader::{Reader, present};
+use crate::reader::{Reader, or_not_found};
 
 /// A team visible to the caller. Requires the declared permission in its organization.
 pub(crate) struct OnTeam {
@@ -23,15 +23,19 @@ pub(crate) struct OnTeam {
 }
 
 impl Scope for OnTeam {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "team";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TeamId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
-        let team = reader.api.admin().team_for(reader.user.principal(), names.id()?, right)?;
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
+        let team = reader.api.admin().team_for(reader.user.principal(), names.id()?, permission)?;
         Ok(Self { reader, team, _checked: () })
     }
 }
@@ -45,22 +49,29 @@ pub(crate) struct OnTeamTokens {
 }
 
 impl Scope for OnTeamTokens {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "tokens of a team";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TeamId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
         let engine = reader.api.engine();
-        let team =
-            reader.api.admin().team_for(reader.user.principal(), names.id()?, OrganizationRights::SEE)?;
-        if !engine.directory().may_manage_tokens_of(reader.user.principal(), Principal::Team(team.id)) {
+        let team = reader.api.admin().team_for(
+            reader.user.principal(),
+            names.id()?,
+            OrganizationPermissionSet::SEE,
+        )?;
+        if !engine.authorizer().may_manage_tokens_of(reader.user.principal(), Principal::Team(team.id)) {
             reader.api.admin().authorize_in_organization(
                 reader.user.principal(),
                 team.organization,
-                right | team.for_tokens(),
+                permission | team.token_permissions(),
             )?;
         }
         Ok(Self { reader, team, _checked: () })
@@ -76,19 +87,19 @@ pub(crate) struct OnTeamAccess {
 }
 
 impl Scope for OnTeamAccess {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "access of a team";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TeamAccessId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: TeamAccessId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let access: Object<TeamAccess> = present(reader.api.store().object(id).await, not_found)?;
+        let access: Object<TeamAccess> = or_not_found(reader.api.store().object(id).await, not_found)?;
         let workspace = access.parent.parse().map_err(|_| not_found())?;
-        let workspace = reader.within(workspace, right, not_found).await?;
+        let workspace = reader.within(workspace, permission, not_found).await?;
         Ok(Self { reader, workspace, access, _checked: () })
     }
 }
@@ -102,39 +113,43 @@ pub(crate) struct OnTeamProjectAccess {
 }
 
 impl Scope for OnTeamProjectAccess {
-    type Right = ProjectRights;
+    type Permission = ProjectPermissionSet;
     const NAME: &'static str = "access of a team to a project";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TeamProjectAccessId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: ProjectRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: ProjectPermissionSet,
+    ) -> Result<Self> {
         let id: TeamProjectAccessId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let access: Object<TeamProjectAccess> = present(reader.api.store().object(id).await, not_found)?;
+        let access: Object<TeamProjectAccess> = or_not_found(reader.api.store().object(id).await, not_found)?;
         let project: ProjectId = access.parent.parse().map_err(|_| not_found())?;
-        let project = reader.api.admin().project_for(reader.user.principal(), project, right).await?;
+        let project = reader.api.admin().project_for(reader.user.principal(), project, permission).await?;
         Ok(Self { reader, project, access, _checked: () })
     }
 }
 
 /// A project given in the query or body. The handler must authorize it with [`Self::project`].
-pub(crate) struct OnProjectAsked {
+pub(crate) struct OnRequestedProject {
     pub(crate) reader: Reader,
-    right: ProjectRights,
+    permission: ProjectPermissionSet,
     _checked: (),
 }
 
-impl OnProjectAsked {
+impl OnRequestedProject {
     /// Looks up a project by ID and checks the declared permission.
     pub(crate) async fn project(&self, id: ProjectId) -> Result<Object<Project>> {
-        Ok(self.reader.api.admin().project_for(self.reader.user.principal(), id, self.right).await?)
+        Ok(self.reader.api.admin().project_for(self.reader.user.principal(), id, self.permission).await?)
     }
 }
 
-impl Scope for OnProjectAsked {
-    type Right = ProjectRights;
+impl Scope for OnRequestedProject {
+    type Permission = ProjectPermissionSet;
     const NAME: &'static str = "project named in the request";
 
     fn variables() -> Vec<Variable> {
@@ -145,8 +160,8 @@ impl Scope for OnProjectAsked {
         true
     }
 
-    async fn resolve(reader: Reader, _: Names, right: ProjectRights) -> Result<Self> {
-        Ok(Self { reader, right, _checked: () })
+    async fn resolve(reader: Reader, _: PathValues, permission: ProjectPermissionSet) -> Result<Self> {
+        Ok(Self { reader, permission, _checked: () })
     }
 }
 
@@ -159,24 +174,28 @@ pub(crate) struct OnMembership {
 }
 
 impl Scope for OnMembership {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = "membership";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<MembershipId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
         let id: MembershipId = names.id()?;
-        let directory = reader.api.engine().directory();
+        let authorizer = reader.api.engine().authorizer();
         let in_one = |organization: OrganizationId| {
-            let members = directory.members(organization);
+            let members = authorizer.members(organization);
             let member = members.into_iter().find(|member| membership_id(organization, member) == id)?;
             Some((organization, member))
         };
-        let found = directory.organizations(reader.user.principal()).into_iter().find_map(in_one);
+        let found = authorizer.organizations(reader.user.principal()).into_iter().find_map(in_one);
         let (organization, member) = found.ok_or_else(|| ApiError::not_found(id.described()))?;
-        reader.api.admin().authorize_in_organization(reader.user.principal(), organization, right)?;
+        reader.api.admin().authorize_in_organization(reader.user.principal(), organization, permission)?;
         Ok(Self { reader, organization, member, _checked: () })
     }
 }
@@ -188,16 +207,16 @@ pub(crate) struct OnUser {
 }
 
 impl Scope for OnUser {
-    type Right = Token;
+    type Permission = Token;
     const NAME: &'static str = "user";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<UserId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Token) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Token) -> Result<Self> {
         let id: UserId = names.id()?;
-        let name = reader.user.directory.config.users.keys().find(|name| user::id(name) == id);
+        let name = reader.user.authorizer.config.users.keys().find(|name| user::id(name) == id);
         let name = name.ok_or_else(|| ApiError::not_found(id.described()))?.clone();
         Ok(Self { name, _checked: () })
     }
@@ -211,14 +230,14 @@ pub(crate) struct OnOwnAccount {
 }
 
 impl Scope for OnOwnAccount {
-    type Right = Own;
+    type Permission = Own;
     const NAME: &'static str = "account of the caller";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<UserId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Own) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
         let id: UserId = names.id()?;
         if user::id(&reader.user.name) == id && matches!(reader.user.principal(), Principal::User(_)) {
             Ok(Self { reader, _checked: () })
@@ -236,14 +255,14 @@ pub(crate) struct OnToken {
 }
 
 impl Scope for OnToken {
-    type Right = Own;
+    type Permission = Own;
     const NAME: &'static str = "token of the caller";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TokenId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, _: Own) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
         let token = reader.api.admin().token_for(reader.user.principal(), names.id()?).await?;
         Ok(Self { reader, token, _checked: () })
     }

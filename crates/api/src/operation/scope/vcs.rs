@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use ::vcs::Connection;
 use engine::Assessment;
-use lifecycle::OrganizationRights;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{self, AssessmentId, Id, Kind, WorkspaceId};
 use store::{OAuthClient, Object};
 
-use super::super::right::{Action, Signed};
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::super::permission::{Action, Signed};
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
-use crate::reader::{Reader, present};
+use crate::reader::{Reader, or_not_found};
 
 /// A VCS connection, addressed by OAuth client or token ID. Requires the declared permission in its organization.
 pub(crate) struct OnOAuthClient<K = id::OAuthClient> {
@@ -23,18 +23,28 @@ pub(crate) struct OnOAuthClient<K = id::OAuthClient> {
 }
 
 impl<K: Kind + 'static> Scope for OnOAuthClient<K> {
-    type Right = OrganizationRights;
+    type Permission = OrganizationPermissionSet;
     const NAME: &'static str = K::NAME;
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<Id<K>>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+    async fn resolve(
+        reader: Reader,
+        mut names: PathValues,
+        permission: OrganizationPermissionSet,
+    ) -> Result<Self> {
         let id: Id<K> = names.id()?;
         let client: Object<OAuthClient> =
-            present(reader.api.store().object(id.sibling()).await, || ApiError::not_found(id.described()))?;
-        reader.api.admin().authorize_in_organization(reader.user.principal(), client.organization, right)?;
+            or_not_found(reader.api.store().object(id.sibling()).await, || {
+                ApiError::not_found(id.described())
+            })?;
+        reader.api.admin().authorize_in_organization(
+            reader.user.principal(),
+            client.organization,
+            permission,
+        )?;
         Ok(Self { reader, client, by: PhantomData })
     }
 }
@@ -46,14 +56,14 @@ pub(crate) struct OnConnection {
 }
 
 impl Scope for OnConnection {
-    type Right = Signed;
+    type Permission = Signed;
     const NAME: &'static str = "VCS connection";
 
     fn variables() -> Vec<Variable> {
         vec![path_variable("connection", "The name of a `vcs` block, or the ID of an OAuth client.")]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: Signed) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: Signed) -> Result<Self> {
         let name = names.name()?;
         let connection = api.engine().connection(&name).await?;
         Ok(Self {
@@ -72,19 +82,19 @@ pub(crate) struct OnAssessment {
 }
 
 impl Scope for OnAssessment {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "assessment result";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<AssessmentId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: AssessmentId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let (workspace, assessment) =
             reader.api.engine().assessment(id.sibling()).await?.ok_or_else(not_found)?;
-        reader.within(workspace, right, not_found).await?;
+        reader.within(workspace, permission, not_found).await?;
         Ok(Self { workspace, assessment, _checked: () })
     }
 }

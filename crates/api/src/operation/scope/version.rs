@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId};
 use store::{ConfigurationVersion, StateUpload, StateVersion, Workspace};
 
-use super::super::right::{Action, SecretInPath};
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::super::permission::{Action, SecretInPath};
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::ApiState;
 use crate::document::state_version::OutputId;
-use crate::jsonapi::{ApiError, Result, Secret, Subject};
+use crate::jsonapi::{ApiError, Result, SignatureStatus, Subject};
 use crate::reader::Reader;
 
 /// A configuration version.
@@ -22,7 +22,7 @@ pub(crate) struct OnConfigurationVersion {
 }
 
 impl Scope for OnConfigurationVersion {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "configuration version";
 
     fn run(&self) -> Option<RunId> {
@@ -33,8 +33,8 @@ impl Scope for OnConfigurationVersion {
         vec![id_variable::<ConfigurationVersionId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
-        let version = reader.configuration_version(names.id()?, right).await?;
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
+        let version = reader.configuration_version(names.id()?, permission).await?;
         let reviewed_in = match reader.user.principal() {
             authz::Principal::Task(_, acting) => {
                 let run = reader.api.store().run(acting.run).await?;
@@ -54,16 +54,16 @@ pub(crate) struct OnStateVersion {
 }
 
 impl Scope for OnStateVersion {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "state version";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<StateVersionId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: StateVersionId = names.id()?;
-        let (version, _) = reader.state_version(id, || id.described(), right).await?;
+        let (version, _) = reader.state_version(id, || id.described(), permission).await?;
         Ok(Self { reader, version, _checked: () })
     }
 }
@@ -77,25 +77,25 @@ pub(crate) struct OnAnyStateVersion {
 
 /// See [`OnAnyStateVersion`].
 pub(crate) enum AnyStateVersion {
-    Kept(Box<(StateVersion, Workspace)>),
-    Announced(StateUpload),
+    Stored(Box<(StateVersion, Workspace)>),
+    Pending(StateUpload),
 }
 
 impl Scope for OnAnyStateVersion {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "state version";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<StateVersionId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: StateVersionId = names.id()?;
-        let version = match reader.state_upload(id, right).await? {
-            Some(upload) => AnyStateVersion::Announced(upload),
-            None => {
-                AnyStateVersion::Kept(Box::new(reader.state_version(id, || id.described(), right).await?))
-            }
+        let version = match reader.state_upload(id, permission).await? {
+            Some(upload) => AnyStateVersion::Pending(upload),
+            None => AnyStateVersion::Stored(Box::new(
+                reader.state_version(id, || id.described(), permission).await?,
+            )),
         };
         Ok(Self { reader, version, _checked: () })
     }
@@ -133,7 +133,7 @@ impl StatePart for JsonState {
 }
 
 impl<K: StatePart> Scope for OnStateUpload<K> {
-    type Right = SecretInPath;
+    type Permission = SecretInPath;
     const NAME: &'static str = "state upload";
 
     fn variables() -> Vec<Variable> {
@@ -142,13 +142,13 @@ impl<K: StatePart> Scope for OnStateUpload<K> {
         vec![id_variable::<StateVersionId>(), secret]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: SecretInPath) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: SecretInPath) -> Result<Self> {
         let not_found = || ApiError::not_found("state upload");
         let id: StateVersionId = names.name()?.parse().map_err(|_| not_found())?;
-        match api.address_key().check(K::subject(id), &names.name()?, Timestamp::now()) {
-            Secret::Good => Ok(Self { api, id, what: PhantomData, _checked: () }),
-            Secret::Expired => Err(ApiError::upload_expired("state")),
-            Secret::Wrong => Err(not_found()),
+        match api.signing_key().check(K::subject(id), &names.name()?, Timestamp::now()) {
+            SignatureStatus::Valid => Ok(Self { api, id, what: PhantomData, _checked: () }),
+            SignatureStatus::Expired => Err(ApiError::upload_expired("state")),
+            SignatureStatus::Invalid => Err(not_found()),
         }
     }
 }
@@ -161,7 +161,7 @@ pub(crate) struct OnConfigurationUpload {
 }
 
 impl Scope for OnConfigurationUpload {
-    type Right = SecretInPath;
+    type Permission = SecretInPath;
     const NAME: &'static str = "configuration upload";
 
     fn variables() -> Vec<Variable> {
@@ -172,16 +172,16 @@ impl Scope for OnConfigurationUpload {
         vec![id_variable::<ConfigurationVersionId>(), secret]
     }
 
-    async fn resolve(api: ApiState, mut names: Names, _: SecretInPath) -> Result<Self> {
+    async fn resolve(api: ApiState, mut names: PathValues, _: SecretInPath) -> Result<Self> {
         let not_found = || ApiError::not_found("configuration upload");
         let id: ConfigurationVersionId = names.name()?.parse().map_err(|_| not_found())?;
-        match api.address_key().check(Subject::ConfigurationUpload(id), &names.name()?, Timestamp::now()) {
-            Secret::Good => {
+        match api.signing_key().check(Subject::ConfigurationUpload(id), &names.name()?, Timestamp::now()) {
+            SignatureStatus::Valid => {
                 let version = api.store().configuration_version(id).await?;
                 Ok(Self { api, version, _checked: () })
             }
-            Secret::Expired => Err(ApiError::upload_expired("configuration")),
-            Secret::Wrong => Err(not_found()),
+            SignatureStatus::Expired => Err(ApiError::upload_expired("configuration")),
+            SignatureStatus::Invalid => Err(not_found()),
         }
     }
 }
@@ -197,7 +197,7 @@ pub(crate) struct OnOutput {
 }
 
 impl Scope for OnOutput {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "state version output";
 
     fn subjects(&self) -> Vec<String> {
@@ -208,15 +208,15 @@ impl Scope for OnOutput {
         vec![id_variable::<OutputId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let id: OutputId = names.id()?;
         let (version, workspace) = match reader.api.store().workspace(id.state_version.sibling()).await {
             Ok(found) => {
-                (None, reader.within(found.id, right, || ApiError::not_found(id.described())).await?)
+                (None, reader.within(found.id, permission, || ApiError::not_found(id.described())).await?)
             }
             Err(store::Error::NotFound(_)) => {
                 let (version, workspace) =
-                    reader.state_version(id.state_version, || id.described(), right).await?;
+                    reader.state_version(id.state_version, || id.described(), permission).await?;
                 (Some(version), workspace)
             }
             Err(error) => return Err(error.into()),

@@ -5,9 +5,9 @@ use std::marker::PhantomData;
 use lifecycle::id::{Id, Kind, TagId, WorkspaceId};
 use store::{Run, Workspace};
 
-use super::super::right::Action;
+use super::super::permission::Action;
 use super::organization::organization_variable;
-use super::{Names, Scope, Variable, id_variable, path_variable};
+use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::jsonapi::Result;
 use crate::reader::Reader;
 
@@ -24,21 +24,21 @@ pub(crate) enum ById {}
 pub(crate) enum ByName {}
 
 impl Scope for OnWorkspace<ById> {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "workspace";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<WorkspaceId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
-        let workspace = reader.workspace_for(names.id()?, right).await?;
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
+        let workspace = reader.workspace_for(names.id()?, permission).await?;
         Ok(Self { reader, workspace, by: PhantomData })
     }
 }
 
 impl Scope for OnWorkspace<ByName> {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "workspace by name";
 
     fn subjects(&self) -> Vec<String> {
@@ -49,9 +49,9 @@ impl Scope for OnWorkspace<ByName> {
         vec![organization_variable(), path_variable("name", "The name of the workspace.")]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
         let organization = reader.user.organization(&names.name()?)?;
-        let workspace = reader.workspace_by_name_for(organization, &names.name()?, right).await?;
+        let workspace = reader.workspace_by_name_for(organization, &names.name()?, permission).await?;
         Ok(Self { reader, workspace, by: PhantomData })
     }
 }
@@ -60,30 +60,30 @@ impl Scope for OnWorkspace<ByName> {
 /// permission.
 pub(crate) struct OnNamedWorkspace {
     pub(crate) reader: Reader,
-    right: Action,
+    action: Action,
     _checked: (),
 }
 
 impl OnNamedWorkspace {
     /// Looks up a workspace by ID and checks the declared permission.
     pub(crate) async fn workspace(&self, id: WorkspaceId) -> Result<Workspace> {
-        self.reader.workspace_for(id, self.right).await
+        self.reader.workspace_for(id, self.action).await
     }
 
     /// Looks up a run by its ID or the ID of one of its parts, and checks the declared permission.
     pub(crate) async fn run<K: Kind>(&self, id: Id<K>) -> Result<Run> {
-        Ok(self.reader.run_for(id, self.right).await?.0)
+        Ok(self.reader.run_for(id, self.action).await?.0)
     }
 
     /// Looks up a workspace by name and checks the declared permission.
     pub(crate) async fn workspace_by_name(&self, organization: &str, name: &str) -> Result<Workspace> {
         let organization = self.reader.user.organization(organization)?;
-        self.reader.workspace_by_name_for(organization, name, self.right).await
+        self.reader.workspace_by_name_for(organization, name, self.action).await
     }
 }
 
 impl Scope for OnNamedWorkspace {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "workspace named in the request";
 
     fn variables() -> Vec<Variable> {
@@ -94,8 +94,8 @@ impl Scope for OnNamedWorkspace {
         true
     }
 
-    async fn resolve(reader: Reader, _: Names, right: Action) -> Result<Self> {
-        Ok(Self { reader, right, _checked: () })
+    async fn resolve(reader: Reader, _: PathValues, permission: Action) -> Result<Self> {
+        Ok(Self { reader, action: permission, _checked: () })
     }
 }
 
@@ -103,26 +103,26 @@ impl Scope for OnNamedWorkspace {
 pub(crate) struct OnTag {
     pub(crate) reader: Reader,
     pub(crate) id: TagId,
-    right: Action,
+    action: Action,
     _checked: (),
 }
 
 impl OnTag {
     /// Looks up a workspace by ID and checks the declared permission.
     pub(crate) async fn workspace(&self, id: WorkspaceId) -> Result<Workspace> {
-        self.reader.workspace_for(id, self.right).await
+        self.reader.workspace_for(id, self.action).await
     }
 }
 
 impl Scope for OnTag {
-    type Right = Action;
+    type Permission = Action;
     const NAME: &'static str = "tag";
 
     fn variables() -> Vec<Variable> {
         vec![id_variable::<TagId>()]
     }
 
-    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
-        Ok(Self { id: names.id()?, reader, right, _checked: () })
+    async fn resolve(reader: Reader, mut names: PathValues, permission: Action) -> Result<Self> {
+        Ok(Self { id: names.id()?, reader, action: permission, _checked: () })
     }
 }

@@ -67,7 +67,7 @@ impl World {
         };
         let uploaded =
             ConfigurationResult::Uploaded { digest: blob.digest, size: blob.size, commit: Some(commit) };
-        let version = store.keep_configuration_version(configuration, uploaded, now).await.unwrap();
+        let version = store.put_configuration_version(configuration, uploaded, now).await.unwrap();
         let plan = PlanSummary {
             provider_schemas: None,
             state: None,
@@ -125,17 +125,23 @@ impl World {
         let state = store.add_state_version(state).await.unwrap();
         let event = store.journal(run.id).await.unwrap()[0].id;
         // Seed directly: the API cannot grant access to config file workspaces.
-        let project = OrganizationId::OF_FILE.default_project().to_string();
+        let project = OrganizationId::CONFIG_FILE.default_project().to_string();
         let access =
-            TeamAccess { team: authz::team_of_file("readers"), access: Access::Level(AccessLevel::Read) };
-        let access = store::Object::new(OrganizationId::OF_FILE, workspace, None, access, now);
+            TeamAccess { team: authz::config_team_id("readers"), access: Access::Level(AccessLevel::Read) };
+        let access = store::Object::new(OrganizationId::CONFIG_FILE, workspace, None, access, now);
         let access = store.create(access).await.unwrap();
         let source = seeding.workspace("guarded").await;
         let trigger = store::RunTrigger { source };
-        let trigger =
-            store::Object::new(OrganizationId::OF_FILE, workspace, Some(source.to_string()), trigger, now);
+        let trigger = store::Object::new(
+            OrganizationId::CONFIG_FILE,
+            workspace,
+            Some(source.to_string()),
+            trigger,
+            now,
+        );
         let trigger = store.create(trigger).await.unwrap();
-        let [task, workspace_task, task_stage, task_result] = asked(&store, &run, workspace, now).await;
+        let [task, workspace_task, task_stage, task_result] =
+            seed_run_task(&store, &run, workspace, now).await;
         let (tag, commit) = ("v1.0.0".to_owned(), "0".repeat(40));
         let module = store::ModuleVersion { tag, commit, path: String::new(), archive: blob.digest };
         store.publish_module_version("vpc/aws", "1.0.0".to_owned(), module, now).await.unwrap();
@@ -152,13 +158,14 @@ impl World {
             .await
             .ok(204);
         let tags = read("/api/v2/organizations/acme/tags".to_owned()).await;
-        let made = async |path: &str, attributes: Value| {
+        let created = async |path: &str, attributes: Value| {
             let body = json!({ "data": { "attributes": attributes } }).to_string();
-            let made = server.post("owner", &format!("/api/v2/{path}"), body).await.ok(201);
-            made["data"]["id"].as_str().unwrap().to_owned()
+            let created = server.post("owner", &format!("/api/v2/{path}"), body).await.ok(201);
+            created["data"]["id"].as_str().unwrap().to_owned()
         };
         let team =
-            made("organizations/acme/teams", json!({ "name": "made", "visibility": "organization" })).await;
+            created("organizations/acme/teams", json!({ "name": "made", "visibility": "organization" }))
+                .await;
         let in_project = json!({ "data": {
             "attributes": { "access": "read" },
             "relationships": {
@@ -169,31 +176,33 @@ impl World {
         let in_project = server.post("owner", "/api/v2/team-projects", in_project.to_string()).await.ok(201);
         let account = read("/api/v2/account/details".to_owned()).await;
         let user = text(&account["data"]["id"]);
-        let token = made(&format!("users/{user}/authentication-tokens"), json!({})).await;
-        made(&format!("teams/{team}/authentication-tokens"), json!({})).await;
-        made("organizations/acme/authentication-token", json!({})).await;
+        let token = created(&format!("users/{user}/authentication-tokens"), json!({})).await;
+        created(&format!("teams/{team}/authentication-tokens"), json!({})).await;
+        created("organizations/acme/authentication-token", json!({})).await;
         let memberships = read("/api/v2/organizations/acme/organization-memberships".to_owned()).await;
         let variables = read(format!("/api/v2/workspaces/{workspace}/vars")).await;
         let off = json!({ "name": "ops", "destination-type": "generic", "url": "http://127.0.0.1:1/" });
-        let notification = made(&format!("workspaces/{workspace}/notification-configurations"), off).await;
-        let comment = made(&format!("runs/{}/comments", run.id), json!({ "body": "why?" })).await;
-        let ssh_key = made("organizations/acme/ssh-keys", json!({ "name": "git", "value": SSH_KEY })).await;
-        let oauth_client = made("organizations/acme/oauth-clients", oauth_client()).await;
-        let agent_pool = made("organizations/acme/agent-pools", json!({ "name": "inside" })).await;
-        let tag_key = made("organizations/acme/reserved-tag-keys", json!({ "key": "env" })).await;
-        let policy = made("organizations/acme/policies", json!({ "name": "small" })).await;
-        let policy_set = made("organizations/acme/policy-sets", json!({ "name": "basics" })).await;
-        let parameter = made(&format!("policy-sets/{policy_set}/parameters"), json!({ "key": "most" })).await;
-        let set_version = made(&format!("policy-sets/{policy_set}/versions"), json!({})).await;
+        let notification = created(&format!("workspaces/{workspace}/notification-configurations"), off).await;
+        let comment = created(&format!("runs/{}/comments", run.id), json!({ "body": "why?" })).await;
+        let ssh_key =
+            created("organizations/acme/ssh-keys", json!({ "name": "git", "value": SSH_KEY })).await;
+        let oauth_client = created("organizations/acme/oauth-clients", oauth_client()).await;
+        let agent_pool = created("organizations/acme/agent-pools", json!({ "name": "inside" })).await;
+        let tag_key = created("organizations/acme/reserved-tag-keys", json!({ "key": "env" })).await;
+        let policy = created("organizations/acme/policies", json!({ "name": "small" })).await;
+        let policy_set = created("organizations/acme/policy-sets", json!({ "name": "basics" })).await;
+        let parameter =
+            created(&format!("policy-sets/{policy_set}/parameters"), json!({ "key": "most" })).await;
+        let set_version = created(&format!("policy-sets/{policy_set}/versions"), json!({})).await;
         let code = format!("/api/v2/policies/{policy}/upload");
         server.send(request(Method::PUT, "owner", &code, Some("main = true\n".into()))).await.ok(200);
-        let variable_set = made("organizations/acme/varsets", json!({ "name": "credentials" })).await;
+        let variable_set = created("organizations/acme/varsets", json!({ "name": "credentials" })).await;
         let in_set = format!("varsets/{variable_set}/relationships/vars");
-        let set_variable = made(&in_set, json!({ "key": "region" })).await;
+        let set_variable = created(&in_set, json!({ "key": "region" })).await;
         // Seed directly: the API cannot create variables in config file workspaces.
         let like = store.object::<store::Variable>(set_variable.parse().unwrap()).await.unwrap().data;
         let own = store
-            .create(store::Object::new(OrganizationId::OF_FILE, workspace, None, like, now))
+            .create(store::Object::new(OrganizationId::CONFIG_FILE, workspace, None, like, now))
             .await
             .unwrap();
         let log = plan["data"]["attributes"]["log-read-url"].as_str().unwrap().to_owned();
@@ -273,13 +282,18 @@ impl World {
         for variable in &operation.variables {
             address = address.replace(&format!("{{{}}}", variable.name), self.named(&variable.name));
         }
-        let needed = operation.parameters.iter().filter(|parameter| parameter.needed);
+        let needed = operation.parameters.iter().filter(|parameter| parameter.required);
         let query: Vec<_> = needed.map(|one| format!("{}={}", one.name, self.named(one.name))).collect();
         if query.is_empty() { address } else { format!("{address}?{}", query.join("&")) }
     }
 
     /// Sends a request, and returns the status and any error detail. Success bodies, including streams, are not read.
-    pub(super) async fn ask(&self, operation: &Operation, user: &str, address: &str) -> (StatusCode, String) {
+    pub(super) async fn call(
+        &self,
+        operation: &Operation,
+        user: &str,
+        address: &str,
+    ) -> (StatusCode, String) {
         let body = operation.body.as_ref().map(|_| self.body(operation));
         let mut request = request(operation.method.clone(), user, address, body);
         if operation.path.ends_with("/content/{secret}") {
@@ -300,7 +314,7 @@ impl World {
     }
 
     /// Creates the pending version that an upload operation needs, and returns its upload URL.
-    pub(super) async fn announced(&self, operation: &Operation) -> String {
+    pub(super) async fn upload_url(&self, operation: &Operation) -> String {
         let workspace = format!("/api/v2/workspaces/{}", self.run.workspace);
         if operation.path.starts_with("/uploads/policy-set-versions") {
             let path = format!("/api/v2/policy-sets/{}/versions", self.named("policy_set"));
@@ -355,7 +369,7 @@ impl World {
                 json!({ "data": {
                     "attributes": { "access": "read" },
                     "relationships": {
-                        "team": one("teams", &authz::team_of_file("readers").to_string()),
+                        "team": one("teams", &authz::config_team_id("readers").to_string()),
                         "workspace": one("workspaces", self.named("workspace")),
                         "project": one("projects", self.named("project")),
                     },
@@ -517,13 +531,13 @@ async fn token_of_run(
 }
 
 /// Seeds a pending run task. Returns the IDs of the task, workspace task, task stage and task result.
-async fn asked(
+async fn seed_run_task(
     store: &store::Store,
     run: &Run,
     workspace: lifecycle::id::WorkspaceId,
     now: Timestamp,
 ) -> [String; 4] {
-    let organization = OrganizationId::OF_FILE;
+    let organization = OrganizationId::CONFIG_FILE;
     let url =
         store.blobs().put_bytes([&[0; store::SALT][..], b"http://127.0.0.1:1/"].concat()).await.unwrap();
     let url = url.digest;
@@ -542,7 +556,7 @@ async fn asked(
     let attached = store::WorkspaceTask { task, terms };
     let attached = store::Object::new(organization, workspace, Some(task.to_string()), attached, now);
     let attached = store.create(attached).await.unwrap().id;
-    let begun = store::AskedStage { stage };
+    let begun = store::TaskStageRecord { stage };
     let begun = store::Object::new(organization, run.id, Some(stage.as_str().to_owned()), begun, now);
     let begun = store.create(begun).await.unwrap().id;
     let result = store::TaskResult {

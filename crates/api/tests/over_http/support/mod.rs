@@ -15,7 +15,7 @@ use executor::{BoxFuture, Delivery, Error, Executor, Launched, Observation, Runn
 use jiff::Timestamp;
 use lifecycle::history::events_to;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Facts, PolicyOutcome, Stage, State, WorkspaceRights};
+use lifecycle::{Event, Facts, PolicyOutcome, Stage, State, WorkspacePermissionSet};
 use serde_json::Value;
 use sqlx::{ConnectOptions as _, Connection as _};
 use store::{
@@ -28,9 +28,9 @@ use url::Url;
 
 /// A fake executor whose stages run until the test ends.
 #[derive(Default)]
-pub struct Endless(watch::Sender<HashSet<PathBuf>>);
+pub struct HangingExecutor(watch::Sender<HashSet<PathBuf>>);
 
-impl Endless {
+impl HangingExecutor {
     /// Waits until a stage is launched under this directory.
     pub async fn has_launched(&self, below: &Path) {
         let mut launched = self.0.subscribe();
@@ -39,7 +39,7 @@ impl Endless {
     }
 }
 
-impl Executor for Endless {
+impl Executor for HangingExecutor {
     fn is_alive<'a>(&'a self, _: &'a Path) -> BoxFuture<'a, Result<bool, executor::Error>> {
         Box::pin(async { Ok(true) })
     }
@@ -76,13 +76,13 @@ impl Executor for Endless {
 }
 
 /// A buffered HTTP response.
-pub struct Answer {
+pub struct TestResponse {
     pub status: StatusCode,
     pub headers: HeaderMap,
     pub bytes: Vec<u8>,
 }
 
-impl Answer {
+impl TestResponse {
     pub fn json(&self) -> Value {
         serde_json::from_slice(&self.bytes).unwrap_or_else(|_| panic!("no JSON: {}", self.text()))
     }
@@ -105,7 +105,7 @@ impl Answer {
 pub struct Server {
     store: Store,
     pub engine: Engine,
-    pub executor: Arc<Endless>,
+    pub executor: Arc<HangingExecutor>,
     pub router: Router,
     pub shutdown: CancellationToken,
     _folder: tempfile::TempDir,
@@ -170,7 +170,7 @@ workspace "secret" {{
         data = folder.join("data").display(),
     );
     let loaded = Config::parse(&text, &folder.join("signalbox.hcl"), &SystemHost);
-    loaded.unwrap_or_else(|mistakes| panic!("{mistakes:?}")).config
+    loaded.unwrap_or_else(|diagnostics| panic!("{diagnostics:?}")).config
 }
 
 pub fn token(user: &str) -> String {
@@ -230,7 +230,7 @@ impl Seeding {
         };
         let mut run = self.store.create_run(new).await.unwrap();
         for event in events_to(seed.facts, |state| state == seed.state).unwrap() {
-            run = self.store.record(happened(run.id, event, seed.update.clone())).await.unwrap();
+            run = self.store.record(system_event(run.id, event, seed.update.clone())).await.unwrap();
         }
         run
     }
@@ -279,7 +279,7 @@ impl Seeding {
 
     pub async fn start_at(self, public_url: &str) -> Server {
         let Self { folder, store, config } = self;
-        let executor = Arc::new(Endless::default());
+        let executor = Arc::new(HangingExecutor::default());
         let parts = Parts {
             store: store.clone(),
             executor: executor.clone(),
@@ -296,7 +296,7 @@ impl Seeding {
             clock: jiff::Timestamp::now,
             sweeps: false,
             connector: Arc::new(engine::NetworkConnector),
-            hears_since: jiff::Timestamp::UNIX_EPOCH,
+            listening_since: jiff::Timestamp::UNIX_EPOCH,
         };
         let (engine, _) = Engine::start(parts).await.unwrap();
         let shutdown = CancellationToken::new();
@@ -305,11 +305,11 @@ impl Seeding {
     }
 }
 
-fn happened(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
+fn system_event(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
     RunEvent {
         run,
         event,
-        creator: WorkspaceRights::NONE,
+        creator: WorkspacePermissionSet::NONE,
         by: Actor::System,
         why: None,
         at: Timestamp::now(),
@@ -325,18 +325,18 @@ impl Drop for Server {
 
 impl Server {
     /// Sends a request and buffers the response.
-    pub async fn send(&self, request: Request<Body>) -> Answer {
+    pub async fn send(&self, request: Request<Body>) -> TestResponse {
         let response = self.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
         let bytes = axum::body::to_bytes(body, usize::MAX).await.unwrap().to_vec();
-        Answer { status: parts.status, headers: parts.headers, bytes }
+        TestResponse { status: parts.status, headers: parts.headers, bytes }
     }
 
-    pub async fn get(&self, user: &str, path: &str) -> Answer {
+    pub async fn get(&self, user: &str, path: &str) -> TestResponse {
         self.send(request(Method::GET, user, path, None)).await
     }
 
-    pub async fn post(&self, user: &str, path: &str, body: impl Into<String>) -> Answer {
+    pub async fn post(&self, user: &str, path: &str, body: impl Into<String>) -> TestResponse {
         self.send(request(Method::POST, user, path, Some(body.into()))).await
     }
 
@@ -362,7 +362,7 @@ impl Server {
 
     /// Records a run event directly in the store, as an actor would.
     pub async fn record(&self, run: RunId, event: Event) -> Run {
-        self.store.record(happened(run, event, RunUpdate::default())).await.unwrap()
+        self.store.record(system_event(run, event, RunUpdate::default())).await.unwrap()
     }
 }
 
@@ -399,15 +399,15 @@ pub async fn send(
     user: &str,
     path: &str,
     body: impl Into<String>,
-) -> Answer {
+) -> TestResponse {
     server.send(request(method, user, &format!("/api/v2/{path}"), Some(body.into()))).await
 }
 
 /// Creates a workspace and returns its ID.
-pub async fn made(server: &Server, organization: &str, attributes: &Value) -> String {
+pub async fn create_workspace(server: &Server, organization: &str, attributes: &Value) -> String {
     let path = format!("/api/v2/organizations/{organization}/workspaces");
-    let made = server.post("owner", &path, body("workspaces", attributes)).await.ok(201);
-    made["data"]["id"].as_str().unwrap().to_owned()
+    let created = server.post("owner", &path, body("workspaces", attributes)).await.ok(201);
+    created["data"]["id"].as_str().unwrap().to_owned()
 }
 
 /// Gets a path under `/api/v2` as the owner.

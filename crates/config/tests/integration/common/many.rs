@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 /// Generates a configuration with the given number of typical workspaces.
-pub(crate) fn many(workspaces: usize) -> String {
+pub(crate) fn large_config(workspaces: usize) -> String {
     let mut text = format!(
         "organization = \"acme\"\nuser \"owner\" {{ token_sha256 = \"{}\" }}\n\
          team \"owners\" {{ members = [\"owner\"] }}\nteam \"platform\" {{ members = [\"owner\"] }}\n",

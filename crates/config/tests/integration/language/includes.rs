@@ -84,7 +84,7 @@ workspace_defaults {
     assert_eq!(inherits.source, Some(Source::Directory { path: files.path().join("default") }));
     assert_eq!(own.sensitive_variables["a"].expose(), "inner");
     assert_eq!(own.sensitive_variables["b"].expose(), "outer");
-    assert_eq!(config.short_place(&inherits.defined_at), "apps/a.hcl:5");
+    assert_eq!(config.short_location(&inherits.defined_at), "apps/a.hcl:5");
     assert_eq!(
         config.secret_files,
         ["apps/a.hcl", "apps/secret", "secret"].map(|name| files.path().join(name)).into()
@@ -249,7 +249,7 @@ workspace "w" {
     let mut found = Vec::new();
     for ((is_environment, name), origins) in &config.workspaces["w"].variable_origins {
         for config::VariableOrigin { is_default, defined_at } in origins {
-            found.push((*is_environment, name.as_str(), *is_default, config.short_place(defined_at)));
+            found.push((*is_environment, name.as_str(), *is_default, config.short_location(defined_at)));
         }
     }
     assert_eq!(

@@ -164,8 +164,9 @@ impl World {
         let newest = |skip: usize, matches: fn(&RunFacts) -> bool| {
             self.oracle.runs_of(workspace).rev().filter(|run| matches(run)).nth(skip).map(|run| run.id)
         };
-        let act =
-            |action, run| self.ask(async |engine| engine.act(OWNER, run, action, None).await).ok().map(drop);
+        let act = |action, run| {
+            self.call_engine(async |engine| engine.act(OWNER, run, action, None).await).ok().map(drop)
+        };
         match operation {
             Operation::Queue => self.queue(workspace, Request::default(), false),
             Operation::QueueConfirmed => {
@@ -192,7 +193,7 @@ impl World {
             Operation::Release => {
                 let run =
                     self.oracle.runs_of(workspace).find(|run| run.is_full && run.state == State::Pending)?.id;
-                self.ask(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
+                self.call_engine(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
                 self.oracle.released.insert(run);
                 self.oracle.count("releases");
                 Some(())

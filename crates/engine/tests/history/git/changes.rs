@@ -12,7 +12,7 @@ impl World {
     /// Queues a run in every workspace, as `run start '*'` does.
     pub fn start_change(&mut self) {
         let (change, all) = (Some(ChangeId::generate()), self.ids.values().copied().collect());
-        for (id, _) in self.ask(async |engine| engine.dependencies_among(&all).await.unwrap()) {
+        for (id, _) in self.call_engine(async |engine| engine.dependencies_among(&all).await.unwrap()) {
             let request = RunRequest {
                 options: RunOptions { change, ..RunOptions::default() },
                 ..RunRequest::default()
@@ -27,11 +27,11 @@ impl World {
 
     /// Notes the tokens of all unfinished runs, including those that have no plan yet.
     pub fn review(&mut self) {
-        self.oracle.reviewed = self.ask(async |engine| {
+        self.oracle.reviewed = self.call_engine(async |engine| {
             let mut shown = Vec::new();
             for run in engine.store().non_final_runs().await.unwrap() {
                 let workspace = engine.store().workspace(run.workspace).await.unwrap();
-                let standing = engine.standings(&[(&run, &workspace)]).await.unwrap().remove(0);
+                let standing = engine.review_statuses(&[(&run, &workspace)]).await.unwrap().remove(0);
                 shown.push((run.id, run.state, standing.token));
             }
             shown
@@ -42,7 +42,8 @@ impl World {
     pub fn confirm_reviewed(&mut self) {
         for (run, shown_state, token) in self.oracle.reviewed.clone() {
             let selected = Selected { run, token: &token, is_explicit: false };
-            let Ok(stored) = self.ask(async |engine| engine.confirm_selected(OWNER, selected, None).await)
+            let Ok(stored) =
+                self.call_engine(async |engine| engine.confirm_selected(OWNER, selected, None).await)
             else {
                 self.oracle.count("refused bulk confirmations");
                 continue;

@@ -22,7 +22,7 @@ impl Connector for Shared {
         Arc::new(self.clone())
     }
 
-    fn forge(&self, _: &Connection, _: &str, _: Option<webhooks::Reach>) -> Arc<dyn ForgeApi> {
+    fn forge(&self, _: &Connection, _: &str, _: Option<webhooks::EgressPolicy>) -> Arc<dyn ForgeApi> {
         Arc::new(self.clone())
     }
 }

@@ -8,7 +8,7 @@ use executor::{Spec, Stdout, Step};
 use lifecycle::id::RunId;
 use policy::{EnforcementLevel, PolicyReport, PolicyResult, SetReport, Verdict};
 use serde_json::{Value, json};
-use source::{Source, StateKept, TakeReport, TakeRequest};
+use source::{DetectedStorage, FetchReport, FetchRequest, Source};
 
 use super::forge::Fault;
 use super::outside::{Command, Outside, Plan, Resources};
@@ -44,7 +44,7 @@ pub fn execute(outside: &mut Outside, spec: &Spec, step: &Step) -> Option<i32> {
     Some(0)
 }
 
-fn take(outside: &mut Outside, run: RunId, request: &TakeRequest) -> i32 {
+fn take(outside: &mut Outside, run: RunId, request: &FetchRequest) -> i32 {
     let commit = match &request.source {
         Source::Git { reference, .. } if reference != "main" => Commit::parse(reference),
         Source::Git { .. } if outside.forge.fault == Some(Fault::GitDown) => return 1,
@@ -64,7 +64,7 @@ fn take(outside: &mut Outside, run: RunId, request: &TakeRequest) -> i32 {
     if let Some(state) = &request.state {
         fs::write(&state_file, fs::read(state).unwrap()).unwrap();
     }
-    let report = TakeReport {
+    let report = FetchReport {
         unit: None,
         format: source::FORMAT,
         root,
@@ -74,7 +74,7 @@ fn take(outside: &mut Outside, run: RunId, request: &TakeRequest) -> i32 {
             author: None,
         }),
         digest: None,
-        state: StateKept::ByDaemon,
+        state: DetectedStorage::ByDaemon,
         state_file: Some(state_file),
         git_ref: None,
         variables: BTreeMap::new(),

@@ -22,7 +22,7 @@ impl World {
         require(!self.outside.has_panicked(), "the simulation panicked")?;
         let position = self.oracle.journal_position;
         let journal =
-            self.ask(async |engine| engine.store().journal_after(position, u32::MAX).await.unwrap());
+            self.call_engine(async |engine| engine.store().journal_after(position, u32::MAX).await.unwrap());
         for entry in journal.iter().filter(|entry| entry.from.is_none()) {
             let run = self.run(entry.run);
             let (workspace, _) = self.ids.iter().find(|(_, id)| **id == run.workspace).unwrap();
@@ -92,7 +92,7 @@ impl World {
 
     fn check_waiting(&self, run: &RunFacts) -> Verdict {
         let stored = self.run(run.id);
-        let (newer, reason) = self.ask(async |engine| {
+        let (newer, reason) = self.call_engine(async |engine| {
             (engine.newer_commit(&stored).await.unwrap(), engine.upstream_wait(&stored).await.unwrap())
         });
         let outside = self.outside.lock();

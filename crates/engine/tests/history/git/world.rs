@@ -13,7 +13,7 @@ use super::executor::Executions;
 use super::oracle::Oracle;
 use super::outside::Shared;
 use super::settings::{Settings, Workspace};
-use crate::process::{Process, advance_now, alone, other_threads_sleep};
+use crate::process::{Process, advance_now, lock_tests, other_threads_sleep};
 use crate::{OWNER, install};
 
 /// Longer than the pauses between the daemon's fetches, and between its reports.
@@ -35,7 +35,7 @@ impl World {
     pub fn new(settings: Settings) -> Self {
         let outside = Shared::new(settings);
         let mut world = Self {
-            _alone: alone(),
+            _alone: lock_tests(),
             executions: Arc::new(Executions::new(outside.clone())),
             outside,
             oracle: Oracle::default(),
@@ -85,21 +85,21 @@ impl World {
     pub fn edit(&mut self, edit: impl FnOnce(&mut Settings)) {
         edit(&mut self.outside.lock().settings);
         let config = self.outside.lock().settings.config(self.root.path());
-        self.ask(async |engine| engine.reload(config).await).unwrap();
+        self.call_engine(async |engine| engine.reload(config).await).unwrap();
         self.read_ids();
         self.settle();
         self.advance(TICK);
     }
 
     fn read_ids(&mut self) {
-        let stored = self.ask(async |engine| engine.store().workspaces().await.unwrap());
+        let stored = self.call_engine(async |engine| engine.store().workspaces().await.unwrap());
         for workspace in self.outside.lock().settings.workspaces.keys() {
             self.ids.insert(*workspace, stored.iter().find(|one| one.name == workspace.name()).unwrap().id);
         }
     }
 
     /// Makes a call that does not wait for the clock.
-    pub fn ask<T>(&self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
+    pub fn call_engine<T>(&self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
         let (process, engine) = self.daemon.as_ref().unwrap();
         process.run(Box::pin(call(engine)))
     }
@@ -117,18 +117,18 @@ impl World {
         }
         assert!(task.is_finished(), "a request never ends");
         self.crash_after = crash_after;
-        self.ask(async |_| task.await.unwrap())
+        self.call_engine(async |_| task.await.unwrap())
     }
 
     pub fn run(&self, id: RunId) -> Run {
-        self.ask(async |engine| engine.store().run(id).await.unwrap())
+        self.call_engine(async |engine| engine.store().run(id).await.unwrap())
     }
 
     /// Starts a poll, as a webhook does.
     pub fn notify(&self) {
         let Some((process, engine)) = &self.daemon else { return };
         let engine = engine.clone();
-        process.handle().spawn(async move { engine.sync(OWNER, OrganizationId::OF_FILE).await });
+        process.handle().spawn(async move { engine.sync(OWNER, OrganizationId::CONFIG_FILE).await });
     }
 
     /// Runs the daemon until nothing can happen without the clock.

@@ -12,7 +12,7 @@ use lifecycle::id::RunId;
 use tokio::sync::watch;
 
 use super::script::{self, End, Interrupted, Script};
-use super::trap::{Action, Point, Sprung, Trap, owner};
+use super::trap::{Action, Point, Trap, TrapEffect, owner};
 
 /// A fake [`Executor`], shared by all daemons of a test.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ struct Inner {
     held: usize,
     /// The executions that started, in order.
     started: Vec<(RunId, Stage)>,
-    most_at_once: usize,
+    peak_concurrency: usize,
 }
 
 #[derive(Debug, Default)]
@@ -54,11 +54,11 @@ enum Phase {
     #[default]
     Unclaimed,
     Running,
-    Over(Observation),
+    Ended(Observation),
 }
 
 /// How an execution comes to its end.
-enum How {
+enum Termination {
     AsScripted,
     Stopped { killed: bool },
 }
@@ -108,7 +108,7 @@ impl Scripted {
 
     /// Ends an execution with its scripted outcome.
     pub fn end(&self, run: RunId, stage: Stage) {
-        self.finish(run, stage, &How::AsScripted);
+        self.finish(run, stage, &Termination::AsScripted);
     }
 
     /// Ends an execution with `end`, overriding its script.
@@ -121,8 +121,8 @@ impl Scripted {
     }
 
     /// Kills an execution, as when its grace period expires.
-    pub fn grace_is_over(&self, run: RunId, stage: Stage) {
-        self.finish(run, stage, &How::Stopped { killed: true });
+    pub fn expire_grace(&self, run: RunId, stage: Stage) {
+        self.finish(run, stage, &Termination::Stopped { killed: true });
     }
 
     /// Ends all running executions with their scripted outcomes.
@@ -132,7 +132,7 @@ impl Scripted {
         }
     }
 
-    fn finish(&self, run: RunId, stage: Stage, how: &How) {
+    fn finish(&self, run: RunId, stage: Stage, how: &Termination) {
         let mut inner = self.inner();
         let directory = inner.directory_of(run, stage);
         inner.finish(&directory, how);
@@ -162,8 +162,8 @@ impl Scripted {
     }
 
     /// Returns the peak number of concurrent executions.
-    pub fn most_at_once(&self) -> usize {
-        self.inner().most_at_once
+    pub fn peak_concurrency(&self) -> usize {
+        self.inner().peak_concurrency
     }
 
     /// How many interrupts and kills reached the execution.
@@ -222,16 +222,16 @@ impl Scripted {
         self.changed.send_replace(());
         match sprung {
             None => Ok(()),
-            Some(Sprung::Hold) => std::future::pending().await,
-            Some(Sprung::Fail) => {
+            Some(TrapEffect::Hold) => std::future::pending().await,
+            Some(TrapEffect::Fail) => {
                 Err(Error::Control { directory: directory.to_owned(), why: "as scripted".to_owned() })
             }
-            Some(Sprung::FailForGood) => {
+            Some(TrapEffect::FailPermanently) => {
                 Err(Error::Damaged { path: directory.join("claim.json"), why: "as scripted".to_owned() })
             }
             // Bypass the panic hook to keep test output clean.
-            Some(Sprung::Panic) => std::panic::resume_unwind(Box::new(format!("a fault at {point:?}"))),
-            Some(Sprung::First(act)) => {
+            Some(TrapEffect::Panic) => std::panic::resume_unwind(Box::new(format!("a fault at {point:?}"))),
+            Some(TrapEffect::First(act)) => {
                 act(self);
                 Ok(())
             }
@@ -253,7 +253,7 @@ impl Execution {
                 child_pid: None,
                 interrupted: self.interrupts + self.kills > 0,
             }),
-            Phase::Over(observation) => observation.clone(),
+            Phase::Ended(observation) => observation.clone(),
         }
     }
 }
@@ -268,24 +268,24 @@ impl Inner {
         self.executions.entry(directory.to_owned()).or_default()
     }
 
-    fn pass(&mut self, point: Point, directory: &Path) -> Option<Sprung> {
+    fn pass(&mut self, point: Point, directory: &Path) -> Option<TrapEffect> {
         let (_, stage) = owner(directory);
         self.calls.push((point, stage));
         match self.hold_in {
             Some(0) => {
                 self.hold_in = None;
                 self.held += 1;
-                return Some(Sprung::Hold);
+                return Some(TrapEffect::Hold);
             }
             Some(more) => self.hold_in = Some(more - 1),
             None => {}
         }
         let at = self.traps.iter().position(|trap| (trap.point, trap.stage) == (point, stage))?;
-        let (sprung, used_up) = self.traps[at].spring();
+        let (sprung, used_up) = self.traps[at].trigger();
         if used_up {
             self.traps.remove(at);
         }
-        if matches!(sprung, Sprung::Hold) {
+        if matches!(sprung, TrapEffect::Hold) {
             self.held += 1;
         }
         Some(sprung)
@@ -299,7 +299,7 @@ impl Inner {
         if !matches!(execution.phase, Phase::Unclaimed) {
             return Launched::Before;
         }
-        execution.script = Some(own.unwrap_or_else(|| Script::ends(End::Well)));
+        execution.script = Some(own.unwrap_or_else(|| Script::ends(End::Success)));
         execution.starts += 1;
         execution.phase = Phase::Running;
         fs::create_dir_all(directory).unwrap();
@@ -310,7 +310,7 @@ impl Inner {
         fs::write(log, &spec.preamble).unwrap();
         self.started.push((run, stage));
         let running = self.executions.values().filter(|execution| execution.is_running()).count();
-        self.most_at_once = self.most_at_once.max(running);
+        self.peak_concurrency = self.peak_concurrency.max(running);
         Launched::Now
     }
 
@@ -318,7 +318,7 @@ impl Inner {
         let execution = self.execution(directory);
         let (true, Some(spec)) = (execution.is_running(), &execution.spec) else { return };
         let salvaged = script::salvaged(spec);
-        execution.phase = Phase::Over(Observation::Lost(Lost {
+        execution.phase = Phase::Ended(Observation::Lost(Lost {
             reason: "the executor was destroyed".to_owned(),
             step: None,
             interrupted: true,
@@ -327,7 +327,7 @@ impl Inner {
         }));
     }
 
-    fn finish(&mut self, directory: &Path, how: &How) {
+    fn finish(&mut self, directory: &Path, how: &Termination) {
         let execution = self.execution(directory);
         let (Phase::Running, Some(spec), Some(script)) =
             (&execution.phase, &execution.spec, &execution.script)
@@ -336,9 +336,11 @@ impl Inner {
         };
         let interrupted = execution.interrupts + execution.kills > 0;
         let over = match (how, &script.end) {
-            (How::Stopped { killed }, _) => Observation::Finished(Box::new(script::break_off(spec, *killed))),
-            (How::AsScripted, End::Lost) => {
-                script::carry_out(spec, &End::Well);
+            (Termination::Stopped { killed }, _) => {
+                Observation::Finished(Box::new(script::simulate_interrupted(spec, *killed)))
+            }
+            (Termination::AsScripted, End::Lost) => {
+                script::simulate(spec, &End::Success);
                 Observation::Lost(Lost {
                     reason: "the executor was lost, as scripted".to_owned(),
                     step: None,
@@ -347,13 +349,13 @@ impl Inner {
                     salvaged: script::salvaged(spec),
                 })
             }
-            (How::AsScripted, end) => {
-                let mut result = script::carry_out(spec, end);
+            (Termination::AsScripted, end) => {
+                let mut result = script::simulate(spec, end);
                 result.interrupted = interrupted;
                 Observation::Finished(Box::new(result))
             }
         };
-        execution.phase = Phase::Over(over);
+        execution.phase = Phase::Ended(over);
         fs::write(directory.join("result.json"), "{}").unwrap();
     }
 }
@@ -402,8 +404,10 @@ impl Executor for Scripted {
                 }
                 execution.interrupts += 1;
                 match execution.script.as_ref().map(|script| script.interrupted) {
-                    Some(Interrupted::Ends) => inner.finish(directory, &How::Stopped { killed: false }),
-                    Some(Interrupted::Finishes) => inner.finish(directory, &How::AsScripted),
+                    Some(Interrupted::Ends) => {
+                        inner.finish(directory, &Termination::Stopped { killed: false })
+                    }
+                    Some(Interrupted::Finishes) => inner.finish(directory, &Termination::AsScripted),
                     Some(Interrupted::Ignores | Interrupted::Survives) | None => {}
                 }
             }
@@ -424,7 +428,7 @@ impl Executor for Scripted {
                 execution.kills += 1;
                 let survives = |script: &Script| script.interrupted == Interrupted::Survives;
                 if !execution.script.as_ref().is_some_and(survives) {
-                    inner.finish(directory, &How::Stopped { killed: true });
+                    inner.finish(directory, &Termination::Stopped { killed: true });
                 }
             }
             self.pass(Point::Killed, directory).await?;
@@ -448,7 +452,7 @@ impl Executor for Scripted {
             let execution = inner.execution(directory);
             let revoked = matches!(execution.phase, Phase::Unclaimed);
             if revoked {
-                execution.phase = Phase::Over(Observation::Finished(Box::new(script::revoked())));
+                execution.phase = Phase::Ended(Observation::Finished(Box::new(script::revoked())));
             }
             Ok(revoked)
         })
@@ -463,7 +467,7 @@ impl Executor for Scripted {
                     let mut inner = self.inner();
                     let by_itself = |script: &Script| !script.gated;
                     if inner.execution(directory).script.as_ref().is_some_and(by_itself) {
-                        inner.finish(directory, &How::AsScripted);
+                        inner.finish(directory, &Termination::AsScripted);
                     }
                     let execution = inner.execution(directory);
                     if !execution.is_running() {

@@ -3,19 +3,19 @@
 use std::pin::Pin;
 use std::task::{Context, Waker};
 
-use super::Life;
+use super::TestDaemon;
 
 /// The size of the store's read pool.
 const READERS: usize = 4;
 
 /// A guard that blocks all database reads, including the test's. Writes still work.
 pub struct HeldReads<'l> {
-    life: &'l Life,
+    life: &'l TestDaemon,
     /// Reads that each hold or await a connection.
     held: Vec<Pin<Box<dyn Future<Output = ()>>>>,
 }
 
-impl Life {
+impl TestDaemon {
     /// Keeps the daemon from reading, from now on.
     pub fn hold_reads(&self) -> HeldReads<'_> {
         let mut held = HeldReads { life: self, held: Vec::new() };

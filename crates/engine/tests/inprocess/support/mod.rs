@@ -1,19 +1,19 @@
 //! Test fixtures and helpers.
 
 mod checks;
+mod daemon;
 mod executor;
 mod held_reads;
-mod life;
 mod script;
 mod trap;
 mod world;
 
 pub use checks::{assert_legal, assert_one_holder};
+pub use daemon::{Rows, TestDaemon};
 pub use executor::Scripted;
-pub use life::{Life, Rows};
 pub use script::{End, Interrupted, Script};
 pub use trap::{Action, FETCH, Point};
-pub use world::{Shape, World};
+pub use world::{TestConfig, World};
 
 use engine::RunRequest;
 

@@ -10,7 +10,7 @@ use executor::{
 use jiff::Timestamp;
 use policy::{EnforcementLevel, PolicyReport, PolicyResult, SetReport, Verdict};
 use serde_json::{Value, json};
-use source::{StateKept, TakeReport, TakeRequest};
+use source::{DetectedStorage, FetchReport, FetchRequest};
 use store::Digest;
 
 /// The behaviour of a scripted execution.
@@ -27,7 +27,7 @@ pub struct Script {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum End {
     /// A plan has changes, policies pass, an apply succeeds.
-    Well,
+    Success,
     /// The plan changes nothing.
     NoChanges,
     /// Planning exits normally, but the plan is marked as errored.
@@ -35,7 +35,7 @@ pub enum End {
     /// This step exits with 1.
     Fails(&'static str),
     /// A policy of this level fails.
-    Objection(EnforcementLevel),
+    PolicyFails(EnforcementLevel),
     /// The executor dies.
     Lost,
 }
@@ -59,27 +59,27 @@ impl Script {
 
     /// Succeeds when the test ends it.
     pub fn gated() -> Self {
-        Self { gated: true, ..Self::ends(End::Well) }
+        Self { gated: true, ..Self::ends(End::Success) }
     }
 
     /// Like [`Self::gated`], but ignores interrupts.
-    pub fn stubborn() -> Self {
+    pub fn ignores_interrupt() -> Self {
         Self { interrupted: Interrupted::Ignores, ..Self::gated() }
     }
 
     /// Like [`Self::gated`], but ignores interrupts and kills.
-    pub fn immortal() -> Self {
+    pub fn ignores_kill() -> Self {
         Self { interrupted: Interrupted::Survives, ..Self::gated() }
     }
 
     /// Like [`Self::gated`], but succeeds when interrupted.
-    pub fn undeterred() -> Self {
+    pub fn succeeds_on_interrupt() -> Self {
         Self { interrupted: Interrupted::Finishes, ..Self::gated() }
     }
 }
 
 /// Simulates the steps up to the first failure.
-pub fn carry_out(spec: &Spec, end: &End) -> ExecutionResult {
+pub fn simulate(spec: &Spec, end: &End) -> ExecutionResult {
     let mut steps = Vec::new();
     let mut outcome = Outcome::Succeeded;
     for step in &spec.steps {
@@ -106,10 +106,10 @@ pub fn carry_out(spec: &Spec, end: &End) -> ExecutionResult {
 }
 
 /// Simulates an execution that is stopped during its main step.
-pub fn break_off(spec: &Spec, killed: bool) -> ExecutionResult {
+pub fn simulate_interrupted(spec: &Spec, killed: bool) -> ExecutionResult {
     let main = ["terraform plan", "policy-check", "terraform apply", "take-configuration"];
     let name = main.into_iter().find(|main| spec.steps.iter().any(|step| step.name == *main)).unwrap();
-    let ExecutionResult { steps, .. } = carry_out(spec, &End::Fails(name));
+    let ExecutionResult { steps, .. } = simulate(spec, &End::Fails(name));
     ExecutionResult { interrupted: true, killed, ..result(spec, Outcome::Interrupted, steps) }
 }
 
@@ -196,7 +196,7 @@ fn run(spec: &Spec, step: &Step, end: &End, fails: bool) -> i32 {
 }
 
 fn take(request: &Path) {
-    let request: TakeRequest = serde_json::from_slice(&fs::read(request).unwrap()).unwrap();
+    let request: FetchRequest = serde_json::from_slice(&fs::read(request).unwrap()).unwrap();
     let root = request.work.join(&request.working_directory);
     fs::create_dir_all(&root).unwrap();
     fs::write(root.join("main.tf"), "").unwrap();
@@ -206,14 +206,14 @@ fn take(request: &Path) {
     if let Some(archive) = &request.archive {
         fs::write(archive, "an archive").unwrap();
     }
-    let report = TakeReport {
+    let report = FetchReport {
         unit: None,
         variables: Default::default(),
         format: source::FORMAT,
         root,
         commit: None,
         digest: None,
-        state: StateKept::ByDaemon,
+        state: DetectedStorage::ByDaemon,
         state_file: None,
         git_ref: None,
     };
@@ -243,7 +243,7 @@ fn report(end: &End) -> PolicyReport {
         duration_ms: 1,
     };
     let mut policies = vec![policy("always", EnforcementLevel::HardMandatory, Verdict::Passed)];
-    if let End::Objection(level) = end {
+    if let End::PolicyFails(level) = end {
         policies.push(policy("never", *level, Verdict::Failed { messages: vec!["no".to_owned()] }));
     }
     let set =

@@ -37,7 +37,7 @@ pub enum Action {
     /// Fail this many times with a transient error.
     Fail(u32),
     /// Always fail with a permanent error.
-    FailForGood,
+    FailPermanently,
     /// Panic this many times.
     Panic(u32),
     /// Run a callback once, then continue.
@@ -49,7 +49,7 @@ impl fmt::Debug for Action {
         match self {
             Self::Hold => f.write_str("Hold"),
             Self::Fail(times) => write!(f, "Fail({times})"),
-            Self::FailForGood => f.write_str("FailForGood"),
+            Self::FailPermanently => f.write_str("FailPermanently"),
             Self::Panic(times) => write!(f, "Panic({times})"),
             Self::First(_) => f.write_str("First"),
         }
@@ -65,29 +65,29 @@ pub struct Trap {
 }
 
 /// A trap's effect on one call.
-pub enum Sprung {
+pub enum TrapEffect {
     Hold,
     Fail,
-    FailForGood,
+    FailPermanently,
     Panic,
     First(Arc<dyn Fn(&Scripted) + Send + Sync>),
 }
 
 impl Trap {
     /// Triggers the trap, and returns its effect and whether it is exhausted.
-    pub fn spring(&mut self) -> (Sprung, bool) {
+    pub fn trigger(&mut self) -> (TrapEffect, bool) {
         match &mut self.action {
-            Action::Hold => (Sprung::Hold, true),
+            Action::Hold => (TrapEffect::Hold, true),
             Action::Fail(times) => {
                 *times = times.saturating_sub(1);
-                (Sprung::Fail, *times == 0)
+                (TrapEffect::Fail, *times == 0)
             }
-            Action::FailForGood => (Sprung::FailForGood, false),
+            Action::FailPermanently => (TrapEffect::FailPermanently, false),
             Action::Panic(times) => {
                 *times = times.saturating_sub(1);
-                (Sprung::Panic, *times == 0)
+                (TrapEffect::Panic, *times == 0)
             }
-            Action::First(act) => (Sprung::First(act.clone()), true),
+            Action::First(act) => (TrapEffect::First(act.clone()), true),
         }
     }
 }

@@ -11,7 +11,7 @@ use lifecycle::id::RunId;
 use store::Store;
 use tempfile::TempDir;
 
-use super::{Life, Rows, Scripted};
+use super::{Rows, Scripted, TestDaemon};
 use crate::rows;
 
 /// The settings that vary between tests.
@@ -19,7 +19,7 @@ use crate::rows;
 /// `owner` has all permissions, `operator` has write access, and `planner` may plan. The workspace `guarded` has
 /// policies, and those named `fetched*` have a Git source.
 #[derive(Debug, Clone)]
-pub struct Shape {
+pub struct TestConfig {
     /// `max_concurrent_runs`.
     pub slots: usize,
     pub workspaces: Vec<String>,
@@ -30,7 +30,7 @@ pub struct Shape {
     pub min_free_space: &'static str,
 }
 
-impl Default for Shape {
+impl Default for TestConfig {
     fn default() -> Self {
         let workspaces = ["net", "guarded", "other", "fetched"].map(str::to_owned).to_vec();
         Self { slots: 4, workspaces, auto_apply: false, operator_writes: true, min_free_space: "1 MiB" }
@@ -39,7 +39,7 @@ impl Default for Shape {
 
 pub struct World {
     dir: TempDir,
-    shape: Shape,
+    shape: TestConfig,
     executor: Arc<Scripted>,
     rows: Rows,
 }
@@ -55,10 +55,10 @@ impl Drop for World {
 
 impl World {
     pub fn new() -> Self {
-        Self::of(Shape::default())
+        Self::of(TestConfig::default())
     }
 
-    pub fn of(shape: Shape) -> Self {
+    pub fn of(shape: TestConfig) -> Self {
         let dir = tempfile::Builder::new().prefix("signalbox-").tempdir_in(fast_disk()).unwrap();
         for name in ["data", "policies", "infra"] {
             std::fs::create_dir(dir.path().join(name)).unwrap();
@@ -73,13 +73,13 @@ impl World {
     }
 
     /// Starts a daemon.
-    pub fn live(&self) -> Life {
-        self.live_as(&self.shape)
+    pub fn start_daemon(&self) -> TestDaemon {
+        self.start_daemon_with(&self.shape)
     }
 
     /// Starts a daemon with a different configuration.
-    pub fn live_as(&self, shape: &Shape) -> Life {
-        Life::begin(self.executor.clone(), self.rows.clone(), self.config(shape))
+    pub fn start_daemon_with(&self, shape: &TestConfig) -> TestDaemon {
+        TestDaemon::begin(self.executor.clone(), self.rows.clone(), self.config(shape))
     }
 
     pub fn executor(&self) -> &Arc<Scripted> {
@@ -90,10 +90,10 @@ impl World {
         self.dir.path().join("data")
     }
 
-    pub fn config(&self, shape: &Shape) -> Arc<Config> {
+    pub fn config(&self, shape: &TestConfig) -> Arc<Config> {
         let text = text(shape, &self.data_dir());
         let loaded = Config::parse(&text, &self.dir.path().join("signalbox.hcl"), &SystemHost);
-        Arc::new(loaded.unwrap_or_else(|mistakes| panic!("{mistakes:?}\n{text}")).config)
+        Arc::new(loaded.unwrap_or_else(|diagnostics| panic!("{diagnostics:?}\n{text}")).config)
     }
 
     /// Makes a fault point panic `times` times.
@@ -114,12 +114,12 @@ impl World {
     }
 
     /// Asserts that the run has stopped executing, started no stage twice, and is cleaned up.
-    pub fn assert_over(&self, life: &Life, run: RunId) {
+    pub fn assert_finished(&self, daemon: &TestDaemon, run: RunId) {
         let started = self.executor.started(run);
         let once: BTreeSet<Stage> = started.iter().copied().collect();
         assert_eq!(started.len(), once.len(), "{run} started {started:?}");
         assert!(self.executor.running().iter().all(|(of, _)| *of != run), "{run} still executes");
-        life.until_seen("it is cleaned up after", || self.is_clean(run));
+        daemon.until_seen("it is cleaned up after", || self.is_clean(run));
     }
 
     /// Whether the run's temporary files are gone.
@@ -151,7 +151,7 @@ fn fast_disk() -> PathBuf {
     if memory.is_dir() { memory } else { std::env::temp_dir() }
 }
 
-fn text(shape: &Shape, data_dir: &Path) -> String {
+fn text(shape: &TestConfig, data_dir: &Path) -> String {
     let mut text = format!(
         r#"
 server {{

@@ -3,7 +3,7 @@
 use super::spec::Spec;
 
 /// An upper bound on the digits of an `f64`. Any further digits are zeros.
-const EXACT: usize = 1_100;
+const MAX_EXACT_DIGITS: usize = 1_100;
 
 /// Formats `value` with the verb `e`, `E`, `f`, `F`, `g` or `G`.
 pub(super) fn format(verb: char, spec: Spec, value: f64) -> Option<String> {
@@ -32,7 +32,7 @@ pub(super) fn shortest(value: f64, spec: Spec, upper: bool) -> String {
 
 /// Formats `%g` with `precision` significant digits, without trailing zeros.
 fn general(value: f64, precision: usize, verb: char) -> String {
-    let rounded = format!("{value:.*e}", (precision - 1).min(EXACT));
+    let rounded = format!("{value:.*e}", (precision - 1).min(MAX_EXACT_DIGITS));
     let (mantissa, exponent) = parts(&rounded);
     let limit = i32::try_from(precision).unwrap_or(i32::MAX);
     if exponent < -4 || exponent >= limit {
@@ -49,18 +49,18 @@ fn scientific(value: f64, precision: Option<usize>, letter: char) -> String {
         let (mantissa, exponent) = parts(&text);
         return with_exponent(mantissa, exponent, letter);
     };
-    let text = format!("{value:.*e}", precision.min(EXACT));
+    let text = format!("{value:.*e}", precision.min(MAX_EXACT_DIGITS));
     let (mantissa, exponent) = parts(&text);
     with_exponent(&format!("{mantissa}{}", zeros_after(value, precision)), exponent, letter)
 }
 
 /// Formats `value` with `precision` decimal places.
 fn fixed(value: f64, precision: usize) -> String {
-    format!("{value:.*}{}", precision.min(EXACT), zeros_after(value, precision))
+    format!("{value:.*}{}", precision.min(MAX_EXACT_DIGITS), zeros_after(value, precision))
 }
 
 fn zeros_after(value: f64, precision: usize) -> String {
-    let count = if value.is_finite() { precision.saturating_sub(EXACT) } else { 0 };
+    let count = if value.is_finite() { precision.saturating_sub(MAX_EXACT_DIGITS) } else { 0 };
     "0".repeat(count)
 }
 

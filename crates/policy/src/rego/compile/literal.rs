@@ -2,14 +2,14 @@
 
 use regorus::unstable::{AssignOp, BoolOp, Expr, Literal, Query, Ref, Span, WithModifier};
 
-use super::{Problem, scope::Lowering, values};
+use super::{CompileError, scope::Lowering, values};
 use crate::rego::{
     program::{Collection, Function, Op, Replacement, Root, Step, Term},
     source::path_of,
 };
 
 impl Lowering<'_> {
-    pub(super) fn statements(&mut self, query: &Query) -> Result<(), Problem> {
+    pub(super) fn statements(&mut self, query: &Query) -> Result<(), CompileError> {
         self.reserve(query);
         for statement in &query.stmts {
             let span = &statement.span;
@@ -26,7 +26,7 @@ impl Lowering<'_> {
         Ok(())
     }
 
-    fn literal(&mut self, literal: &Literal, span: &Span) -> Result<(), Problem> {
+    fn literal(&mut self, literal: &Literal, span: &Span) -> Result<(), CompileError> {
         match literal {
             Literal::SomeVars { vars, .. } => vars.iter().try_for_each(|var| self.declare(var).map(drop))?,
             Literal::SomeIn { key, value, collection, .. } => {
@@ -60,7 +60,7 @@ impl Lowering<'_> {
             }
             Literal::NotExpr { expr, .. } => {
                 if matches!(expr.as_ref(), Expr::AssignExpr { op: AssignOp::ColEq, .. }) {
-                    return Err(Problem::new(span, "a negated expression cannot assign a variable"));
+                    return Err(CompileError::new(span, "a negated expression cannot assign a variable"));
                 }
                 let steps = self.condition(expr)?;
                 self.push(Op::Not(steps), span);
@@ -74,7 +74,7 @@ impl Lowering<'_> {
     ///
     /// OPA evaluates the arguments of a call outside the negation: `not f(input.missing)` is undefined. The two sides of
     /// an equality stay inside it: `not input.missing == 1` is true.
-    fn condition(&mut self, expression: &Expr) -> Result<Vec<Step>, Problem> {
+    fn condition(&mut self, expression: &Expr) -> Result<Vec<Step>, CompileError> {
         let span = expression.span();
         let step = |op| Step { op, span: span.clone() };
         let mut steps = Vec::new();
@@ -83,7 +83,10 @@ impl Lowering<'_> {
                 let right = self.operand(rhs, &mut steps)?;
                 if *op == AssignOp::ColEq {
                     if !matches!(lhs.as_ref(), Expr::Var { .. } | Expr::Array { .. } | Expr::Object { .. }) {
-                        return Err(Problem::new(span, "only variables can be assigned; use == to compare"));
+                        return Err(CompileError::new(
+                            span,
+                            "only variables can be assigned; use == to compare",
+                        ));
                     }
                     self.declare_all([lhs])?;
                 }
@@ -120,7 +123,7 @@ impl Lowering<'_> {
     }
 
     /// Compiles a term. If it is a reference, its lookup goes to `steps` and not to the current group.
-    fn operand(&mut self, expression: &Expr, steps: &mut Vec<Step>) -> Result<Term, Problem> {
+    fn operand(&mut self, expression: &Expr, steps: &mut Vec<Step>) -> Result<Term, CompileError> {
         let term = self.term(expression)?;
         let is_lookup = |step: &mut Step| matches!((&step.op, &term), (Op::Lookup { out, .. }, Term::Var(slot)) if out == slot);
         steps.extend(self.steps.pop_if(is_lookup));
@@ -128,15 +131,15 @@ impl Lowering<'_> {
     }
 
     /// The set of all values of an argument of `print`, which may be undefined.
-    fn printed(&mut self, argument: &Ref<Expr>) -> Result<Term, Problem> {
+    fn printed(&mut self, argument: &Ref<Expr>) -> Result<Term, CompileError> {
         let (body, item) = self.closure(argument.span(), |this| this.term(argument))?;
         let out = self.temporary();
         self.push(Op::Collect { into: Collection::Set, item, body, out }, argument.span());
         Ok(Term::Var(out))
     }
 
-    fn replacement(&mut self, with: &WithModifier) -> Result<Replacement, Problem> {
-        let invalid = || Problem::new(&with.span, "with can replace only input, data or a function");
+    fn replacement(&mut self, with: &WithModifier) -> Result<Replacement, CompileError> {
+        let invalid = || CompileError::new(&with.span, "with can replace only input, data or a function");
         let path = path_of(&with.refr).ok_or_else(invalid)?;
         let (first, rest) =
             path.split_first().filter(|(first, _)| !self.is_local(first)).ok_or_else(invalid)?;
@@ -146,9 +149,10 @@ impl Lowering<'_> {
             let name = path_of(&with.r#as).filter(|name| !self.is_local(&name[0]));
             return match name.and_then(|name| self.globals.function(&name)).filter(is_function) {
                 Some((other, count)) if count == arity => Ok(Replacement::Function(function, other)),
-                Some(_) => {
-                    Err(Problem::new(&with.span, "the two functions take different numbers of arguments"))
-                }
+                Some(_) => Err(CompileError::new(
+                    &with.span,
+                    "the two functions take different numbers of arguments",
+                )),
                 None => Ok(Replacement::Result(function, self.term(&with.r#as)?)),
             };
         }
@@ -163,7 +167,7 @@ impl Lowering<'_> {
             .filter_map(|end| program.find(&target[..end]))
             .any(|id| program.nodes[id].kind.is_some())
         {
-            return Err(Problem::new(
+            return Err(CompileError::new(
                 &with.span,
                 "with cannot replace a part of a rule's value; replace the whole rule",
             ));

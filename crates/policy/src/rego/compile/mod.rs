@@ -17,17 +17,17 @@ use super::{
     program::{Clause, Definition, Kind, Node, NodeId, Program, ROOT, Term, located},
     source::{RegoFile, path_of},
 };
-use crate::{Mistake, Place};
+use crate::{Diagnostic, Location};
 
 /// A compile error in a rule.
-struct Problem {
+struct CompileError {
     span: Span,
     message: String,
     /// Whether the error fails only the policies that evaluate the rule, rather than the whole set.
     is_deferred: bool,
 }
 
-impl Problem {
+impl CompileError {
     fn new(span: &Span, message: impl Into<String>) -> Self {
         Self { span: span.clone(), message: message.into(), is_deferred: false }
     }
@@ -36,11 +36,11 @@ impl Problem {
         Self { is_deferred: true, ..Self::new(span, message) }
     }
 
-    fn mistake(self, file: &RegoFile) -> Mistake {
-        Mistake::at(
+    fn into_diagnostic(self, file: &RegoFile) -> Diagnostic {
+        Diagnostic::at(
             &file.name,
             &file.text,
-            Place { line: self.span.line, column: self.span.col },
+            Location { line: self.span.line, column: self.span.col },
             self.message,
         )
     }
@@ -64,7 +64,7 @@ enum HeadValue<'a> {
 }
 
 impl<'a> Head<'a> {
-    fn of(rule: &'a Rule) -> Result<Self, Problem> {
+    fn of(rule: &'a Rule) -> Result<Self, CompileError> {
         let assigned = |value: Option<&'a Expr>| value.map_or(HeadValue::True, HeadValue::Expression);
         let (reference, parameters, value, is_member): (&Expr, &[Ref<Expr>], _, _) = match rule {
             Rule::Default { refr, args, value, .. } => (refr, args, assigned(Some(value)), false),
@@ -77,13 +77,13 @@ impl<'a> Head<'a> {
             // In Rego v0, `deny.name { … }` adds "name" to the set `deny`.
             Rule::Spec { head: RuleHead::Set { refr, key: None, .. }, .. } => match refr.as_ref() {
                 Expr::RefDot { refr, field, .. } => (refr, &[], HeadValue::Constant(&field.1), true),
-                other => return Err(Problem::new(other.span(), "the rule head is not valid")),
+                other => return Err(CompileError::new(other.span(), "the rule head is not valid")),
             },
             Rule::Spec { head: RuleHead::Compr { refr, assign: None, .. }, bodies, .. }
                 if bodies.is_empty() =>
             {
                 let message = format!("the rule {} has neither a value nor a body", refr.span().text());
-                return Err(Problem::new(refr.span(), message));
+                return Err(CompileError::new(refr.span(), message));
             }
             Rule::Spec { head: RuleHead::Compr { refr, assign, .. }, .. } => {
                 (refr, &[], assigned(assign.as_ref().map(|assign| &*assign.value)), false)
@@ -97,7 +97,7 @@ impl<'a> Head<'a> {
                     keys.insert(0, prefix);
                     prefix = refr;
                 }
-                _ => return Err(Problem::new(reference.span(), "the rule head is not valid")),
+                _ => return Err(CompileError::new(reference.span(), "the rule head is not valid")),
             }
         };
         Ok(Self { path: values(&path), keys, parameters, value, is_member })
@@ -127,9 +127,9 @@ struct Declared<'a> {
 }
 
 /// Compiles the files together. Also returns a warning for each rule that will fail if it is evaluated.
-pub(super) fn compile(files: &[RegoFile], data: Value) -> Result<(Program, Vec<String>), Vec<Mistake>> {
+pub(super) fn compile(files: &[RegoFile], data: Value) -> Result<(Program, Vec<String>), Vec<Diagnostic>> {
     let mut program = Program { nodes: vec![Node::default()], data };
-    let mut mistakes = Vec::new();
+    let mut diagnostics = Vec::new();
     let mut declared = Vec::new();
     let mut rule_names: BTreeMap<Vec<Value>, BTreeSet<Value>> = BTreeMap::new();
     for file in files {
@@ -144,7 +144,7 @@ pub(super) fn compile(files: &[RegoFile], data: Value) -> Result<(Program, Vec<S
                     program.nodes[node].kind.get_or_insert(head.kind());
                     declared.push(Declared { file, rule, head, node });
                 }
-                Err(problem) => mistakes.push(problem.mistake(file)),
+                Err(problem) => diagnostics.push(problem.into_diagnostic(file)),
             }
         }
     }
@@ -163,10 +163,10 @@ pub(super) fn compile(files: &[RegoFile], data: Value) -> Result<(Program, Vec<S
                     Rule::Spec { .. } => node.definitions.extend(definitions),
                 }
             }
-            Err(problem) => mistakes.push(problem.mistake(rule.file)),
+            Err(problem) => diagnostics.push(problem.into_diagnostic(rule.file)),
         }
     }
-    if mistakes.is_empty() { Ok((program, warnings)) } else { Err(mistakes) }
+    if diagnostics.is_empty() { Ok((program, warnings)) } else { Err(diagnostics) }
 }
 
 fn package_of(module: &Module) -> Vec<Value> {
@@ -186,7 +186,7 @@ fn insert(program: &mut Program, path: &[Value]) -> NodeId {
 }
 
 /// Refuses a rule whose path is also defined in another way, since one definition would hide the other.
-fn check_conflicts(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<(), Problem> {
+fn check_conflicts(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<(), CompileError> {
     let node = &globals.program.nodes[rule.node];
     let kind = rule.head.kind();
     let is_default = matches!(rule.rule, Rule::Default { .. });
@@ -206,18 +206,18 @@ fn check_conflicts(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<(), Pro
     } else {
         return Ok(());
     };
-    Err(Problem::new(rule.rule.span(), message))
+    Err(CompileError::new(rule.rule.span(), message))
 }
 
 /// One definition for each body of the rule that is not an `else`.
-fn definitions(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<Vec<Definition>, Problem> {
+fn definitions(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<Vec<Definition>, CompileError> {
     let head = &rule.head;
     let mut chains: Vec<Vec<(Option<&Query>, HeadValue<'_>)>> = Vec::new();
     if let Rule::Spec { bodies, .. } = rule.rule {
         for body in bodies {
             match chains.last_mut() {
                 Some(_) if body.is_else && matches!(head.kind(), Kind::Set | Kind::Object) => {
-                    return Err(Problem::new(&body.span, "else cannot be used in a partial rule"));
+                    return Err(CompileError::new(&body.span, "else cannot be used in a partial rule"));
                 }
                 Some(chain) if body.is_else => {
                     let value = body.assign.as_ref().map(|assign| HeadValue::Expression(&assign.value));
@@ -236,7 +236,7 @@ fn definitions(rule: &Declared<'_>, globals: &Globals<'_>) -> Result<Vec<Definit
             chain.into_iter().map(|(body, value)| clause(head, body, value, globals, span)).collect();
         let clauses = match clauses {
             Ok(clauses) => Ok(clauses),
-            Err(Problem { span, message, is_deferred: true }) => Err(located(&span, message)),
+            Err(CompileError { span, message, is_deferred: true }) => Err(located(&span, message)),
             Err(problem) => return Err(problem),
         };
         Ok(Definition { span: span.clone(), is_member: head.is_member, clauses })
@@ -250,7 +250,7 @@ fn clause(
     value: HeadValue<'_>,
     globals: &Globals<'_>,
     rule: &Span,
-) -> Result<Clause, Problem> {
+) -> Result<Clause, CompileError> {
     let mut lowering = Lowering::new(globals, rule);
     let parameters = lowering.parameters(head.parameters)?;
     if let Some(query) = query {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use regorus::unstable::Span;
 
-use super::Problem;
+use super::CompileError;
 use crate::rego::program::{Op, Replacement, Root, Slot, Step, Term};
 
 type Slots = BTreeSet<Slot>;
@@ -19,7 +19,7 @@ pub(super) fn order<'t>(
     parameters: &[Term],
     results: impl Iterator<Item = &'t Term>,
     rule: &Span,
-) -> Result<(), Problem> {
+) -> Result<(), CompileError> {
     let message = |slot: Slot| {
         let name = names[slot].as_deref().unwrap_or("_");
         format!("the variable {name} is unsafe: nothing gives it a value")
@@ -28,9 +28,9 @@ pub(super) fn order<'t>(
     parameters.iter().for_each(|term| term.variables(&mut |slot| _ = bound.insert(slot)));
     Orderer { names }
         .closure(body, &mut bound)
-        .map_err(|Unbound(slot, span)| Problem::new(&span, message(slot)))?;
+        .map_err(|Unbound(slot, span)| CompileError::new(&span, message(slot)))?;
     flatten(body);
-    require(results, &bound, rule).map_err(|Unbound(slot, span)| Problem::deferred(&span, message(slot)))
+    require(results, &bound, rule).map_err(|Unbound(slot, span)| CompileError::deferred(&span, message(slot)))
 }
 
 struct Orderer<'a> {

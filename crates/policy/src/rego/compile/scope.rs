@@ -7,7 +7,7 @@ use regorus::{
     unstable::{AssignOp, Expr, Literal, Query, Ref, Span},
 };
 
-use super::{Problem, values};
+use super::{CompileError, values};
 use crate::rego::{
     builtins::Builtin,
     program::{Function, Kind, Op, Program, Root, Slot, Step, Term},
@@ -119,8 +119,8 @@ impl<'a> Lowering<'a> {
     pub(super) fn nested<T>(
         &mut self,
         span: &Span,
-        lower: impl FnOnce(&mut Self) -> Result<T, Problem>,
-    ) -> Result<(Vec<Step>, T), Problem> {
+        lower: impl FnOnce(&mut Self) -> Result<T, CompileError>,
+    ) -> Result<(Vec<Step>, T), CompileError> {
         let (body, steps) = (std::mem::take(&mut self.body), std::mem::take(&mut self.steps));
         let result = lower(self)?;
         self.end_group(false, span);
@@ -132,8 +132,8 @@ impl<'a> Lowering<'a> {
     pub(super) fn closure<T>(
         &mut self,
         span: &Span,
-        lower: impl FnOnce(&mut Self) -> Result<T, Problem>,
-    ) -> Result<(Vec<Step>, T), Problem> {
+        lower: impl FnOnce(&mut Self) -> Result<T, CompileError>,
+    ) -> Result<(Vec<Step>, T), CompileError> {
         self.scopes.push(Scope::default());
         let result = self.nested(span, lower);
         self.scopes.pop();
@@ -175,14 +175,14 @@ impl<'a> Lowering<'a> {
         variable(slot)
     }
 
-    pub(super) fn declare(&mut self, variable: &Span) -> Result<Slot, Problem> {
+    pub(super) fn declare(&mut self, variable: &Span) -> Result<Slot, CompileError> {
         let name = variable.text();
         let slot = self.slot(Some(name));
         if let Some(scope) = self.scopes.last_mut().filter(|_| name != "_")
             && (scope.used.contains(name) || scope.declared.insert(name.to_owned(), slot).is_some())
         {
             let message = format!("the variable {name} is already used above; give this one another name");
-            return Err(Problem::new(variable, message));
+            return Err(CompileError::new(variable, message));
         }
         Ok(slot)
     }
@@ -191,7 +191,7 @@ impl<'a> Lowering<'a> {
     pub(super) fn declare_all<'e>(
         &mut self,
         patterns: impl IntoIterator<Item = &'e Ref<Expr>>,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), CompileError> {
         let mut variables = BTreeMap::new();
         for pattern in patterns {
             pattern_variables(pattern, &mut |variable| _ = variables.insert(variable.text(), variable));
@@ -199,11 +199,13 @@ impl<'a> Lowering<'a> {
         variables.into_values().try_for_each(|variable| self.declare(variable).map(drop))
     }
 
-    pub(super) fn parameters(&mut self, parameters: &[Ref<Expr>]) -> Result<Vec<Term>, Problem> {
+    pub(super) fn parameters(&mut self, parameters: &[Ref<Expr>]) -> Result<Vec<Term>, CompileError> {
         self.declare_all(parameters)?;
         let terms = self.terms(parameters)?;
         match self.steps.first().or(self.body.first()) {
-            Some(step) => Err(Problem::new(&step.span, "a parameter cannot contain a reference or a call")),
+            Some(step) => {
+                Err(CompileError::new(&step.span, "a parameter cannot contain a reference or a call"))
+            }
             None => Ok(terms),
         }
     }

@@ -5,7 +5,7 @@ use regorus::{
     unstable::{ArithOp, BinOp, BoolOp, Expr, Query, Ref, Span},
 };
 
-use super::{Problem, scope::Lowering};
+use super::{CompileError, scope::Lowering};
 use crate::rego::{
     builtins::Builtin,
     metadata, number,
@@ -17,11 +17,11 @@ use crate::rego::{
 type Call = (Function, Vec<Term>, Option<Term>);
 
 impl Lowering<'_> {
-    pub(super) fn terms(&mut self, expressions: &[Ref<Expr>]) -> Result<Vec<Term>, Problem> {
+    pub(super) fn terms(&mut self, expressions: &[Ref<Expr>]) -> Result<Vec<Term>, CompileError> {
         expressions.iter().map(|expression| self.term(expression)).collect()
     }
 
-    pub(super) fn term(&mut self, expression: &Expr) -> Result<Term, Problem> {
+    pub(super) fn term(&mut self, expression: &Expr) -> Result<Term, CompileError> {
         let span = expression.span();
         let term = match expression {
             Expr::String { value, .. }
@@ -29,7 +29,7 @@ impl Lowering<'_> {
             | Expr::Bool { value, .. }
             | Expr::Null { value, .. } => Term::Value(value.clone()),
             Expr::Number { .. } => Term::Value(
-                number::parse(span.text()).map_err(|error| Problem::new(span, error.to_string()))?,
+                number::parse(span.text()).map_err(|error| CompileError::new(span, error.to_string()))?,
             ),
             Expr::Array { items, .. } => Term::Array(self.terms(items)?),
             Expr::Set { items, .. } => Term::Set(self.terms(items)?),
@@ -58,13 +58,13 @@ impl Lowering<'_> {
                 if params.is_empty() && self.is_builtin(fcn, "rego.metadata.rule") =>
             {
                 let annotations = metadata::of_rule(self.globals.file, self.rule);
-                Term::Value(annotations.map_err(|(span, message)| Problem::new(&span, message))?)
+                Term::Value(annotations.map_err(|(span, message)| CompileError::new(&span, message))?)
             }
             _ => {
                 // A nested call is a group of its own, ahead of the statement that contains it.
                 let outer = std::mem::take(&mut self.steps);
                 let Some((function, args, _)) = self.call(expression, false)? else {
-                    return Err(Problem::new(span, "an assignment cannot be used as a value"));
+                    return Err(CompileError::new(span, "an assignment cannot be used as a value"));
                 };
                 let out = self.temporary();
                 self.push(Op::Call { function, args, out }, span);
@@ -77,15 +77,15 @@ impl Lowering<'_> {
     }
 
     /// The last key of `a.b` or `a[b]`.
-    pub(super) fn key(&mut self, reference: &Expr) -> Result<Term, Problem> {
+    pub(super) fn key(&mut self, reference: &Expr) -> Result<Term, CompileError> {
         match reference {
             Expr::RefDot { field, .. } => Ok(Term::Value(field.1.clone())),
             Expr::RefBrack { index, .. } => self.term(index),
-            other => Err(Problem::new(other.span(), "expected a reference")),
+            other => Err(CompileError::new(other.span(), "expected a reference")),
         }
     }
 
-    fn reference(&mut self, expression: &Expr) -> Result<(Root, Vec<Term>), Problem> {
+    fn reference(&mut self, expression: &Expr) -> Result<(Root, Vec<Term>), CompileError> {
         match expression {
             Expr::Var { span, .. } => {
                 let (root, path) = self.resolve(span.text());
@@ -107,7 +107,7 @@ impl Lowering<'_> {
         value: &Expr,
         query: &Query,
         span: &Span,
-    ) -> Result<Term, Problem> {
+    ) -> Result<Term, CompileError> {
         let (body, item) = self.closure(span, |this| {
             this.statements(query)?;
             match key {
@@ -125,13 +125,17 @@ impl Lowering<'_> {
             .is_some_and(|path| path.join(".") == name && self.globals.resolve(&path[0]).is_none())
     }
 
-    pub(super) fn operator(name: &str, span: &Span) -> Result<Function, Problem> {
-        let unknown = || Problem::new(span, format!("could not find function {name}"));
+    pub(super) fn operator(name: &str, span: &Span) -> Result<Function, CompileError> {
+        let unknown = || CompileError::new(span, format!("could not find function {name}"));
         Builtin::find(name).map(Function::Builtin).ok_or_else(unknown)
     }
 
     /// Compiles the arguments of a call or an operator. Returns `None` for any other expression.
-    pub(super) fn call(&mut self, expression: &Expr, is_statement: bool) -> Result<Option<Call>, Problem> {
+    pub(super) fn call(
+        &mut self,
+        expression: &Expr,
+        is_statement: bool,
+    ) -> Result<Option<Call>, CompileError> {
         let span = expression.span();
         let (name, operands): (&str, Vec<&Ref<Expr>>) = match expression {
             Expr::Call { fcn, .. } if is_statement && self.is_builtin(fcn, "rego.metadata.rule") => {
@@ -150,7 +154,7 @@ impl Lowering<'_> {
                         | Expr::RefBrack { .. }
                         | Expr::Call { .. }
                 ) {
-                    return Err(Problem::deferred(
+                    return Err(CompileError::deferred(
                         span,
                         "unary minus is not supported here; subtract from 0",
                     ));
@@ -199,16 +203,16 @@ impl Lowering<'_> {
         params: &[Ref<Expr>],
         is_statement: bool,
         span: &Span,
-    ) -> Result<Call, Problem> {
+    ) -> Result<Call, CompileError> {
         let text = name.span().text();
         let Some((function, arity)) = path_of(name).and_then(|path| self.globals.function(&path)) else {
-            return Err(Problem::deferred(span, format!("could not find function {text}")));
+            return Err(CompileError::deferred(span, format!("could not find function {text}")));
         };
         let mut args = self.terms(params)?;
         let result = if is_statement && args.len() == arity + 1 { args.pop() } else { None };
         if args.len() != arity {
             let message = format!("{text} takes {}, not {}", text::count(arity, "argument"), args.len());
-            return Err(Problem::deferred(span, message));
+            return Err(CompileError::deferred(span, message));
         }
         Ok((function, args, result))
     }

@@ -24,7 +24,7 @@ pub(crate) fn write(dir: &Path, files: &[(&str, &str)]) {
 }
 
 /// Loads a set of `files`, and returns the expected error.
-pub(crate) fn mistakes(files: &[(&str, &str)]) -> LoadError {
+pub(crate) fn load_error(files: &[(&str, &str)]) -> LoadError {
     PolicySet::load("test", folder(files).path(), &SetSettings::default()).unwrap_err()
 }
 

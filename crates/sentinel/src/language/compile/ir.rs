@@ -53,12 +53,12 @@ pub(crate) struct Slot {
 pub(crate) struct Var {
     pub(crate) name: Arc<str>,
     pub(crate) slots: Box<[Slot]>,
-    pub(crate) otherwise: Otherwise,
+    pub(crate) otherwise: Fallback,
 }
 
 /// The fallback for a name that is not set in any scope.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Otherwise {
+pub(crate) enum Fallback {
     /// A global that the host injects, if there is one.
     Global,
     Builtin(Builtin),

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use super::ir::{self, Expr, Func, ImportDecl, Kind, Link, Otherwise, ParamDecl, Policy, Rule, Var};
+use super::ir::{self, Expr, Fallback, Func, ImportDecl, Kind, Link, ParamDecl, Policy, Rule, Var};
 use super::names::{Scope, slots};
 use crate::error::{Error, ErrorKind};
 use crate::language::builtins::Builtin;
@@ -19,7 +19,7 @@ pub(crate) const PREDECLARED: [&str; 4] = ["true", "false", "null", "undefined"]
 const MAX_NAMES: usize = u16::MAX as usize;
 
 /// The maximum number of imports per file.
-const MAX_DECLARED: usize = 1000;
+const MAX_IMPORTS: usize = 1000;
 
 pub(super) fn lower(source: Source, file: ast::File) -> Result<Policy, Error> {
     let mut lowering = Lowering {
@@ -100,8 +100,8 @@ impl Lowering<'_> {
             if import.members.is_empty() && !whole.insert(import.path.clone()) {
                 return Err(self.error(import.span, format!("`{}` is imported twice", import.path)));
             }
-            if self.imports.len() >= MAX_DECLARED {
-                return Err(self.error(import.span, format!("more than {MAX_DECLARED} imports")));
+            if self.imports.len() >= MAX_IMPORTS {
+                return Err(self.error(import.span, format!("more than {MAX_IMPORTS} imports")));
             }
             self.import_names.insert(name.clone(), self.imports.len() as u16);
             self.imports.push(ImportDecl {
@@ -162,7 +162,7 @@ impl Lowering<'_> {
 
     fn statement(&mut self, statement: Stmt) -> Result<ir::Stmt, Error> {
         let span = statement.span;
-        let kind = crate::stack::deeper(|| self.statement_kind(statement))?;
+        let kind = crate::stack::maybe_grow(|| self.statement_kind(statement))?;
         Ok(ir::Stmt { kind, span })
     }
 
@@ -202,7 +202,7 @@ impl Lowering<'_> {
                 ir::StmtKind::Assign { name: name.text, slots, op, value }
             }
             StmtKind::Assign { target: Target::Index { base, index }, op, value, .. } => {
-                let root = self.not_through_import(&base)?;
+                let root = self.check_assignment_root(&base)?;
                 let value = self.expr(value)?;
                 ir::StmtKind::AssignIndex {
                     root,
@@ -278,7 +278,7 @@ impl Lowering<'_> {
     }
 
     /// Rejects assignment to an import's data. If a variable may shadow the import, returns it for a run-time check.
-    fn not_through_import(&self, target: &ast::Expr) -> Result<Option<Var>, Error> {
+    fn check_assignment_root(&self, target: &ast::Expr) -> Result<Option<Var>, Error> {
         let mut root = target;
         while let ExprKind::Select { base, .. } | ExprKind::Index { base, .. } = &root.kind {
             root = base;
@@ -289,7 +289,9 @@ impl Lowering<'_> {
         }
         let var = self.var(name.clone());
         if var.slots.is_empty() {
-            return Err(super::through_import(ErrorKind::Semantic, name).at(self.source, target.span));
+            return Err(
+                super::import_assignment_error(ErrorKind::Semantic, name).at(self.source, target.span)
+            );
         }
         Ok(Some(var))
     }
@@ -339,7 +341,7 @@ impl Lowering<'_> {
         if let ExprKind::Const(data) = expr.kind {
             return Ok(Expr { kind: Kind::Const(data), span });
         }
-        let kind = crate::stack::deeper(|| self.kind(expr, discarded))?;
+        let kind = crate::stack::maybe_grow(|| self.kind(expr, discarded))?;
         Ok(Expr { kind, span })
     }
 
@@ -385,7 +387,7 @@ impl Lowering<'_> {
             },
             ExprKind::Call { callee, args } => {
                 let callee = self.boxed(*callee)?;
-                if let Kind::Var(Var { otherwise: Otherwise::Builtin(Builtin::Append), slots, .. }) =
+                if let Kind::Var(Var { otherwise: Fallback::Builtin(Builtin::Append), slots, .. }) =
                     &callee.kind
                     && slots.is_empty()
                     && !discarded
@@ -408,9 +410,9 @@ impl Lowering<'_> {
 
     fn var(&self, name: Arc<str>) -> Var {
         let otherwise = match (self.import(&name), Builtin::lookup(&name)) {
-            (Some(import), _) => Otherwise::Import(import),
-            (None, Some(builtin)) => Otherwise::Builtin(builtin),
-            (None, None) => Otherwise::Global,
+            (Some(import), _) => Fallback::Import(import),
+            (None, Some(builtin)) => Fallback::Builtin(builtin),
+            (None, None) => Fallback::Global,
         };
         Var { slots: slots(&self.scopes, &name), name, otherwise }
     }

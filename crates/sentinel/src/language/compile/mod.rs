@@ -27,7 +27,7 @@ pub fn compile(name: impl Into<String>, text: impl Into<String>) -> Result<Arc<P
 }
 
 /// Builds the error for an assignment to an import's data.
-pub(crate) fn through_import(kind: ErrorKind, name: &str) -> Error {
+pub(crate) fn import_assignment_error(kind: ErrorKind, name: &str) -> Error {
     Error::new(kind, format!("`{name}` is an import, its data cannot be assigned to"))
         .note("assign the data to a variable first")
 }

@@ -12,13 +12,13 @@ impl Builtin {
         here: Origin,
         eval: &mut Interpreter<'_>,
     ) -> Result<Value, Error> {
-        let (least, most) = self.arity();
-        if args.len() < least || args.len() > most {
-            let wanted = if least == most { least.to_string() } else { format!("{least} to {most}") };
+        let (min, max) = self.arity();
+        if args.len() < min || args.len() > max {
+            let wanted = if min == max { min.to_string() } else { format!("{min} to {max}") };
             return Err(Error::runtime(format!(
                 "`{}` takes {wanted} argument{}, not {}",
                 self.name(),
-                if most == 1 { "" } else { "s" },
+                if max == 1 { "" } else { "s" },
                 args.len()
             )));
         }
@@ -31,15 +31,15 @@ impl Builtin {
         Ok(match self {
             Builtin::Append => {
                 let Value::List(list) = &args[0] else {
-                    return Err(wrong("append", "a list", &args[0]));
+                    return Err(type_error("append", "a list", &args[0]));
                 };
-                eval.wrote_list(list, &args[1]);
+                eval.track_list(list, &args[1]);
                 list.push(args[1].clone(), &eval.meter)?;
                 Value::Undefined(here)
             }
             Builtin::Delete => {
                 let Value::Map(map) = &args[0] else {
-                    return Err(wrong("delete", "a map", &args[0]));
+                    return Err(type_error("delete", "a map", &args[0]));
                 };
                 if let Some(key) = args[1].to_key() {
                     eval.meter.look_up(&key)?;
@@ -50,14 +50,14 @@ impl Builtin {
             Builtin::Keys | Builtin::Values => match &args[0] {
                 Value::Undefined(origin) => Value::Undefined(*origin),
                 Value::Map(map) => {
-                    eval.meter.room(map.len() * size_of::<Value>())?;
+                    eval.meter.check_memory(map.len() * size_of::<Value>())?;
                     let items = match self {
                         Builtin::Keys => map.keys(&eval.meter)?,
                         _ => map.snapshot(&eval.meter)?.into_iter().map(|(_, value)| value).collect(),
                     };
                     Value::list(items)
                 }
-                other => return Err(wrong(self.name(), "a map", other)),
+                other => return Err(type_error(self.name(), "a map", other)),
             },
             Builtin::Length => length(&args[0])?,
             Builtin::Range => range(args, eval)?,
@@ -94,12 +94,12 @@ impl Builtin {
                 },
             },
             Builtin::Print => {
-                let text = shown(args, eval)?;
+                let text = join_args(args, eval)?;
                 eval.print(&text)?;
                 Value::Bool(true)
             }
             Builtin::Error => {
-                let text = shown(args, eval)?;
+                let text = join_args(args, eval)?;
                 eval.print(&text)?;
                 return Err(Error::new(ErrorKind::Raised, text));
             }
@@ -110,20 +110,20 @@ impl Builtin {
 /// The accounted length of a formatted number or boolean.
 const SCALAR: usize = 24;
 
-fn wrong(name: &str, wanted: &str, got: &Value) -> Error {
+fn type_error(name: &str, wanted: &str, got: &Value) -> Error {
     Error::runtime(format!("`{name}` needs {wanted}, not {}", got.type_name()))
 }
 
-fn shown(args: &[Value], eval: &mut Interpreter<'_>) -> Result<String, Error> {
+fn join_args(args: &[Value], eval: &mut Interpreter<'_>) -> Result<String, Error> {
     let mut text = String::new();
     for (at, arg) in args.iter().enumerate() {
         if let Value::Str(whole) = arg {
             eval.meter.read(whole.len())?;
-            eval.meter.room(whole.len())?;
+            eval.meter.check_memory(whole.len())?;
         }
         // `show` bounds the output of non-string values.
         let part = display::show(arg);
-        eval.meter.room(part.len() + 1)?;
+        eval.meter.check_memory(part.len() + 1)?;
         eval.meter.read(part.len())?;
         if at > 0 {
             text.push(' ');
@@ -155,7 +155,7 @@ fn range(args: &[Value], eval: &mut Interpreter<'_>) -> Result<Value, Error> {
         match arg {
             Value::Int(i) => numbers.push(i128::from(*i)),
             Value::Undefined(origin) => return Ok(Value::Undefined(*origin)),
-            other => return Err(wrong("range", "integers", other)),
+            other => return Err(type_error("range", "integers", other)),
         }
     }
     let (start, end, step) = match numbers[..] {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::stmt::Flow;
 use super::{Imported, Interpreter};
 use crate::data::{Data, Str};
-use crate::error::{Error, Place};
+use crate::error::{Error, Location};
 use crate::language::builtins::Builtin;
 use crate::language::compile::ir::{Expr, Func, Kind, Rule};
 use crate::source::Span;
@@ -16,7 +16,7 @@ use crate::value::ops::{self, Truth};
 use crate::value::{Closure, Frame, Map, NativeFn, Receiver, RuleCell, RuleState, Value, display};
 
 /// The accounted size of a closure or rule.
-const CLOSURE: usize = 64;
+const CLOSURE_SIZE: usize = 64;
 
 impl Interpreter<'_> {
     pub(super) fn closure(
@@ -25,14 +25,14 @@ impl Interpreter<'_> {
         frame: &Rc<Frame>,
         span: Span,
     ) -> Result<Value, Error> {
-        let counted = self.meter.hold(CLOSURE).map_err(|error| self.place(error, span))?;
+        let counted = self.meter.reserve(CLOSURE_SIZE).map_err(|error| self.locate(error, span))?;
         self.capture(frame);
         let (func, frame) = (func.clone(), frame.clone());
         Ok(Value::Func(Rc::new(Closure { func, frame, unit: self.unit, _counted: counted })))
     }
 
     pub(super) fn rule_value(&mut self, rule: &Arc<Rule>, frame: &Rc<Frame>) -> Result<Value, Error> {
-        let counted = self.meter.hold(CLOSURE).map_err(|error| self.place(error, rule.span))?;
+        let counted = self.meter.reserve(CLOSURE_SIZE).map_err(|error| self.locate(error, rule.span))?;
         self.capture(frame);
         Ok(Value::Rule(Rc::new(RuleCell {
             rule: rule.clone(),
@@ -63,10 +63,10 @@ impl Interpreter<'_> {
             RuleState::Pending => None,
         };
         if let Some(value) = known {
-            return self.hand(value, cell.unit, self.unit, span);
+            return self.transfer(value, cell.unit, self.unit, span);
         }
         *cell.state.borrow_mut() = RuleState::Running;
-        self.meter.enter().map_err(|error| self.place(error, span))?;
+        self.meter.enter().map_err(|error| self.locate(error, span))?;
         let caller = std::mem::replace(&mut self.unit, cell.unit);
         let value = self.rule_body(&cell.rule, &cell.frame)?;
         self.unit = caller;
@@ -75,17 +75,17 @@ impl Interpreter<'_> {
         if cell.unit == 0 {
             self.record(&cell.rule, &value)?;
         }
-        self.hand(value, cell.unit, self.unit, span)
+        self.transfer(value, cell.unit, self.unit, span)
     }
 
     /// Passes a value between units. Values leaving a module are copied to protect its state. Values from the policy,
     /// or passed to an imported module, are shared as in any call.
-    fn hand(&self, value: Value, from: u32, to: u32, span: Span) -> Result<Value, Error> {
+    fn transfer(&self, value: Value, from: u32, to: u32, span: Span) -> Result<Value, Error> {
         let imports = |imported: &Imported| matches!(imported, Imported::Module(unit) if *unit == to);
         if from == to || from == 0 || self.units[from as usize].imports.iter().any(imports) {
             return Ok(value);
         }
-        ops::duplicate(&value, &self.meter).map_err(|error| self.place(error, span))
+        ops::duplicate(&value, &self.meter).map_err(|error| self.locate(error, span))
     }
 
     fn rule_body(&mut self, rule: &Rule, frame: &Rc<Frame>) -> Result<Value, Error> {
@@ -99,11 +99,12 @@ impl Interpreter<'_> {
         }
         let value = self.eval(&rule.body, frame)?;
         match value {
-            Value::Null => Err(self.fault(rule.body.span, "the value of a rule cannot be null")),
-            Value::Func(_) | Value::Builtin(_) | Value::Native(_) | Value::Rule(_) => {
-                Err(self
-                    .fault(rule.body.span, format!("the value of a rule cannot be a {}", value.type_name())))
-            }
+            Value::Null => Err(self.runtime_error(rule.body.span, "the value of a rule cannot be null")),
+            Value::Func(_) | Value::Builtin(_) | Value::Native(_) | Value::Rule(_) => Err(self
+                .runtime_error(
+                    rule.body.span,
+                    format!("the value of a rule cannot be a {}", value.type_name()),
+                )),
             value => Ok(value),
         }
     }
@@ -114,7 +115,7 @@ impl Interpreter<'_> {
         let source = &self.units[0].unit.source;
         let data = ops::to_data(value, &self.meter).map_err(|error| error.at(source, rule.span))?;
         let data = data.unwrap_or_else(|| Data::from(display::show(value)));
-        self.rules.note(rule, ident, source, data);
+        self.rules.record(rule, ident, source, data);
         Ok(())
     }
 
@@ -131,7 +132,7 @@ impl Interpreter<'_> {
                     Imported::Std(std) => {
                         let args = self.args(args, frame)?;
                         let args = self.forced(args)?;
-                        return std.call(name, args, span, self).map_err(|error| self.place(error, span));
+                        return std.call(name, args, span, self).map_err(|error| self.locate(error, span));
                     }
                     imported => self.member(&imported, name, callee.span)?,
                 }
@@ -175,15 +176,15 @@ impl Interpreter<'_> {
                 let here = self.here(span);
                 builtin.call(&args, here, self).map_err(|error| {
                     let error = args.iter().fold(error, |error, arg| self.explain(error, arg));
-                    self.place(error, span)
+                    self.locate(error, span)
                 })
             }
             Value::Native(native) => {
                 let args = self.forced(args)?;
-                native.function.call(args, span, self).map_err(|error| self.place(error, span))
+                native.function.call(args, span, self).map_err(|error| self.locate(error, span))
             }
             Value::Undefined(origin) => Ok(Value::Undefined(*origin)),
-            other => Err(self.fault(span, format!("{} cannot be called", other.type_name()))),
+            other => Err(self.runtime_error(span, format!("{} cannot be called", other.type_name()))),
         }
     }
 
@@ -191,36 +192,37 @@ impl Interpreter<'_> {
         let func = &closure.func;
         if args.len() != func.params {
             let wanted = text::count(func.params, "argument");
-            return Err(self.fault(span, format!("the function takes {wanted}, not {}", args.len())));
+            return Err(self.runtime_error(span, format!("the function takes {wanted}, not {}", args.len())));
         }
         self.meter
             .enter()
-            .and_then(|()| self.meter.room(Frame::bytes(func.frame)))
-            .map_err(|error| self.place(error, span))?;
+            .and_then(|()| self.meter.check_memory(Frame::bytes(func.frame)))
+            .map_err(|error| self.locate(error, span))?;
         let frame = Rc::new(Frame::new(func.frame, Some(closure.frame.clone())));
         for (at, arg) in args.into_iter().enumerate() {
-            frame.put(at as u16, self.hand(arg, self.unit, closure.unit, span)?);
+            frame.put(at as u16, self.transfer(arg, self.unit, closure.unit, span)?);
         }
         let caller = std::mem::replace(&mut self.unit, closure.unit);
-        let flow = self.block(&func.body, &frame).map_err(|error| self.called(error, caller, span))?;
+        let flow =
+            self.block(&func.body, &frame).map_err(|error| self.with_call_site(error, caller, span))?;
         let result = match flow {
             Flow::Return(value) => self.force(value)?,
             _ => {
                 return Err(self
-                    .fault(func.end, "the function ends without `return`")
+                    .runtime_error(func.end, "the function ends without `return`")
                     .note("a function that has nothing to return returns `undefined`"));
             }
         };
         self.unit = caller;
         self.meter.leave();
-        self.hand(result, closure.unit, self.unit, span)
+        self.transfer(result, closure.unit, self.unit, span)
     }
 
     /// Adds the call site to an error from another file, to show the arguments that the module received.
-    fn called(&self, error: Error, caller: u32, span: Span) -> Error {
+    fn with_call_site(&self, error: Error, caller: u32, span: Span) -> Error {
         match caller == self.unit {
             true => error,
-            false => error.called_at(Place::of(&self.units[caller as usize].unit.source, span)),
+            false => error.called_at(Location::of(&self.units[caller as usize].unit.source, span)),
         }
     }
 
@@ -235,7 +237,7 @@ impl Interpreter<'_> {
         let missing = Value::Undefined(self.here(span));
         match imported {
             Imported::Std(std) => {
-                let member = std.member(name, self).map_err(|error| self.place(error, span))?;
+                let member = std.member(name, self).map_err(|error| self.locate(error, span))?;
                 Ok(member.unwrap_or(missing))
             }
             Imported::Data(data) => {
@@ -248,13 +250,13 @@ impl Interpreter<'_> {
                 let frame = loaded.frame.clone();
                 match slot.and_then(|at| frame.get(crate::language::compile::ir::Slot { out: 0, at })) {
                     Some(rule @ Value::Rule(_)) => self.force(rule),
-                    Some(value) => self.hand(value, *unit, self.unit, span),
+                    Some(value) => self.transfer(value, *unit, self.unit, span),
                     None => Ok(missing),
                 }
             }
             Imported::Host(host) => {
                 let text = name.to_text();
-                match self.meter.apart(|| host.data()).get(&text) {
+                match self.meter.unmetered(|| host.data()).get(&text) {
                     // A nested legacy import needs its `module` method.
                     Some(Data::Map(map)) if map.get(MODULES).is_some() => {
                         return Ok(Value::Map(Map::object(map.clone(), Receiver::Namespaces)));

@@ -11,18 +11,18 @@ use crate::data::{Key, Spare, Str};
 use crate::error::{Error, nearest};
 use crate::language::builtins::Builtin;
 use crate::language::compile::PREDECLARED;
-use crate::language::compile::ir::{Expr, Kind, Link, Otherwise, Var};
+use crate::language::compile::ir::{Expr, Fallback, Kind, Link, Var};
 use crate::language::syntax::ast::{BinaryOp, Test, UnaryOp};
 use crate::source::Span;
 use crate::stack;
 use crate::value::ops::{self, Arithmetic, Truth};
-use crate::value::{ENTRY, Frame, List, Map, NATIVE, Value};
+use crate::value::{ENTRY_SIZE, Frame, List, Map, NATIVE, Value};
 
 /// Whether an expression is a call of the predeclared `print`.
 fn is_print(expr: &Expr) -> bool {
     let Kind::Call { callee, .. } = &expr.kind else { return false };
     let Kind::Var(var) = &callee.kind else { return false };
-    var.slots.is_empty() && matches!(var.otherwise, Otherwise::Builtin(Builtin::Print))
+    var.slots.is_empty() && matches!(var.otherwise, Fallback::Builtin(Builtin::Print))
 }
 
 impl Interpreter<'_> {
@@ -40,8 +40,8 @@ impl Interpreter<'_> {
             Kind::Var(var) => return self.var(var, expr.span, frame),
             _ => {}
         }
-        self.meter.step().map_err(|error| self.place(error, expr.span))?;
-        if stack::is_short() {
+        self.meter.step().map_err(|error| self.locate(error, expr.span))?;
+        if stack::is_low() {
             return self.on_new_stack(expr, frame);
         }
         self.composite(expr, frame)
@@ -50,7 +50,7 @@ impl Interpreter<'_> {
     /// Evaluates on a new stack segment, which counts against the memory limit while in use.
     #[cold]
     fn on_new_stack(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Value, Error> {
-        let _held = self.meter.hold(stack::SEGMENT).map_err(|error| self.place(error, expr.span))?;
+        let _held = self.meter.reserve(stack::SEGMENT).map_err(|error| self.locate(error, expr.span))?;
         stack::grow(|| self.composite(expr, frame))
     }
 
@@ -61,14 +61,14 @@ impl Interpreter<'_> {
             }
         }
         match var.otherwise {
-            Otherwise::Builtin(builtin) => Ok(Value::Builtin(builtin)),
-            Otherwise::Import(import) => match self.imported(import).clone() {
+            Fallback::Builtin(builtin) => Ok(Value::Builtin(builtin)),
+            Fallback::Import(import) => match self.imported(import).clone() {
                 Imported::Data(data) => Ok(Value::from_data(&data)),
                 _ => Err(self
-                    .fault(span, format!("the import `{}` is not a value", var.name))
+                    .runtime_error(span, format!("the import `{}` is not a value", var.name))
                     .note("select something of it: `name.member`")),
             },
-            Otherwise::Global => self.global(&var.name).ok_or_else(|| self.unknown(var, span)),
+            Fallback::Global => self.global(&var.name).ok_or_else(|| self.unknown(var, span)),
         }
     }
 
@@ -84,7 +84,7 @@ impl Interpreter<'_> {
 
     fn unknown(&self, var: &Var, span: Span) -> Error {
         let name = &*var.name;
-        let error = self.fault(span, format!("unknown identifier `{name}`"));
+        let error = self.runtime_error(span, format!("unknown identifier `{name}`"));
         if !var.slots.is_empty() {
             return error
                 .note(format!("`{name}` is assigned in this file, but has no value yet where it is read"));
@@ -153,7 +153,7 @@ impl Interpreter<'_> {
 
     /// Checks the memory limit before allocating `bytes`.
     pub(crate) fn charge(&self, bytes: usize, span: Span) -> Result<(), Error> {
-        self.meter.room(bytes).map_err(|error| self.place(error, span))
+        self.meter.check_memory(bytes).map_err(|error| self.locate(error, span))
     }
 
     fn map_literal(
@@ -162,20 +162,20 @@ impl Interpreter<'_> {
         span: Span,
         frame: &Rc<Frame>,
     ) -> Result<Value, Error> {
-        self.charge(entries.len() * ENTRY, span)?;
+        self.charge(entries.len() * ENTRY_SIZE, span)?;
         let mut map = BTreeMap::new();
         for (key_expr, value) in entries {
             let key = self.eval(key_expr, frame)?;
             let value = self.eval_unforced(value, frame)?;
             match key.to_key() {
                 Some(key) => {
-                    self.meter.look_up(&key).map_err(|error| self.place(error, key_expr.span))?;
+                    self.meter.look_up(&key).map_err(|error| self.locate(error, key_expr.span))?;
                     map.insert(key, value);
                 }
                 None => {
                     let message =
                         format!("the key of a map is a bool, a number or a string, not {}", key.type_name());
-                    let error = self.fault(key_expr.span, message);
+                    let error = self.runtime_error(key_expr.span, message);
                     return Err(self.explain(error, &key));
                 }
             }
@@ -197,7 +197,8 @@ impl Interpreter<'_> {
                     UnaryOp::Minus => ("-", "a number"),
                     UnaryOp::Plus => ("+", "a number"),
                 };
-                let error = self.fault(span, format!("`{op}` needs {wanted}, not {}", value.type_name()));
+                let error =
+                    self.runtime_error(span, format!("`{op}` needs {wanted}, not {}", value.type_name()));
                 return Err(match op {
                     "not" => error.note("`not` binds tighter than any other operator: use parentheses"),
                     _ => error,
@@ -285,8 +286,10 @@ impl Interpreter<'_> {
                     BinaryOp::Or => "or",
                     _ => "xor",
                 };
-                Err(self
-                    .fault(span, format!("`{name}` needs a bool on both sides, not {}", other.type_name())))
+                Err(self.runtime_error(
+                    span,
+                    format!("`{name}` needs a bool on both sides, not {}", other.type_name()),
+                ))
             }
         }
     }
@@ -296,7 +299,7 @@ impl Interpreter<'_> {
         match test {
             Test::Defined | Test::NotDefined => Ok(Value::Bool(value.is_undefined() == negated)),
             Test::Empty | Test::NotEmpty => {
-                Ok(match length(&value).map_err(|error| self.place(error, span))? {
+                Ok(match length(&value).map_err(|error| self.locate(error, span))? {
                     Value::Int(length) => Value::Bool((length == 0) != negated),
                     undefined => undefined,
                 })
@@ -306,13 +309,13 @@ impl Interpreter<'_> {
 
     pub(super) fn add(&self, left: Value, right: &Value, spare: Spare, span: Span) -> Result<Value, Error> {
         ops::add(left, right, spare, &self.meter)
-            .map_err(|error| self.place(self.explain(error, right), span))
+            .map_err(|error| self.locate(self.explain(error, right), span))
     }
 
     fn binary(&mut self, op: BinaryOp, left: &Value, right: &Value, span: Span) -> Result<Value, Error> {
         self.operate(op, left, right, span).map_err(|error| {
             let error = self.explain(error, left);
-            self.place(self.explain(error, right), span)
+            self.locate(self.explain(error, right), span)
         })
     }
 
@@ -335,7 +338,7 @@ impl Interpreter<'_> {
                 (Value::Undefined(origin), _) | (_, Value::Undefined(origin)) => Value::Undefined(*origin),
                 _ if !ops::have_order(left, right) => {
                     let (left, right) = (left.type_name(), right.type_name());
-                    self.no_truth(span, || format!("{left} and {right} have no order"))
+                    self.undefined_with_reason(span, || format!("{left} and {right} have no order"))
                 }
                 _ => {
                     let order = ops::order(left, right, meter)?;
@@ -355,7 +358,7 @@ impl Interpreter<'_> {
             (Value::Undefined(origin), _) | (_, Value::Undefined(origin)) => Ok(Truth::Undefined(*origin)),
             (Value::Str(text), Value::Str(pattern)) => {
                 let found = self.regexps.is_match(pattern, text.as_bytes(), &self.meter);
-                found.map(Truth::from).map_err(|error| self.place(error, span))
+                found.map(Truth::from).map_err(|error| self.locate(error, span))
             }
             _ => Err(Error::runtime(format!(
                 "`matches` needs a string and a pattern, not {} and {}",
@@ -384,7 +387,10 @@ impl Interpreter<'_> {
             Value::Null => Ok(Value::Undefined(self.here(span))),
             other => {
                 let text = name.to_text();
-                Err(self.fault(span, format!("{} has no members, so none named `{text}`", other.type_name())))
+                Err(self.runtime_error(
+                    span,
+                    format!("{} has no members, so none named `{text}`", other.type_name()),
+                ))
             }
         }
     }
@@ -400,7 +406,7 @@ impl Interpreter<'_> {
             (Value::Undefined(origin), _) => Ok(Value::Undefined(*origin)),
             (Value::Null, _) => Ok(missing),
             (Value::Map(map), Value::Str(name)) => {
-                self.meter.look_up(&Key::Str(name.clone())).map_err(|error| self.place(error, span))?;
+                self.meter.look_up(&Key::Str(name.clone())).map_err(|error| self.locate(error, span))?;
                 self.select_or_missing(map, name, missing)
             }
             (Value::Map(map), key) => Ok(key.to_key().and_then(|key| map.get(&key)).unwrap_or(missing)),
@@ -408,14 +414,14 @@ impl Interpreter<'_> {
                 Ok(resolve_index(*at, list.len()).and_then(|at| list.get(at)).unwrap_or(missing))
             }
             (Value::Str(text), Value::Int(at)) => {
-                self.meter.text(1).map_err(|error| self.place(error, span))?;
+                self.meter.text(1).map_err(|error| self.locate(error, span))?;
                 Ok(resolve_index(*at, text.len()).map_or(missing, |at| Value::str(&text.as_bytes()[at..=at])))
             }
-            (Value::List(_) | Value::Str(_), other) => Err(self.fault(
+            (Value::List(_) | Value::Str(_), other) => Err(self.runtime_error(
                 span,
                 format!("the index of a {} is an int, not {}", base.type_name(), other.type_name()),
             )),
-            (other, _) => Err(self.fault(span, format!("{} cannot be indexed", other.type_name()))),
+            (other, _) => Err(self.runtime_error(span, format!("{} cannot be indexed", other.type_name()))),
         }
     }
 
@@ -439,7 +445,7 @@ impl Interpreter<'_> {
             Value::Null => return Ok(Value::Undefined(self.here(span))),
             Value::List(list) => list.len(),
             Value::Str(text) => text.len(),
-            other => return Err(self.fault(span, format!("{} cannot be sliced", other.type_name()))),
+            other => return Err(self.runtime_error(span, format!("{} cannot be sliced", other.type_name()))),
         };
         let mut bounds = [0, length as i64];
         for (bound, given) in bounds.iter_mut().zip([low, high]) {
@@ -448,8 +454,10 @@ impl Interpreter<'_> {
                 Some(Value::Int(at)) => *bound = at,
                 Some(Value::Undefined(origin)) => return Ok(Value::Undefined(origin)),
                 Some(other) => {
-                    return Err(self
-                        .fault(span, format!("the bound of a slice is an int, not {}", other.type_name())));
+                    return Err(self.runtime_error(
+                        span,
+                        format!("the bound of a slice is an int, not {}", other.type_name()),
+                    ));
                 }
             }
         }
@@ -460,12 +468,12 @@ impl Interpreter<'_> {
         let (low, high) = (low as usize, high as usize);
         match base {
             Value::Str(text) => {
-                self.meter.text(high - low).map_err(|error| self.place(error, span))?;
+                self.meter.text(high - low).map_err(|error| self.locate(error, span))?;
                 Ok(Value::str(&text.as_bytes()[low..high]))
             }
             Value::List(list) => {
                 let items = self.meter.items(high - low, size_of::<Value>());
-                items.map_err(|error| self.place(error, span))?;
+                items.map_err(|error| self.locate(error, span))?;
                 Ok(Value::list((low..high).filter_map(|at| list.get(at)).collect()))
             }
             _ => Ok(Value::Undefined(self.here(span))),

@@ -22,7 +22,7 @@ use trace::Rules;
 pub use trace::{RuleTrace, Trace};
 
 use crate::data::Data;
-use crate::error::{Error, ErrorKind, Place};
+use crate::error::{Error, ErrorKind, Location};
 use crate::host::Host;
 use crate::language::compile::Policy;
 use crate::language::regexp::Regexps;
@@ -132,7 +132,7 @@ impl<'e> Interpreter<'e> {
     fn undefined_main(&self, origin: Origin) -> Error {
         let error = Error::runtime("the result of `main` is undefined");
         let Some(place) = self.origin(origin) else { return error };
-        let error = error.at_place(Some(&place)).label("the undefined value came into being here");
+        let error = error.at_location(Some(&place)).label("the undefined value came into being here");
         match self.reasons.get(&(origin.unit, origin.offset)) {
             Some(reason) => error.note(reason.as_str()),
             None => error,
@@ -182,12 +182,12 @@ impl<'e> Interpreter<'e> {
     }
 
     /// Creates a runtime error at `span` in the current unit.
-    pub(crate) fn fault(&self, span: Span, message: impl Into<String>) -> Error {
+    pub(crate) fn runtime_error(&self, span: Span, message: impl Into<String>) -> Error {
         Error::new(ErrorKind::Runtime, message).at(self.source(), span)
     }
 
     /// Sets the error's location if it has none.
-    pub(crate) fn place(&self, error: Error, span: Span) -> Error {
+    pub(crate) fn locate(&self, error: Error, span: Span) -> Error {
         error.at(self.source(), span)
     }
 
@@ -195,13 +195,13 @@ impl<'e> Interpreter<'e> {
         Origin { unit: self.unit, offset: span.start }
     }
 
-    fn origin(&self, origin: Origin) -> Option<Place> {
+    fn origin(&self, origin: Origin) -> Option<Location> {
         let loaded = self.units.get(origin.unit as usize)?;
-        Some(Place::of(&loaded.unit.source, Span { start: origin.offset, end: origin.offset }))
+        Some(Location::of(&loaded.unit.source, Span { start: origin.offset, end: origin.offset }))
     }
 
     /// Creates an `undefined` from defined operands, and records the reason.
-    pub(crate) fn no_truth(&mut self, span: Span, why: impl FnOnce() -> String) -> Value {
+    pub(crate) fn undefined_with_reason(&mut self, span: Span, why: impl FnOnce() -> String) -> Value {
         let origin = self.here(span);
         self.reasons.entry((origin.unit, origin.offset)).or_insert_with(why);
         Value::Undefined(origin)
@@ -211,7 +211,7 @@ impl<'e> Interpreter<'e> {
     pub(crate) fn explain(&self, error: Error, value: &Value) -> Error {
         match value {
             Value::Undefined(origin) => match self.origin(*origin) {
-                Some(Place { position, .. }) => {
+                Some(Location { position, .. }) => {
                     error.note(format!("the undefined value came into being at {position}"))
                 }
                 None => error,
@@ -221,7 +221,7 @@ impl<'e> Interpreter<'e> {
     }
 
     pub(crate) fn print(&mut self, text: &str) -> Result<(), Error> {
-        self.meter.room(text.len() + 1)?;
+        self.meter.check_memory(text.len() + 1)?;
         self.printed.grow(text.len() + 1);
         self.print.push_str(text);
         self.print.push('\n');
@@ -236,15 +236,15 @@ impl<'e> Interpreter<'e> {
     }
 
     /// Registers a list for cycle cleanup if storing `value` could create a cycle.
-    pub(crate) fn wrote_list(&mut self, list: &List, value: &Value) {
-        if value.is_shared() && list.first_noted() {
+    pub(crate) fn track_list(&mut self, list: &List, value: &Value) {
+        if value.is_shared() && list.mark_tracked() {
             self.cycles.lists.push(list.downgrade());
         }
     }
 
     /// Registers a map for cycle cleanup if storing `value` could create a cycle.
-    pub(crate) fn wrote_map(&mut self, map: &Map, value: &Value) {
-        if value.is_shared() && map.first_noted() {
+    pub(crate) fn track_map(&mut self, map: &Map, value: &Value) {
+        if value.is_shared() && map.mark_tracked() {
             self.cycles.maps.push(map.downgrade());
         }
     }

@@ -51,8 +51,8 @@ impl Interpreter<'_> {
             Value::Map(map) => map.len(),
             _ => 0,
         };
-        let place = |error| self.place(error, span);
-        let held = self.meter.hold(count * size_of::<Entry>()).map_err(place)?;
+        let place = |error| self.locate(error, span);
+        let held = self.meter.reserve(count * size_of::<Entry>()).map_err(place)?;
         match collection {
             Value::List(list) => {
                 let items = list.snapshot(&self.meter).map_err(place)?.into_iter().enumerate();
@@ -70,7 +70,7 @@ impl Interpreter<'_> {
             }
             other => {
                 let message = format!("{what} needs a list or a map, not {}", other.type_name());
-                let error = self.fault(span, message);
+                let error = self.runtime_error(span, message);
                 Err(self.explain(error, other))
             }
         }

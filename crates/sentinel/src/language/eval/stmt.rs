@@ -7,8 +7,8 @@ use super::Interpreter;
 use super::quantifier::Entries;
 use crate::data::Spare;
 use crate::error::{Error, ErrorKind};
+use crate::language::compile::import_assignment_error;
 use crate::language::compile::ir::{Expr, Slot, Stmt, StmtKind};
-use crate::language::compile::through_import;
 use crate::language::syntax::ast::BinaryOp;
 use crate::source::Span;
 use crate::value::ops::{self, Truth};
@@ -25,7 +25,7 @@ pub(super) enum Flow {
 impl Interpreter<'_> {
     pub(super) fn block(&mut self, statements: &[Stmt], frame: &Rc<Frame>) -> Result<Flow, Error> {
         for statement in statements {
-            self.meter.step().map_err(|error| self.place(error, statement.span))?;
+            self.meter.step().map_err(|error| self.locate(error, statement.span))?;
             match self.statement(statement, frame)? {
                 Flow::Next => {}
                 other => return Ok(other),
@@ -47,7 +47,9 @@ impl Interpreter<'_> {
                         let current = slots.iter().find_map(|slot| frame.get(*slot));
                         let current = current.or_else(|| self.global(name));
                         let Some(current) = current else {
-                            return Err(self.fault(statement.span, format!("`{name}` has no value yet")));
+                            return Err(
+                                self.runtime_error(statement.span, format!("`{name}` has no value yet"))
+                            );
                         };
                         let current = self.force(current)?;
                         let value = self.force(value)?;
@@ -76,7 +78,9 @@ impl Interpreter<'_> {
                 if let Some(import) = root
                     && !frame.has(&import.slots)
                 {
-                    return Err(self.place(through_import(ErrorKind::Runtime, &import.name), base.span));
+                    return Err(
+                        self.locate(import_assignment_error(ErrorKind::Runtime, &import.name), base.span)
+                    );
                 }
                 // Rules are stored unforced, as in a map literal.
                 let value = self.eval_unforced(value, frame)?;
@@ -123,7 +127,7 @@ impl Interpreter<'_> {
             Value::Undefined(origin) => Truth::Undefined(origin),
             other => {
                 let reason = || format!("a bool is needed here, not {}", other.type_name());
-                match self.no_truth(expr.span, reason) {
+                match self.undefined_with_reason(expr.span, reason) {
                     Value::Undefined(origin) => Truth::Undefined(origin),
                     _ => Truth::False,
                 }
@@ -145,7 +149,7 @@ impl Interpreter<'_> {
             Some((slot, current)) => (Some(slot), current),
             None => match self.global(name) {
                 Some(current) => (None, current),
-                None => return Err(self.fault(span, format!("`{name}` has no value yet"))),
+                None => return Err(self.runtime_error(span, format!("`{name}` has no value yet"))),
             },
         };
         let current = self.force(current)?;
@@ -158,18 +162,18 @@ impl Interpreter<'_> {
     }
 
     fn sum(&self, first: Value, terms: &[Value], span: Span) -> Result<Value, Error> {
-        terms.iter().try_fold(first, |sum, term| self.add(sum, term, Spare::AsMuchAgain, span))
+        terms.iter().try_fold(first, |sum, term| self.add(sum, term, Spare::Double, span))
     }
 
     fn compound(&mut self, op: BinaryOp, current: Value, value: &Value, span: Span) -> Result<Value, Error> {
         let op = match op {
-            BinaryOp::Add => return self.add(current, value, Spare::AsMuchAgain, span),
+            BinaryOp::Add => return self.add(current, value, Spare::Double, span),
             BinaryOp::Sub => Arithmetic::Sub,
             BinaryOp::Mul => Arithmetic::Mul,
             BinaryOp::Div => Arithmetic::Div,
             _ => Arithmetic::Rem,
         };
-        ops::arithmetic(op, &current, value).map_err(|error| self.place(error, span))
+        ops::arithmetic(op, &current, value).map_err(|error| self.locate(error, span))
     }
 
     fn assign_index(
@@ -196,32 +200,35 @@ impl Interpreter<'_> {
         match base {
             Value::Map(map) => {
                 let Some(key) = index.to_key() else {
-                    let error = self.fault(span, format!("{} cannot be a key of a map", index.type_name()));
+                    let error =
+                        self.runtime_error(span, format!("{} cannot be a key of a map", index.type_name()));
                     return Err(self.explain(error, index));
                 };
-                self.meter.look_up(&key).map_err(|error| self.place(error, span))?;
-                self.wrote_map(map, &value);
-                map.set(key, value, &self.meter).map_err(|error| self.place(error, span))
+                self.meter.look_up(&key).map_err(|error| self.locate(error, span))?;
+                self.track_map(map, &value);
+                map.set(key, value, &self.meter).map_err(|error| self.locate(error, span))
             }
             Value::List(list) => {
                 let Value::Int(at) = index else {
-                    let error =
-                        self.fault(span, format!("the index of a list is an int, not {}", index.type_name()));
+                    let error = self.runtime_error(
+                        span,
+                        format!("the index of a list is an int, not {}", index.type_name()),
+                    );
                     return Err(self.explain(error, index));
                 };
                 let place = resolve_index(*at, list.len());
-                self.wrote_list(list, &value);
+                self.track_list(list, &value);
                 let set = place.map(|place| list.set(place, value, &self.meter)).transpose();
-                match set.map_err(|error| self.place(error, span))? {
+                match set.map_err(|error| self.locate(error, span))? {
                     Some(true) => Ok(()),
-                    _ => Err(self.fault(
+                    _ => Err(self.runtime_error(
                         span,
                         format!("the index {at} is out of range of a list with {} elements", list.len()),
                     )),
                 }
             }
             other => {
-                let error = self.fault(
+                let error = self.runtime_error(
                     span,
                     format!(
                         "only an element of a list or a map can be assigned, not of {}",
@@ -248,7 +255,7 @@ impl Interpreter<'_> {
             for expr in values {
                 let value = self.eval(expr, frame)?;
                 let equal = ops::equal(&subject, &value, &self.meter);
-                if equal.map_err(|error| self.place(error, expr.span))? == Truth::True {
+                if equal.map_err(|error| self.locate(error, expr.span))? == Truth::True {
                     return self.block(body, frame);
                 }
             }
@@ -270,7 +277,7 @@ impl Interpreter<'_> {
         let mut inner = Rc::new(Frame::new(size, Some(frame.clone())));
         let mut flow = Flow::Next;
         for entry in entries {
-            self.meter.step().map_err(|error| self.place(error, over.span))?;
+            self.meter.step().map_err(|error| self.locate(error, over.span))?;
             inner = self.fresh(inner, size, frame, over.span)?;
             entry.bind(&inner, two);
             match self.block(body, &inner)? {

@@ -47,12 +47,12 @@ pub(super) struct Rules {
 impl Rules {
     /// Records a rule's value. A rule evaluated repeatedly in a function or loop retains only its last value, which
     /// bounds the trace.
-    pub(super) fn note(&mut self, rule: &Rule, ident: &str, source: &Source, value: Data) {
+    pub(super) fn record(&mut self, rule: &Rule, ident: &str, source: &Source, value: Data) {
         let offset = rule.span.start;
         let known = self.known.get(&offset).copied();
         self.size -= known.map_or(0, |(_, size)| size);
         let room = MAX_TRACE - self.size;
-        let (value, size) = match show::size(&value, room.min(show::SHOWABLE)) {
+        let (value, size) = match show::size(&value, room.min(show::MAX_DISPLAY_SIZE)) {
             Some(size) => (value, size),
             None => (Data::from(show::TOO_LARGE), 0),
         };

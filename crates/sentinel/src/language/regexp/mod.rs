@@ -35,8 +35,8 @@ const LARGE: (usize, usize) = (4 << 20, 8);
 const MAX_PATTERN: usize = 64 << 10;
 
 /// The base cost of compiling a pattern, in steps.
-const COMPILE: usize = 5_000;
-const COMPILE_BYTE: usize = 4;
+const COMPILE_STEPS: usize = 5_000;
+const COMPILE_STEPS_PER_BYTE: usize = 4;
 
 impl Regexps {
     /// Whether `pattern` matches anywhere in `text`. Charges the meter incrementally.
@@ -54,7 +54,7 @@ impl Regexps {
                 format!("a pattern has at most {MAX_PATTERN} bytes, and this one has {}", pattern.len());
             return Err(Error::runtime(message));
         }
-        meter.steps(COMPILE + COMPILE_BYTE * pattern.len())?;
+        meter.steps(COMPILE_STEPS + COMPILE_STEPS_PER_BYTE * pattern.len())?;
         let refused = |why: String| {
             let text = show::excerpt_of(&pattern.to_text());
             Error::runtime(format!("`{text}` is not a regular expression: {why}"))
@@ -62,15 +62,15 @@ impl Regexps {
         let text_of = pattern.as_str().ok_or_else(|| Error::runtime("the pattern is not UTF-8"))?;
         let translated = translate(text_of).map_err(refused)?;
         let build = |size| stack::foreign(|| Pattern::build(&translated, size));
-        let (built, kept, most) = match build(SMALL.0) {
-            Err(Refused::TooLarge) => (build(LARGE.0), &mut self.large, LARGE.1),
+        let (built, kept, max) = match build(SMALL.0) {
+            Err(PatternError::TooLarge) => (build(LARGE.0), &mut self.large, LARGE.1),
             built => (built, &mut self.small, SMALL.1),
         };
         let built = built.map_err(|error| match error {
-            Refused::TooLarge => refused("it is too large when it is compiled".into()),
-            Refused::Because(why) => refused(why),
+            PatternError::TooLarge => refused("it is too large when it is compiled".into()),
+            PatternError::Invalid(why) => refused(why),
         })?;
-        if kept.len() >= most {
+        if kept.len() >= max {
             kept.clear();
         }
         kept.entry(pattern.clone()).or_insert(built).is_match(text, meter)
@@ -84,7 +84,7 @@ fn characters<'t>(text: &'t [u8], meter: &Meter) -> Result<Cow<'t, [u8]>, Error>
         return Ok(Cow::Borrowed(text));
     }
     meter.read(text.len())?;
-    meter.room(text.len() * 3)?;
+    meter.check_memory(text.len() * 3)?;
     let mut read = Vec::with_capacity(text.len() * 3);
     for chunk in text.utf8_chunks() {
         read.extend_from_slice(chunk.valid().as_bytes());
@@ -105,22 +105,22 @@ struct Pattern {
 }
 
 /// An error from compiling a pattern.
-enum Refused {
+enum PatternError {
     TooLarge,
-    Because(String),
+    Invalid(String),
 }
 
 /// The search work (bytes times states) that counts as one step.
-const SEARCHED: usize = 1024;
+const SEARCH_COST_PER_STEP: usize = 1024;
 
 /// The fixed cost per input byte, expressed in states.
-const BYTE: usize = 64;
+const BASE_COST_PER_BYTE: usize = 64;
 
 /// The number of steps between limit checks during a search.
 const SLICE: usize = 4096;
 
 impl Pattern {
-    fn build(pattern: &str, size: usize) -> Result<Pattern, Refused> {
+    fn build(pattern: &str, size: usize) -> Result<Pattern, PatternError> {
         // Match on bytes; `characters` has already ensured valid UTF-8.
         let nfa = thompson::Compiler::new()
             .syntax(syntax::Config::new().utf8(false))
@@ -136,20 +136,20 @@ impl Pattern {
         let dfa = DFA::builder()
             .configure(dfa::Config::new().cache_capacity(size).skip_cache_capacity_check(true))
             .build_from_nfa(nfa)
-            .map_err(|error| Refused::Because(error.to_string()))?;
+            .map_err(|error| PatternError::Invalid(error.to_string()))?;
         let cache = dfa.create_cache();
         Ok(Pattern { dfa, cache, states })
     }
 
     fn is_match(&mut self, text: &[u8], meter: &Meter) -> Result<bool, Error> {
         let failed = |_| Error::runtime("the pattern needs more states than there is room for");
-        let cost = BYTE + self.states;
+        let cost = BASE_COST_PER_BYTE + self.states;
         let Pattern { dfa, cache, .. } = self;
         let mut state = dfa
             .start_state_forward(cache, &Input::new(text))
             .map_err(|_| Error::runtime("the pattern has no start"))?;
-        for slice in text.chunks((SLICE * SEARCHED / cost).max(1)) {
-            meter.steps(1 + slice.len() * cost / SEARCHED)?;
+        for slice in text.chunks((SLICE * SEARCH_COST_PER_STEP / cost).max(1)) {
+            meter.steps(1 + slice.len() * cost / SEARCH_COST_PER_STEP)?;
             for byte in slice {
                 state = dfa.next_state(cache, state, *byte).map_err(failed)?;
                 if state.is_tagged() {
@@ -169,11 +169,11 @@ impl Pattern {
 
 /// Extracts the last line of the parser's message. Earlier lines quote the translated pattern, which the user did not
 /// write.
-fn reason(error: &thompson::BuildError) -> Refused {
+fn reason(error: &thompson::BuildError) -> PatternError {
     if error.size_limit().is_some() {
-        return Refused::TooLarge;
+        return PatternError::TooLarge;
     }
     let text = error.source().map_or_else(|| error.to_string(), ToString::to_string);
     let last = text.lines().last().unwrap_or_default();
-    Refused::Because(last.trim_start_matches("error: ").to_owned())
+    PatternError::Invalid(last.trim_start_matches("error: ").to_owned())
 }

@@ -86,7 +86,7 @@ impl Translation<'_> {
         let bounds: Vec<&str> = text.split(',').collect();
         let valid = match bounds[..] {
             [count] => !count.is_empty(),
-            [least, _] => !least.is_empty(),
+            [min, _] => !min.is_empty(),
             _ => false,
         };
         if !valid {

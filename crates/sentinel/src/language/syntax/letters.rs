@@ -28,7 +28,7 @@ pub(crate) fn is_name(text: &str) -> bool {
 }
 
 /// Formats a character for an error message, using its code point if it is unprintable.
-pub(super) fn shown(c: char) -> String {
+pub(super) fn describe_char(c: char) -> String {
     let is_seen = c.escape_debug().len() == 1 || c.is_ascii_graphic();
     if is_seen { format!("`{c}`") } else { format!("the character U+{:04X}", u32::from(c)) }
 }

@@ -1,6 +1,6 @@
 //! The lexer, with the specification's automatic semicolon insertion.
 
-use super::letters::{continues_name, shown, starts_name};
+use super::letters::{continues_name, describe_char, starts_name};
 use super::token::{Kw, Op, Tok, Token};
 use crate::data::Str;
 use crate::error::{Error, ErrorKind};
@@ -167,7 +167,7 @@ impl<'s> Lexer<'s> {
                             break;
                         }
                         self.at += c.len_utf8();
-                        return Err(self.error(start, format!("{} cannot be used here", shown(c))));
+                        return Err(self.error(start, format!("{} cannot be used here", describe_char(c))));
                     }
                     self.at += c.len_utf8();
                 }
@@ -392,7 +392,7 @@ impl<'s> Lexer<'s> {
                     _ => None,
                 };
                 self.at += 1;
-                let error = self.error(start, format!("{} cannot be used here", shown(other.into())));
+                let error = self.error(start, format!("{} cannot be used here", describe_char(other.into())));
                 return Err(match hint {
                     Some(hint) => error.note(hint),
                     None => error,

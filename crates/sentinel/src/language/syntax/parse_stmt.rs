@@ -31,7 +31,7 @@ impl Parser<'_> {
     pub(super) fn statement(&mut self) -> Result<Stmt, Error> {
         let start = self.token.span;
         if matches!(self.token.tok, Tok::Keyword(_)) && self.is_assigned()? {
-            return Err(self.no_name("a statement"));
+            return Err(self.expected_name("a statement"));
         }
         let kind = match self.token.tok {
             Tok::Keyword(Kw::If) => self.if_statement()?,

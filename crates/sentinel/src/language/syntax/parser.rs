@@ -164,7 +164,7 @@ impl<'s> Parser<'s> {
     }
 
     /// Builds the error for a missing identifier, with a hint if the token is a keyword.
-    pub(super) fn no_name(&self, expected: &str) -> Error {
+    pub(super) fn expected_name(&self, expected: &str) -> Error {
         let error = self.unexpected(expected);
         match self.token.tok {
             Tok::Keyword(word) => error.note(format!("`{word}` is reserved and cannot be a name")),
@@ -213,7 +213,7 @@ impl<'s> Parser<'s> {
 
     pub(super) fn name(&mut self, what: &str) -> Result<Name, Error> {
         if self.token.tok != Tok::Ident {
-            return Err(self.no_name(what));
+            return Err(self.expected_name(what));
         }
         let span = self.advance()?.span;
         Ok(Name { text: self.intern(span), span })
@@ -228,7 +228,7 @@ impl<'s> Parser<'s> {
             return Err(self.error(self.token.span, format!("nested more than {MAX_NESTING} deep")));
         }
         self.depth += 1;
-        let result = crate::stack::deeper(|| parse(self));
+        let result = crate::stack::maybe_grow(|| parse(self));
         self.depth -= 1;
         result
     }

@@ -6,7 +6,7 @@ use super::plan::{PLAN_PATH, SCHEMAS_PATH, check_settings};
 use super::tree::{Block, parse_hcl};
 use super::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
 use crate::data::{Data, show};
-use crate::error::{Error, Place, nearest};
+use crate::error::{Error, Location, nearest};
 use crate::language::eval::imports::Std;
 use crate::source::{Source, Span};
 
@@ -51,13 +51,16 @@ pub(super) fn read(source: &Source, root: &Block) -> Result<Config, Error> {
     let mut config = Config::default();
     for reader in readers(source, root)? {
         let block = reader.block;
-        reader.note_sources(&mut config);
+        reader.record_sources(&mut config);
         config.headers.insert(header(&block.kind, block.labels.iter().map(String::as_str)));
         match block.kind.as_str() {
             "policy" => {
                 let policy = reader.policy()?;
-                config.named_at.entry(policy.source.clone()).or_insert_with(|| Place::of(source, block.span));
-                reader.note_params(&mut config, &policy.name);
+                config
+                    .named_at
+                    .entry(policy.source.clone())
+                    .or_insert_with(|| Location::of(source, block.span));
+                reader.record_params(&mut config, &policy.name);
                 config.policies.push(policy);
             }
             "import" => {
@@ -77,7 +80,7 @@ pub(super) fn read(source: &Source, root: &Block) -> Result<Config, Error> {
                 let name = reader.label("a name")?;
                 let value = reader.value()?;
                 if block.kind == "param" {
-                    config.param_blocks_at.insert(name.clone(), Place::of(source, block.span));
+                    config.param_blocks_at.insert(name.clone(), Location::of(source, block.span));
                     config.params.push((name, value));
                 } else {
                     config.globals.push((name, value));
@@ -110,10 +113,10 @@ impl Reader<'_> {
     }
 
     /// Records the location of each file path in the block, its nested blocks and its import settings.
-    pub(super) fn note_sources(&self, config: &mut Config) {
+    pub(super) fn record_sources(&self, config: &mut Config) {
         let mut note = |path: &Data, span| {
             if let Some(path) = path.as_str() {
-                config.named_at.entry(path.to_owned()).or_insert_with(|| Place::of(self.source, span));
+                config.named_at.entry(path.to_owned()).or_insert_with(|| Location::of(self.source, span));
             }
         };
         for block in std::iter::once(self.block).chain(&self.block.blocks) {
@@ -130,9 +133,9 @@ impl Reader<'_> {
     }
 
     /// Records the location of the block's `params`, if any.
-    pub(super) fn note_params(&self, config: &mut Config, policy: &str) {
+    pub(super) fn record_params(&self, config: &mut Config, policy: &str) {
         if let Some(span) = self.span_of("params") {
-            config.params_at.insert(policy.to_owned(), Place::of(self.source, span));
+            config.params_at.insert(policy.to_owned(), Location::of(self.source, span));
         }
     }
 
@@ -297,7 +300,7 @@ impl Reader<'_> {
     }
 
     fn add_import(&self, config: &mut Config, name: String, import: ImportConfig) -> Result<(), Error> {
-        self.respects_standard(&name, &import)?;
+        self.check_import(&name, &import)?;
         if config.imports.iter().any(|(known, _)| *known == name) {
             return Err(self.error(format!("the import `{name}` is defined twice")));
         }
@@ -306,7 +309,7 @@ impl Reader<'_> {
     }
 
     /// Rejects replacements of standard imports, and unknown settings for standard or Terraform imports.
-    pub(super) fn respects_standard(&self, name: &str, import: &ImportConfig) -> Result<(), Error> {
+    pub(super) fn check_import(&self, name: &str, import: &ImportConfig) -> Result<(), Error> {
         if let ImportConfig::Plugin { source: None, config } = import {
             check_settings(name, config)
                 .map_err(|error| error.at(self.source, self.span_of("config").unwrap_or(self.block.span)))?;

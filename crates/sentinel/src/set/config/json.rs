@@ -9,7 +9,7 @@ use super::plan::check_settings;
 use super::tree::Block;
 use super::{Config, ImportConfig, Mock, names_of};
 use crate::data::Data;
-use crate::error::{Error, ErrorKind, Place};
+use crate::error::{Error, ErrorKind, Location};
 use crate::language::eval::imports::Std;
 use crate::source::{Source, Span};
 
@@ -165,7 +165,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
                     }
                     let mock = match &mock.data {
                         Data::Str(path) => {
-                            Mock::Module { source: named(&mut config, &path.to_text(), &mock) }
+                            Mock::Module { source: record_source(&mut config, &path.to_text(), &mock) }
                         }
                         other => Mock::Data(other.clone()),
                     };
@@ -178,7 +178,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
                     let Some(path) = path else {
                         return Err(module.error(format!("the module `{name}` needs `path`")));
                     };
-                    let source = named(&mut config, path, &module);
+                    let source = record_source(&mut config, path, &module);
                     config.imports.push((name, ImportConfig::Module { source }));
                 }
             }
@@ -229,8 +229,8 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
 }
 
 /// Records where a source is referenced, for load errors.
-fn named(config: &mut Config, path: &str, by: &Node<'_>) -> String {
-    config.named_at.entry(path.to_owned()).or_insert_with(|| Place::of(by.source, by.span()));
+fn record_source(config: &mut Config, path: &str, by: &Node<'_>) -> String {
+    config.named_at.entry(path.to_owned()).or_insert_with(|| Location::of(by.source, by.span()));
     path.to_owned()
 }
 

@@ -11,7 +11,7 @@ mod tree;
 use std::collections::{HashMap, HashSet};
 
 use crate::data::Data;
-use crate::error::{Error, Place};
+use crate::error::{Error, Location};
 use crate::set::files::{is_remote, without_bom};
 use crate::source::Source;
 
@@ -131,11 +131,11 @@ pub struct Config {
     /// Whether the file uses the pre-0.16 JSON format.
     pub legacy: bool,
     /// The location of the first reference to each source.
-    pub(crate) named_at: HashMap<String, Place>,
+    pub(crate) named_at: HashMap<String, Location>,
     /// The location of each policy's `params`, by policy name.
-    pub(crate) params_at: HashMap<String, Place>,
+    pub(crate) params_at: HashMap<String, Location>,
     /// The location of each `param` block, by name.
-    pub(crate) param_blocks_at: HashMap<String, Place>,
+    pub(crate) param_blocks_at: HashMap<String, Location>,
     /// The type and labels of each block, for matching overrides.
     pub(crate) headers: HashSet<Vec<String>>,
 }
@@ -197,7 +197,7 @@ impl Config {
         let sources = policies.chain(imports).chain(mocks);
         for source in sources.filter(|source| !is_remote(source)) {
             let path = source.split_once('?').map_or(source, |(path, _)| path);
-            look(path).map_err(|error| error.at_place(self.named_at.get(source)))?;
+            look(path).map_err(|error| error.at_location(self.named_at.get(source)))?;
         }
         Ok(())
     }

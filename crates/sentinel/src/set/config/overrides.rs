@@ -21,7 +21,7 @@ pub(super) fn merge(config: &mut Config, source: &Source, root: &Block) -> Resul
                     .join(" ")
             ))
         };
-        reader.note_sources(config);
+        reader.record_sources(config);
         let known = header(&block.kind, block.labels.iter().map(String::as_str));
         let is_known = config.headers.contains(&known);
         match block.kind.as_str() {
@@ -34,13 +34,13 @@ pub(super) fn merge(config: &mut Config, source: &Source, root: &Block) -> Resul
                     _ => return Err(reader.error("its labels are not those of an import")),
                 };
                 if kind != "plugin" {
-                    reader.respects_standard(name, &ImportConfig::Module { source: String::new() })?;
+                    reader.check_import(name, &ImportConfig::Module { source: String::new() })?;
                 }
                 let at = config.imports.iter().position(|(known, _)| known == name);
                 let at = at.filter(|_| is_known).ok_or_else(unknown)?;
                 let (_, import) = &mut config.imports[at];
                 change_import(&reader, name, import, &mut config.warnings)?;
-                reader.respects_standard(name, import)?;
+                reader.check_import(name, import)?;
             }
             "mock" => {
                 let name = reader.label("the name of an import")?;
@@ -64,7 +64,7 @@ pub(super) fn merge(config: &mut Config, source: &Source, root: &Block) -> Resul
 
 fn change_policy(reader: &Reader<'_>, config: &mut Config) -> Result<(), Error> {
     let change = reader.policy()?;
-    reader.note_params(config, &change.name);
+    reader.record_params(config, &change.name);
     let Some(policy) = config.policies.iter_mut().find(|known| known.name == change.name) else {
         return Ok(());
     };

@@ -31,7 +31,7 @@ impl Block {
 pub(super) fn parse_hcl(source: &Source) -> Result<Block, Error> {
     let reader = Reader { source };
     let document =
-        hcl_reader::parse(source.text(), MAX_BYTES).map_err(|broken| reader.refused(&broken.error))?;
+        hcl_reader::parse(source.text(), MAX_BYTES).map_err(|broken| reader.convert_error(&broken.error))?;
     // Allow duplicate object keys: the Sentinel CLI uses the last one, and published sets contain them.
     if let Some(twice) = document.duplicates.iter().find(|twice| twice.of == DuplicateOf::Attribute) {
         return Err(Error::config(format!("`{}` is set twice", twice.name)).at(source, span(&twice.again)));
@@ -49,7 +49,7 @@ struct Reader<'s> {
 }
 
 impl Reader<'_> {
-    fn refused(&self, error: &hcl_reader::Error) -> Error {
+    fn convert_error(&self, error: &hcl_reader::Error) -> Error {
         let kind = error.kind;
         let refusal = match kind {
             ErrorKind::Precision => Error::config(kind.to_string()).note("write fewer digits, or a string"),
@@ -62,7 +62,7 @@ impl Reader<'_> {
         refusal.at(self.source, span(&error.span))
     }
 
-    fn few<'m, T>(
+    fn check_member_count<'m, T>(
         &self,
         members: &'m [T],
         place: impl Fn(&'m T) -> &'m hcl_reader::Span,
@@ -73,7 +73,7 @@ impl Reader<'_> {
     }
 
     fn block(&self, kind: String, labels: Vec<String>, body: &Body<'_>, place: Span) -> Result<Block, Error> {
-        self.few(&body.attributes, |attribute| &attribute.name.span)?;
+        self.check_member_count(&body.attributes, |attribute| &attribute.name.span)?;
         let attributes = body.attributes.iter().map(|attribute| {
             let name = attribute.name.as_str().to_owned();
             Ok((name, self.data(&attribute.value)?, span(&attribute.span())))
@@ -88,26 +88,26 @@ impl Reader<'_> {
 
     /// The constant value of an expression. Configuration files have no variables and no functions.
     fn data(&self, expression: &Expression<'_>) -> Result<Data, Error> {
-        Ok(match expression.constant().map_err(|error| self.refused(&error))? {
+        Ok(match expression.constant().map_err(|error| self.convert_error(&error))? {
             Constant::Null => Data::Null,
             Constant::Bool(value) => Data::Bool(value),
             Constant::Number(number) => exact(&number).ok_or_else(|| {
                 let kind = ErrorKind::Precision;
-                self.refused(&hcl_reader::Error { kind, span: expression.span.clone() })
+                self.convert_error(&hcl_reader::Error { kind, span: expression.span.clone() })
             })?,
             Constant::String(text) => Data::from(text),
             Constant::List(items) => {
                 Data::list(items.iter().map(|item| self.data(item)).collect::<Result<Vec<_>, _>>()?)
             }
             Constant::Map(entries) => {
-                self.few(entries, |entry| &entry.key.span)?;
+                self.check_member_count(entries, |entry| &entry.key.span)?;
                 Data::map(entries.iter().map(|entry| self.entry(entry)).collect::<Result<Vec<_>, _>>()?)
             }
         })
     }
 
     fn entry(&self, entry: &Entry<'_>) -> Result<(Key, Data), Error> {
-        let key = entry.key.key().map_err(|error| self.refused(&error))?;
+        let key = entry.key.key().map_err(|error| self.convert_error(&error))?;
         Ok((Key::from(&*key), self.data(&entry.value)?))
     }
 }

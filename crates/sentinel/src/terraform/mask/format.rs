@@ -1,7 +1,7 @@
 //! Structural fields of the plan format, which are never masked.
 
 /// Fields that hold Terraform keywords or identifiers.
-const STAY: [&str; 32] = [
+const STRUCTURAL_FIELDS: [&str; 32] = [
     // Plan metadata.
     "format_version",
     "terraform_version",
@@ -40,6 +40,6 @@ const STAY: [&str; 32] = [
 ];
 
 /// Whether a field's string, or list of strings, is exempt from masking.
-pub(super) fn stays(name: &str) -> bool {
-    STAY.contains(&name)
+pub(super) fn is_structural(name: &str) -> bool {
+    STRUCTURAL_FIELDS.contains(&name)
 }

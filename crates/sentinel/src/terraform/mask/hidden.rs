@@ -7,11 +7,11 @@ use crate::redact::{MASK, is_secret_key};
 
 /// Assigns each masked key a number that is stable across the document.
 #[derive(Default)]
-pub(super) struct Hidden {
+pub(super) struct Placeholders {
     keys: HashMap<String, usize>,
 }
 
-impl Hidden {
+impl Placeholders {
     /// Masks all scalars except null and undefined. Collections retain their structure so that policies can traverse
     /// them.
     pub(super) fn value(&mut self, value: &Data) -> Data {

@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::HashSet;
 
-use self::hidden::Hidden;
+use self::hidden::Placeholders;
 use crate::data::Data;
 use crate::redact::Secrets;
 use crate::terraform::build::{named, str_of};
@@ -20,14 +20,14 @@ use crate::terraform::secrets::{is_sensitive, marked_values, sensitive_names, se
 use crate::terraform::strip_index;
 
 /// Shorter strings are masked only where the plan marks them.
-const SHORTEST: usize = 8;
+const MIN_SECRET_LENGTH: usize = 8;
 
 /// Masks a plan and its run metadata.
 pub(super) struct Masking {
     secrets: Secrets,
     /// The address and name of each resource or action attribute that is sensitive in any instance.
     attributes: HashSet<(String, String)>,
-    hidden: Hidden,
+    hidden: Placeholders,
     /// The number of unmarked strings masked.
     pub(super) elsewhere: usize,
 }
@@ -35,11 +35,11 @@ pub(super) struct Masking {
 impl Masking {
     /// Collects the plan's secrets and sensitive attributes.
     pub(super) fn of(plan: &Data) -> Masking {
-        let texts = super::secrets(plan).into_iter().filter(|text| text.chars().count() >= SHORTEST);
+        let texts = super::secrets(plan).into_iter().filter(|text| text.chars().count() >= MIN_SECRET_LENGTH);
         Masking {
             secrets: Secrets::new(texts),
             attributes: attributes(plan),
-            hidden: Hidden::default(),
+            hidden: Placeholders::default(),
             elsewhere: 0,
         }
     }
@@ -116,8 +116,8 @@ impl Masking {
             "before" => self.values(value, parent.get("before_sensitive")),
             "after" => self.values(value, parent.get("after_sensitive")),
             // Unknown markers repeat the value's keys.
-            "after_unknown" => self.marked(value, parent.get("after_sensitive"), Hidden::keys),
-            "config_unknown" => self.marked(value, parent.get("config_sensitive"), Hidden::keys),
+            "after_unknown" => self.marked(value, parent.get("after_sensitive"), Placeholders::keys),
+            "config_unknown" => self.marked(value, parent.get("config_sensitive"), Placeholders::keys),
             // An output's type also repeats its keys.
             "type" if is_sensitive(parent) => self.hidden.keys(value),
             // The state also has a `values` field, but no address.
@@ -132,7 +132,7 @@ impl Masking {
             }
             // These maps have provider-defined keys.
             "before_identity" | "after_identity" | "importing" => self.values(value, None),
-            _ if format::stays(name) => self.staying(value),
+            _ if format::is_structural(name) => self.structural(value),
             _ => self.format(value),
         }
     }
@@ -146,9 +146,9 @@ impl Masking {
     }
 
     /// Preserves strings and lists of strings. Nested objects are still masked field by field.
-    fn staying(&mut self, data: &Data) -> Data {
+    fn structural(&mut self, data: &Data) -> Data {
         match data {
-            Data::List(items) => Data::list(items.iter().map(|item| self.staying(item))),
+            Data::List(items) => Data::list(items.iter().map(|item| self.structural(item))),
             Data::Map(_) => self.format(data),
             other => other.clone(),
         }
@@ -174,11 +174,16 @@ impl Masking {
 
     /// Masks a value according to its sensitivity marks.
     fn values(&mut self, value: &Data, mark: Option<&Data>) -> Data {
-        self.marked(value, mark, Hidden::value)
+        self.marked(value, mark, Placeholders::value)
     }
 
     /// Applies `hide` to each subtree marked `true`.
-    fn marked(&mut self, value: &Data, mark: Option<&Data>, hide: fn(&mut Hidden, &Data) -> Data) -> Data {
+    fn marked(
+        &mut self,
+        value: &Data,
+        mark: Option<&Data>,
+        hide: fn(&mut Placeholders, &Data) -> Data,
+    ) -> Data {
         match (value, mark) {
             (value, Some(Data::Bool(true))) => hide(&mut self.hidden, value),
             (Data::Map(_), Some(marks @ Data::Map(_))) => {

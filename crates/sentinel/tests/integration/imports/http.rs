@@ -22,25 +22,25 @@ spec! {
 
 /// A host that records requests and returns a canned response.
 #[derive(Default)]
-struct Table {
-    asked: Mutex<Vec<HttpRequest>>,
+struct StubHost {
+    requests: Mutex<Vec<HttpRequest>>,
     status: u16,
 }
 
-impl Host for Table {
+impl Host for StubHost {
     fn now(&self) -> i128 {
         0
     }
 
     fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
-        self.asked.lock().unwrap().push(request.clone());
+        self.requests.lock().unwrap().push(request.clone());
         let headers = [("x-test", "yes"), ("content-type", "text/plain"), ("ETAG", "1"), ("etag", "2")];
         let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         Ok(HttpResponse { status: self.status, headers, body: b"{\"a\": 1}".to_vec() })
     }
 }
 
-fn run(host: &Table, source: &str) -> Outcome {
+fn run(host: &StubHost, source: &str) -> Outcome {
     let mut environment = Environment::default();
     environment.configure("http", Data::map([("proxy_address", "http://proxy:3128".into())]));
     let unit = compile("p.sentinel", format!("import \"http\"\nimport \"json\"\n{source}")).unwrap();
@@ -49,7 +49,7 @@ fn run(host: &Table, source: &str) -> Outcome {
 
 #[test]
 fn response_has_status_headers_and_body() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     let source = "r = http.get(\"https://x/y\")\nmain = rule { r.status_code is 200 and r.headers[\"X-Test\"] is \"yes\" and json.unmarshal(r.body).a is 1 }";
     assert!(run(&host, source).passed());
 }
@@ -57,17 +57,17 @@ fn response_has_status_headers_and_body() {
 /// Map keys are case-sensitive and HTTP/2 lowercases headers, so policies need a canonical form.
 #[test]
 fn response_header_names_are_canonicalized() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     let source = "r = http.get(\"https://x\")\nmain = keys(r.headers) is [\"Content-Type\", \"Etag\", \"X-Test\"] and r.headers.Etag is \"1, 2\"";
     assert!(run(&host, source).passed());
 }
 
 #[test]
 fn host_receives_all_request_options() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     let source = "req = http.request(\"https://x\").with_header(\"K\", \"v\").with_body(\"b\")\nr = http.with_timeout(3).with_retries(0).without_certificate_verification().post(req)\nmain = true";
     assert!(run(&host, source).passed());
-    let asked = host.asked.lock().unwrap();
+    let asked = host.requests.lock().unwrap();
     let expected = HttpRequest {
         method: "POST".into(),
         url: "https://x".into(),
@@ -83,7 +83,7 @@ fn host_receives_all_request_options() {
 
 #[test]
 fn basic_auth_is_masked_in_output() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     let unit = "import \"http\"\nreq = http.request(\"https://x\").with_basic_auth(\"u\", \"pw\")\nlonger = http.request(\"https://x\").with_basic_auth(\"u\", \"pwpw12\")\nprint([req, longer.headers])\nhttp.send(req)\nmain = rule { req.headers.Authorization is \"Basic dTpwdw==\" and error(req.headers) }";
     let unit = compile("p.sentinel", unit).unwrap();
     let ended = Evaluator::new().host(&host).evaluate(&unit);
@@ -93,12 +93,12 @@ fn basic_auth_is_masked_in_output() {
     );
     assert_eq!(ended.trace.print, shown);
     assert!(matches!(&ended.outcome, Outcome::Errored(error) if error.message() == hidden));
-    assert_eq!(host.asked.lock().unwrap()[0].headers["Authorization"], "Basic dTpwdw==");
+    assert_eq!(host.requests.lock().unwrap()[0].headers["Authorization"], "Basic dTpwdw==");
 }
 
 #[test]
 fn header_token_is_masked_in_trace() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     let unit = "import \"http\"\nreq = http.request(\"https://x\").with_header(\"authorization\", \"token t0p-secret\")\nprint(req)\nheaders = rule { req.headers }\nmain = rule { [headers] }";
     let unit = compile("p.sentinel", unit).unwrap();
     let ended = Evaluator::new().host(&host).evaluate(&unit);
@@ -109,7 +109,7 @@ fn header_token_is_masked_in_trace() {
 
 #[test]
 fn unaccepted_status_is_error() {
-    let host = Table { status: 404, ..Table::default() };
+    let host = StubHost { status: 404, ..StubHost::default() };
     let Outcome::Errored(error) = run(&host, "r = http.get(\"https://x\")\nmain = true") else {
         panic!("no error")
     };
@@ -120,7 +120,7 @@ fn unaccepted_status_is_error() {
 
 #[test]
 fn send_takes_requests_only() {
-    let host = Table { status: 200, ..Table::default() };
+    let host = StubHost { status: 200, ..StubHost::default() };
     assert!(run(&host, "r = http.send(http.request(\"https://x\"))\nmain = r.status_code is 200").passed());
     assert!(matches!(run(&host, "r = http.send(\"https://x\")\nmain = true"), Outcome::Errored(_)));
 }

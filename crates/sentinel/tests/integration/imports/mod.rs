@@ -5,6 +5,6 @@
 mod collection;
 mod decimal;
 mod http;
-mod small;
+mod misc;
 mod time;
 mod version;

@@ -9,7 +9,7 @@ mod collections;
 mod comparison;
 mod functions;
 mod grammar;
-mod lexis;
+mod lexer;
 mod logic;
 mod quantifiers;
 mod regexps;

@@ -76,7 +76,7 @@ fn undefined_main_reports_origin() {
     let Outcome::Undefined(error) = outcome("m = {}\nx = m.missing\nmain = rule { x and true }") else {
         panic!("main is not undefined")
     };
-    assert_eq!(error.place().unwrap().position.to_string(), "policy.sentinel:2:5");
+    assert_eq!(error.location().unwrap().position.to_string(), "policy.sentinel:2:5");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn first_undefined_determines_origin() {
     ] {
         let Outcome::Undefined(error) = outcome(source) else { panic!("{source} is not undefined") };
         assert_eq!(
-            error.place().unwrap().position.to_string(),
+            error.location().unwrap().position.to_string(),
             format!("policy.sentinel:{place}"),
             "{source}"
         );
@@ -102,7 +102,7 @@ fn first_undefined_determines_origin() {
 fn undefined_origin_survives_calls_and_operators() {
     let source = "f = func(m) { return m[\"key\"] }\nx = f({\"a\": 1}) + 1\nmain = rule { x > 0 }";
     let Outcome::Undefined(error) = outcome(source) else { panic!("main is not undefined") };
-    assert_eq!(error.place().unwrap().position.to_string(), "policy.sentinel:1:22");
+    assert_eq!(error.location().unwrap().position.to_string(), "policy.sentinel:1:22");
 }
 
 #[test]

@@ -10,7 +10,7 @@ pub(crate) fn hcl(text: &str) -> Config {
     Config::parse("sentinel.hcl", text).unwrap()
 }
 
-pub(crate) fn refused(text: &str) -> String {
+pub(crate) fn parse_error(text: &str) -> String {
     Config::parse("sentinel.hcl", text).unwrap_err().to_string()
 }
 
@@ -37,7 +37,7 @@ fn parses_policy_block() {
 
 #[test]
 fn rejects_unknown_enforcement_level() {
-    let message = refused("policy \"a\" {\n  enforcement_level = \"strict\"\n}");
+    let message = parse_error("policy \"a\" {\n  enforcement_level = \"strict\"\n}");
     assert_eq!(message, "sentinel.hcl:2:3: unknown enforcement level");
 }
 
@@ -63,16 +63,19 @@ fn parses_all_import_kinds() {
 #[test]
 fn static_import_must_be_json() {
     assert!(
-        refused("import \"static\" \"s\" {\n source = \"s\"\n format = \"yaml\"\n}")
+        parse_error("import \"static\" \"s\" {\n source = \"s\"\n format = \"yaml\"\n}")
             .contains("the format `yaml` is unknown")
     );
 }
 
 #[test]
 fn standard_import_can_only_be_mocked() {
-    assert!(refused("module \"time\" { source = \"t.sentinel\" }").contains("`time` is a standard import"));
     assert!(
-        refused("import \"module\" \"strings\" { source = \"t.sentinel\" }").contains("cannot be replaced")
+        parse_error("module \"time\" { source = \"t.sentinel\" }").contains("`time` is a standard import")
+    );
+    assert!(
+        parse_error("import \"module\" \"strings\" { source = \"t.sentinel\" }")
+            .contains("cannot be replaced")
     );
     let config = hcl("mock \"time\" {\n  module {\n    source = \"t.sentinel\"\n  }\n}");
     assert!(matches!(&config.mocks[0].1, Mock::Module { source } if source == "t.sentinel"));
@@ -93,7 +96,7 @@ fn mock_requires_module_or_data() {
     "#);
     let Mock::Data(data) = &config.mocks[0].1 else { panic!("data") };
     assert_eq!(format!("{data:?}"), "{\"now\": {\"hour\": 9, \"minute\": -4.5, \"names\": [true, null]}}");
-    assert!(refused("mock \"x\" {}").contains("needs `data` or a `module` block"));
+    assert!(parse_error("mock \"x\" {}").contains("needs `data` or a `module` block"));
 }
 
 #[test]
@@ -122,16 +125,18 @@ fn test_rules_accept_block_syntax() {
 
 #[test]
 fn values_must_be_constant() {
-    assert!(refused("param \"p\" { value = var.x }").contains("must be a constant"));
-    assert!(refused("param \"p\" { value = upper(\"x\") }").contains("a function cannot be used here"));
-    assert!(refused("param \"p\" { value = \"a${b}\" }").contains("an interpolation cannot be used here"));
+    assert!(parse_error("param \"p\" { value = var.x }").contains("must be a constant"));
+    assert!(parse_error("param \"p\" { value = upper(\"x\") }").contains("a function cannot be used here"));
+    assert!(
+        parse_error("param \"p\" { value = \"a${b}\" }").contains("an interpolation cannot be used here")
+    );
     let config = hcl("param \"p\" {\n  value = <<EOT\na\nb\nEOT\n}");
     assert_eq!(config.params[0].1, "a\nb\n".into());
 }
 
 #[test]
 fn rejects_unknown_or_duplicate_nested_blocks() {
-    let place = |text: &str| refused(text).replace("sentinel.hcl:", "");
+    let place = |text: &str| parse_error(text).replace("sentinel.hcl:", "");
     assert_eq!(place("test {\n  rule {}\n}"), "2:3: a `test` block has no `rule`");
     assert_eq!(place("policy \"a\" {\n  param {}\n}"), "2:3: a `policy` block has no `param`");
     assert_eq!(place("mock \"a\" {\n  modul {}\n}"), "2:3: a `mock` block has no `modul`");
@@ -201,7 +206,7 @@ fn rejects_control_characters_in_names() {
     for block in
         ["policy \"a\\nb\" {}", "mock \"a\\tb\" {\n data = 1\n}", "import \"plugin\" \"a\\u001bb\" {}"]
     {
-        let message = refused(block);
+        let message = parse_error(block);
         assert!(message.starts_with("sentinel.hcl:1:1: the name ") && message.contains(why), "{message}");
         assert!(!message.contains(char::is_control));
     }
@@ -245,18 +250,18 @@ fn warns_about_ignored_json_config() {
 
 #[test]
 fn invalid_config_errors_have_hints() {
-    assert!(refused("polices \"a\" {}").contains("unknown block `polices`"));
+    assert!(parse_error("polices \"a\" {}").contains("unknown block `polices`"));
     let error = Config::parse("s.hcl", "policy \"a\" {\n  sorce = \"x\"\n}").unwrap_err();
     assert_eq!(error.to_string(), "s.hcl:2:3: a `policy` block has no `sorce`");
     assert_eq!(error.notes(), ["did you mean `source`?"]);
-    assert!(refused("policy \"a\" {}\npolicy \"a\" {}").contains("defined twice"));
-    assert!(refused("policy {}").contains("has one label"));
-    assert!(refused("policy \"a\" { source = 5 }").contains("`source` must be a string"));
-    assert!(refused("module \"m\" {}").contains("needs `source`"));
-    assert!(refused("x = 1").contains("is not allowed at the top"));
+    assert!(parse_error("policy \"a\" {}\npolicy \"a\" {}").contains("defined twice"));
+    assert!(parse_error("policy {}").contains("has one label"));
+    assert!(parse_error("policy \"a\" { source = 5 }").contains("`source` must be a string"));
+    assert!(parse_error("module \"m\" {}").contains("needs `source`"));
+    assert!(parse_error("x = 1").contains("is not allowed at the top"));
     let error = Config::parse("s.hcl", "policy \"a\" {\n  source = \n}").unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Config);
-    assert_eq!(error.place().unwrap().position.line, 2);
+    assert_eq!(error.location().unwrap().position.line, 2);
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn double_slash_key_is_comment() {
 #[test]
 fn invalid_json_reports_location() {
     let error = Config::parse("case.json", "{\n  \"mock\": \n}").unwrap_err();
-    assert_eq!(error.place().unwrap().position.line, 3);
+    assert_eq!(error.location().unwrap().position.line, 3);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn config_error_points_at_json_key() {
         ("{\"mock\": {\"m\": \"m.sentinel\"},\n\"param\": {\n\"p\": {\"value\": 5}}}", 3, "\"p\""),
     ] {
         let error = Config::parse("sentinel.json", text).unwrap_err();
-        let place = error.place().unwrap();
+        let place = error.location().unwrap();
         let shown = &place.line[place.position.column - 1..][..place.length];
         assert_eq!((place.position.line, shown), (line, marked), "{error}");
     }
@@ -141,6 +141,6 @@ fn missing_source_reports_json_line() {
         let error = config
             .check_paths(|path| Err(sentinel::Error::new(sentinel::ErrorKind::File, path)))
             .unwrap_err();
-        assert_eq!(error.place().unwrap().position.line, 2, "{error}");
+        assert_eq!(error.location().unwrap().position.line, 2, "{error}");
     }
 }

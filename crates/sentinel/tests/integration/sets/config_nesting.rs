@@ -31,7 +31,7 @@ fn rejects_deeply_nested_operators() {
             let error =
                 Config::parse("s.hcl", &format!("p = {opened}a{}", closing.repeat(1_000))).unwrap_err();
             assert_eq!(error.message(), "an operator cannot be used here: the value must be a constant");
-            assert_eq!(error.place().unwrap().position.column, 5);
+            assert_eq!(error.location().unwrap().position.column, 5);
             let error = Config::parse("s.hcl", &format!("p = {opened}a!*")).unwrap_err();
             assert!(error.message().contains("is not closed"), "{opened}: {}", error.message());
         }
@@ -110,7 +110,7 @@ fn rejects_inexact_numbers() {
 #[test]
 fn error_location_after_duplicate_keys() {
     let text = "param \"p\" {\n  value = { a = 1, a = 2, a = 3, b = c }\n}";
-    let place = Config::parse("s.hcl", text).unwrap_err().place().unwrap().clone();
+    let place = Config::parse("s.hcl", text).unwrap_err().location().unwrap().clone();
     assert_eq!((place.position.line, place.position.column), (2, 38));
 }
 

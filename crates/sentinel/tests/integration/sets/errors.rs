@@ -59,7 +59,7 @@ fn error_reports_origin_of_undefined() {
 #[test]
 fn caret_handles_wide_characters() {
     let error = runtime("main = \"日本語\" + 1");
-    assert_eq!(error.place().unwrap().position.column, 8);
+    assert_eq!(error.location().unwrap().position.column, 8);
     assert!(error.render().contains("^^^"));
 }
 
@@ -73,7 +73,7 @@ fn message_column_counts_characters() {
         error.render()
     );
     // Each of these characters takes three bytes.
-    assert!(error.place().unwrap().position.column == column.parse::<usize>().unwrap() + 6, "{error}");
+    assert!(error.location().unwrap().position.column == column.parse::<usize>().unwrap() + 6, "{error}");
 }
 
 /// Long source lines are truncated.

@@ -210,7 +210,7 @@ fn rejects_non_plan_document() {
         let error = outcome.policies[0].evaluation.outcome.error().unwrap();
         assert_eq!(error.message(), format!("`plan.json` is not a plan: {why}"), "{document}");
         assert!(error.notes().iter().any(|note| note.contains("terraform show -json")), "{document}");
-        assert_eq!(error.place().unwrap().position.line, 3, "{document}");
+        assert_eq!(error.location().unwrap().position.line, 3, "{document}");
     }
 }
 

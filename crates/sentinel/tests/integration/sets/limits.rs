@@ -11,7 +11,7 @@ fn limit_of(source: &str, limits: Limits) -> ErrorKind {
     let unit = compile("p.sentinel", source).unwrap();
     match Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome {
         Outcome::Errored(error) => {
-            assert!(error.place().is_some(), "{error} has no place");
+            assert!(error.location().is_some(), "{error} has no place");
             error.kind()
         }
         other => panic!("{source} ended as {other:?}"),
@@ -46,7 +46,7 @@ fn timeout_error_distinguishes_shared_deadline() {
     let own = Limits::default().with_time(Duration::from_millis(20)).with_steps(u64::MAX);
     let text = message(own);
     assert!(text.contains("the policy ran longer than 0.02 seconds"), "{text}");
-    let text = message(Limits::default().with_until(Some(Instant::now())));
+    let text = message(Limits::default().with_deadline(Some(Instant::now())));
     assert!(text.contains("there was no time left for the policy"), "{text}");
 }
 
@@ -142,15 +142,15 @@ fn literals_iteration_and_slices_are_metered() {
     );
     assert!(matches!(ends(walk, enough + 1_000_000), Outcome::Passed(_)));
     // A slice's cost depends on its length, not its offset.
-    let least = |slice: &str| {
+    let min = |slice: &str| {
         let text = "s = strings.join(map range(1000) as i { \"0123456789\" }, \"\")";
         let source = format!("import \"strings\"\n{text}\nl = range(10000)\nx = {slice}\nmain = true");
         (1..).map(|n| n * 1_000).find(|memory| matches!(ends(&source, *memory), Outcome::Passed(_))).unwrap()
     };
     for of in ["s", "l"] {
-        let (first, last) = (least(&format!("{of}[:1]")), least(&format!("{of}[9999:]")));
+        let (first, last) = (min(&format!("{of}[:1]")), min(&format!("{of}[9999:]")));
         assert!(first.abs_diff(last) < 5_000, "{of}: {first} and {last}");
-        assert!(least(&format!("{of}[:9999]")) > first + 5_000, "{of}: the whole costs more than a part");
+        assert!(min(&format!("{of}[:9999]")) > first + 5_000, "{of}: the whole costs more than a part");
     }
 }
 

@@ -92,8 +92,8 @@ fn reports_undeclared_policy_params() {
     };
     let surplus = |params: &str| -> Vec<String> {
         let set = PolicySet::load(&files(params), "").unwrap();
-        assert!(set.mistakes(&[], &[]).is_empty());
-        set.surplus_params().map(|error| format!("{error}; {}", error.notes().join(" "))).collect()
+        assert!(set.validate(&[], &[]).is_empty());
+        set.undeclared_params().map(|error| format!("{error}; {}", error.notes().join(" "))).collect()
     };
     assert!(surplus("= { limit = 2 }").is_empty());
     for params in ["= { limits = 2 }", "{\n    limits = 2\n  }"] {

@@ -4,9 +4,9 @@ use sentinel::set::{Files, LocalFiles, Sources};
 use sentinel::{ErrorKind, HostError};
 
 /// Fetches any source that lacks a checksum, and none that has one.
-struct Trusting;
+struct UnpinnedFiles;
 
-impl Files for Trusting {
+impl Files for UnpinnedFiles {
     fn read(&self, path: &str) -> std::io::Result<Vec<u8>> {
         LocalFiles.read(path)
     }
@@ -26,11 +26,11 @@ fn missing_checksum_requires_opt_in() {
         Sources::new(files).compile("", source).err().map(|error| error.kind())
     };
     for source in ["https://example.com/p.sentinel", "git::https://example.com/r.git//p.sentinel"] {
-        assert_eq!(refusal(&Trusting, source), None, "{source}");
+        assert_eq!(refusal(&UnpinnedFiles, source), None, "{source}");
         assert_eq!(refusal(&LocalFiles, source), Some(ErrorKind::Remote), "{source}");
     }
     let summed = format!("https://example.com/p.sentinel?checksum=sha256:{}", "0".repeat(64));
     for source in ["http://example.com/p.sentinel", &summed] {
-        assert_eq!(refusal(&Trusting, source), Some(ErrorKind::Remote), "{source}");
+        assert_eq!(refusal(&UnpinnedFiles, source), Some(ErrorKind::Remote), "{source}");
     }
 }

@@ -3,6 +3,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "these are tests, with their helpers")]
 
 mod derived;
+mod legacy;
 mod mocks;
-mod old;
 mod real;

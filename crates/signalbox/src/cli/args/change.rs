@@ -1,7 +1,7 @@
 //! The arguments of `signalbox change`.
 
 use clap::{Args, Subcommand};
-use client::Shown;
+use client::PlanFingerprint;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChangeCommand {
@@ -34,7 +34,7 @@ pub(crate) enum ChangeCommand {
         include: Vec<String>,
         /// Confirm only the plans that `change show` printed with this token, without a prompt
         #[arg(long, value_name = "TOKEN")]
-        shown: Option<Shown>,
+        shown: Option<PlanFingerprint>,
         #[command(flatten)]
         follow: FollowArgs,
     },

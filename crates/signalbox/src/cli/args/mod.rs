@@ -94,7 +94,7 @@ pub(crate) struct Global {
 impl Global {
     /// The daemon address from `--address` or the environment.
     pub(crate) fn address(&self) -> Option<String> {
-        given(self.address.as_deref(), "SIGNALBOX_ADDRESS").map(|address| with_scheme(&address))
+        arg_or_env(self.address.as_deref(), "SIGNALBOX_ADDRESS").map(|address| with_scheme(&address))
     }
 
     /// Whether --token was given.
@@ -105,7 +105,7 @@ impl Global {
 
     /// The token from `--token` or the environment.
     pub(crate) fn token(&self) -> Option<String> {
-        given(self.token.as_deref(), "SIGNALBOX_TOKEN")
+        arg_or_env(self.token.as_deref(), "SIGNALBOX_TOKEN")
     }
 }
 
@@ -120,7 +120,7 @@ pub(crate) fn with_scheme(address: &str) -> String {
 }
 
 /// Returns the argument, or else the environment variable. An empty value counts as unset.
-pub(crate) fn given(argument: Option<&str>, variable: &str) -> Option<String> {
+pub(crate) fn arg_or_env(argument: Option<&str>, variable: &str) -> Option<String> {
     let value = argument.map(str::to_owned).or_else(|| std::env::var(variable).ok());
     value.filter(|value| !value.is_empty())
 }

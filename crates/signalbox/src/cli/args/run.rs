@@ -241,7 +241,7 @@ impl ListArgs {
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RunArg {
     /// A run ID or ID prefix, a workspace name (for its current run), or `latest`
-    #[arg(value_name = "RUN", value_parser = means_run, add = ArgValueCompleter::new(complete::runs))]
+    #[arg(value_name = "RUN", value_parser = parse_run_selector, add = ArgValueCompleter::new(complete::runs))]
     pub(crate) run: String,
 }
 
@@ -297,7 +297,7 @@ fn not_blank(text: &str) -> Result<String, &'static str> {
 }
 
 /// Checks that `text` has the syntax of a run ID, an ID prefix or a workspace name.
-pub(super) fn means_run(text: &str) -> Result<String, String> {
+pub(super) fn parse_run_selector(text: &str) -> Result<String, String> {
     let is_name = !text.is_empty()
         && !text.starts_with('-')
         && text.chars().all(|char| char.is_ascii_alphanumeric() || char == '-' || char == '_');
@@ -316,10 +316,10 @@ mod tests {
     #[test]
     fn run_selector_syntax_is_validated() {
         for text in ["run-CZcmD7eagjhyX1vN", "run-CZ", "latest", "network-prod", "a_b"] {
-            assert_eq!(means_run(text).as_deref(), Ok(text));
+            assert_eq!(parse_run_selector(text).as_deref(), Ok(text));
         }
         for text in ["", "run-", "run-../../x", "a b", "-x", "a/b", "ä"] {
-            assert!(means_run(text).is_err(), "{text}");
+            assert!(parse_run_selector(text).is_err(), "{text}");
         }
     }
 }

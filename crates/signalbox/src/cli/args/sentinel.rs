@@ -8,7 +8,7 @@ use clap::{ArgAction, Args, Subcommand, ValueHint};
 use config::HttpHost;
 
 use super::duration;
-use super::run::means_run;
+use super::run::parse_run_selector;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
@@ -127,7 +127,7 @@ pub(crate) struct MocksArgs {
 impl MocksArgs {
     /// Returns the source if it is a run ID and not an existing file.
     pub(crate) fn run_id(&self) -> Option<String> {
-        let is_id = self.source.starts_with("run-") && means_run(&self.source).is_ok();
+        let is_id = self.source.starts_with("run-") && parse_run_selector(&self.source).is_ok();
         (is_id && !Path::new(&self.source).exists()).then(|| self.source.clone())
     }
 }

@@ -13,10 +13,10 @@ pub(crate) enum TerraformCommand {
     /// installs the versions that its runs need, unless its config file disables that.
     Install {
         /// A version such as 1.11.4, or a constraint such as '~> 1.11'. Default: the latest version
-        #[arg(value_parser = wanted)]
+        #[arg(value_parser = parse_constraint)]
         version: Option<Constraint>,
         #[command(flatten)]
-        place: PlaceArgs,
+        place: ToolchainArgs,
         #[command(flatten)]
         publisher: PublisherArgs,
     },
@@ -26,7 +26,7 @@ pub(crate) enum TerraformCommand {
         #[arg(long)]
         available: bool,
         #[command(flatten)]
-        place: PlaceArgs,
+        place: ToolchainArgs,
         #[command(flatten)]
         publisher: PublisherArgs,
     },
@@ -36,12 +36,12 @@ pub(crate) enum TerraformCommand {
         #[arg(value_parser = Version::parse)]
         version: Version,
         #[command(flatten)]
-        place: PlaceArgs,
+        place: ToolchainArgs,
     },
 }
 
 #[derive(Debug, Clone, Args)]
-pub(crate) struct PlaceArgs {
+pub(crate) struct ToolchainArgs {
     /// The engine: terraform or tofu
     #[arg(long, value_name = "ENGINE", default_value_t)]
     pub(crate) engine: Engine,
@@ -62,6 +62,6 @@ pub(crate) struct PublisherArgs {
 }
 
 /// Parses a version constraint. Also accepts `latest`, like other version managers.
-fn wanted(text: &str) -> Result<Constraint, toolchain::BadConstraint> {
+fn parse_constraint(text: &str) -> Result<Constraint, toolchain::BadConstraint> {
     if text == "latest" { ">= 0".parse() } else { text.parse() }
 }

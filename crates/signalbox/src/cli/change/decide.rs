@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use client::{Decision, Shown};
+use client::{Decision, PlanFingerprint};
 use serde_json::json;
 use wire::{ChangeReview, ChangeRun};
 
@@ -16,11 +16,11 @@ pub(crate) fn plans_to_confirm<'c>(
     change: &'c ChangeReview,
     only: &[String],
     include: &[String],
-    shown: Option<Shown>,
+    shown: Option<PlanFingerprint>,
     output: Output,
 ) -> Result<Vec<&'c ChangeRun>, Failure> {
     let help = format!("review it with: signalbox change show {}", terminal::line(&change.summary.id));
-    let waiting = shown.unwrap_or_else(|| Shown::of(&change.runs)).find(&change.runs);
+    let waiting = shown.unwrap_or_else(|| PlanFingerprint::of(&change.runs)).find(&change.runs);
     let mut waiting = waiting.ok_or_else(|| {
         Failure::refused("a plan has changed or was decided since it was shown; nothing was confirmed", &help)
     })?;
@@ -90,7 +90,7 @@ pub(super) fn is_approved(
     yes: bool,
     output: Output,
 ) -> Result<bool, Failure> {
-    if !yes && !output.can_ask {
+    if !yes && !output.can_prompt {
         return Err(Failure::usage(
             "there is no terminal for the prompt",
             "add --yes, or use the command that `signalbox change show` prints",
@@ -103,7 +103,7 @@ pub(super) fn is_approved(
     let verb = if decision == Decision::Confirm { "Apply" } else { "Discard" };
     let question =
         format!("{verb} {} ({})?", text::count(names.len(), "run"), terminal::line(&names.join(", ")));
-    Ok(yes || output.is_affirmed(&question)?)
+    Ok(yes || output.confirm(&question)?)
 }
 
 /// Prints each result, and returns the IDs of the runs for which it succeeded.

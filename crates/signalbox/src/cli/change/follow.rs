@@ -18,7 +18,7 @@ use crate::cli::{paint, terminal};
 const POLL: Duration = Duration::from_millis(300);
 /// How long the daemon may be unreachable.
 const MAX_OUTAGE: Duration = Duration::from_secs(300);
-const LOGS_AT_ONCE: usize = 32;
+const MAX_CONCURRENT_LOGS: usize = 32;
 
 pub(super) async fn and_show(id: &str, with_logs: bool, context: &Context) -> Result<Exit, Failure> {
     let exit = until_settled(id, None, with_logs, context).await?;
@@ -36,8 +36,9 @@ pub(crate) async fn until_settled(
     context: &Context,
 ) -> Result<Exit, Failure> {
     let (begun, to_tail) = futures::channel::mpsc::unbounded();
-    let tailing =
-        to_tail.map(Ok).try_for_each_concurrent(LOGS_AT_ONCE, |(run, stage)| tail(run, stage, context));
+    let tailing = to_tail
+        .map(Ok)
+        .try_for_each_concurrent(MAX_CONCURRENT_LOGS, |(run, stage)| tail(run, stage, context));
     let polling = async move {
         let (mut states, mut tailed) = (HashMap::new(), HashSet::new());
         loop {
@@ -94,7 +95,7 @@ async fn read(id: &str, with_groups: bool, context: &Context) -> Result<ChangeRe
                 error @ (ClientError::Unreachable { .. } | ClientError::Server { status: 502..=504, .. }),
             ) => {
                 let since = since.get_or_insert_with(|| {
-                    context.output.note(&crate::cli::follow::lost(&error));
+                    context.output.note(&crate::cli::follow::connection_lost_message(&error));
                     Instant::now()
                 });
                 if since.elapsed() > MAX_OUTAGE {

@@ -1,6 +1,6 @@
 //! Prints changes and their grouped plans.
 
-use client::{Shown, Tone};
+use client::{PlanFingerprint, Tone};
 use jiff::Timestamp;
 use review::group::{Group, GroupStep};
 use review::{Seen, StepKind};
@@ -40,7 +40,7 @@ fn tally(change: &ChangeSummary) -> String {
 }
 
 pub(super) fn print(change: &ChangeReview, is_followed: bool, output: Output) -> Result<(), Failure> {
-    let shown = Shown::of(&change.runs);
+    let shown = PlanFingerprint::of(&change.runs);
     if output.json {
         let mut document = snake_case(change);
         document["shown"] = shown.to_string().into();
@@ -113,7 +113,7 @@ fn step_lines(
             (Seen::Unset, after) => side(after),
             (before, after) => format!("{} -> {}", side(before), side(after)),
         };
-        let scope = aside(paint::WAITS, &change.scope(group, value).unwrap_or_default());
+        let scope = aside(paint::ATTENTION, &change.scope(group, value).unwrap_or_default());
         lines.push(format!("        {}{scope}", text::escaped(&format!("{}: {sides}", value.change.path))));
     }
     lines

@@ -13,9 +13,9 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::next_steps::next_steps;
 use super::super::terminal;
-use super::log_order::{Next, Plot};
-use super::prompt::{Answers, Decision, Question, Typed};
-use super::{Answer, Options, View, lost};
+use super::log_order::{LogOrder, Next};
+use super::prompt::{Decision, Input, LineReader, Question};
+use super::{Options, PromptMode, View, connection_lost_message};
 
 /// How long to delay the prompt for an auto-apply run, which may only appear to need confirmation.
 const SETTLING: Duration = Duration::from_secs(2);
@@ -27,16 +27,16 @@ pub(super) struct Driver<'a> {
     id: &'a str,
     options: Options,
     context: &'a Context,
-    plot: Plot,
+    log_order: LogOrder,
     run: Option<Run>,
     runs: Updates<Run>,
     log: Option<(Stage, Updates<LogChunk>)>,
     connected: bool,
-    told_cancel: bool,
+    cancel_reported: bool,
     /// The last state name shown, and its wait reason.
     shown: Option<(String, Option<String>)>,
     waiting: Waiting,
-    answers: Answers,
+    answers: LineReader,
     /// The plan summary, fetched on first use.
     review: Option<Review>,
 }
@@ -48,9 +48,9 @@ enum Waiting {
     /// The run may still be auto-applied, so the prompt is delayed until this time.
     Settling(Instant),
     /// A prompt is open. The last field is the warning that it included.
-    Asked(RunState, Question, Option<String>),
+    Prompted(RunState, Question, Option<String>),
     /// The wait was reported, or the decision was sent.
-    Told(RunState),
+    Reported(RunState),
 }
 
 impl<'a> Driver<'a> {
@@ -59,15 +59,15 @@ impl<'a> Driver<'a> {
             id,
             options,
             context,
-            plot: Plot::new(options.first),
+            log_order: LogOrder::new(options.first),
             run: None,
             runs: context.client.follow_run(id),
             log: None,
             connected: true,
-            told_cancel: false,
+            cancel_reported: false,
             shown: None,
             waiting: Waiting::No,
-            answers: Answers::default(),
+            answers: LineReader::default(),
             review: None,
         }
     }
@@ -76,41 +76,41 @@ impl<'a> Driver<'a> {
         let mut interrupts = signal(SignalKind::interrupt())
             .map_err(|error| Failure::Local(format!("can't listen for Ctrl-C: {error}")))?;
         loop {
-            if let Some(exit) = self.go_on(view).await? {
+            if let Some(exit) = self.advance(view).await? {
                 return Ok(exit);
             }
             match self.next(&mut interrupts).await {
-                Happened::Interrupt => {
+                Event::Interrupt => {
                     view.close();
-                    self.context.output.note(&self.left());
+                    self.context.output.note(&self.detach_message());
                     return Ok(Exit::Interrupted);
                 }
-                Happened::Run(update) => self.run_update((*update)?, view)?,
-                Happened::RunsOver => {
+                Event::Run(update) => self.run_update((*update)?, view)?,
+                Event::RunStreamClosed => {
                     if !self.run.as_ref().is_some_and(Run::is_final) {
                         let message = format!("the daemon sent no more events for {}", self.id);
                         return Err(Failure::Local(message));
                     }
                 }
-                Happened::Log(stage, Some(update)) => self.log_update(stage, update?, view)?,
-                Happened::Log(stage, None) => {
+                Event::Log(stage, Some(update)) => self.log_update(stage, update?, view)?,
+                Event::Log(stage, None) => {
                     self.log = None;
                     view.log_end(stage)?;
                 }
-                Happened::Answer(answer) => self.answered(answer, view).await?,
-                Happened::Settled => {}
+                Event::Answer(answer) => self.answered(answer, view).await?,
+                Event::Settled => {}
             }
         }
     }
 
     /// The message shown when the user stops following an unfinished run.
-    fn left(&self) -> String {
+    fn detach_message(&self) -> String {
         let mut text = format!("\n{}: stopped following; ", self.id);
         match &self.run {
-            Some(run) if run.waits_for_person() => {
+            Some(run) if run.awaits_user() => {
                 text.push_str("waiting for a decision:");
                 for step in next_steps(run) {
-                    text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.does));
+                    text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.description));
                 }
             }
             _ => text.push_str(&format!("the run continues. Stop it with: signalbox run cancel {}", self.id)),
@@ -119,19 +119,19 @@ impl<'a> Driver<'a> {
     }
 
     /// Advances the display. Returns the exit status once the run has finished and all logs were shown.
-    async fn go_on(&mut self, view: &mut dyn View) -> Result<Option<Exit>, Failure> {
+    async fn advance(&mut self, view: &mut dyn View) -> Result<Option<Exit>, Failure> {
         // Finish the current log before showing later states.
         let (Some(run), None) = (self.run.clone(), &self.log) else { return Ok(None) };
-        if matches!(&self.waiting, Waiting::Asked(state, ..) if *state != run.signalbox.state) {
+        if matches!(&self.waiting, Waiting::Prompted(state, ..) if *state != run.signalbox.state) {
             self.waiting = Waiting::No;
-            self.tell_who_decided(view).await;
+            self.report_other_decision(view).await;
         }
         let shown = (run.state_name().to_owned(), run.waits_for().map(str::to_owned));
         if self.shown.as_ref() != Some(&shown) {
             self.shown = Some(shown);
             view.state(&run)?;
         }
-        match self.plot.next(&run) {
+        match self.log_order.next(&run) {
             Next::Log(stage) => {
                 self.log = Some((stage, self.context.client.follow_log(self.id, stage, 0)));
                 Ok(None)
@@ -151,22 +151,22 @@ impl<'a> Driver<'a> {
 
     /// Prompts for a decision, or reports that the run needs one.
     async fn wait(&mut self, run: &Run, view: &mut dyn View) -> Result<(), Failure> {
-        if !run.waits_for_person() {
+        if !run.awaits_user() {
             self.waiting = Waiting::No;
             return Ok(());
         }
         match &self.waiting {
-            Waiting::Asked(state, ..) | Waiting::Told(state) if *state == run.signalbox.state => {
+            Waiting::Prompted(state, ..) | Waiting::Reported(state) if *state == run.signalbox.state => {
                 return Ok(());
             }
             Waiting::Settling(until) if *until > Instant::now() => return Ok(()),
-            Waiting::No | Waiting::Told(_) if run.auto_apply && !run.waits_for_override() => {
+            Waiting::No | Waiting::Reported(_) if run.auto_apply && !run.waits_for_override() => {
                 self.waiting = Waiting::Settling(Instant::now() + SETTLING);
                 return Ok(());
             }
-            Waiting::No | Waiting::Told(_) | Waiting::Settling(_) | Waiting::Asked(..) => {}
+            Waiting::No | Waiting::Reported(_) | Waiting::Settling(_) | Waiting::Prompted(..) => {}
         }
-        self.waiting = Waiting::Told(run.signalbox.state.clone());
+        self.waiting = Waiting::Reported(run.signalbox.state.clone());
         if self.review.is_none() {
             // The summary is optional, because the log has the same information.
             self.review = self.context.client.review(self.id).await.ok().flatten();
@@ -175,13 +175,13 @@ impl<'a> Driver<'a> {
             }
         }
         match (Question::of(run), self.options.answer) {
-            (Some(question), Answer::Yes) => {
+            (Some(question), PromptMode::AutoApprove) => {
                 if let Some(warning) = run.outdated_warning() {
                     view.note(&terminal::line(&warning));
                 }
                 self.decide(question.yes(), run, view).await
             }
-            (Some(question), Answer::Person) if self.context.output.can_ask => {
+            (Some(question), PromptMode::Interactive) if self.context.output.can_prompt => {
                 self.ask(question, run, view);
                 Ok(())
             }
@@ -192,11 +192,11 @@ impl<'a> Driver<'a> {
     fn ask(&mut self, question: Question, run: &Run, view: &mut dyn View) {
         self.answers.expect();
         view.ask(&question.text(run, self.review.as_ref()));
-        self.waiting = Waiting::Asked(run.signalbox.state.clone(), question, run.outdated_warning());
+        self.waiting = Waiting::Prompted(run.signalbox.state.clone(), question, run.outdated_warning());
     }
 
     /// Reports that another user decided while the prompt was open.
-    async fn tell_who_decided(&self, view: &mut dyn View) {
+    async fn report_other_decision(&self, view: &mut dyn View) {
         let events = self.context.client.run_events(self.id).await.unwrap_or_default();
         let decided = events.iter().rev().find(|event| event.actor.is_some());
         let what = decided.map(|event| match &event.comment {
@@ -207,15 +207,15 @@ impl<'a> Driver<'a> {
         view.note(&format!("\n{}", terminal::line(&text)));
     }
 
-    async fn answered(&mut self, answer: Option<Typed>, view: &mut dyn View) -> Result<(), Failure> {
-        let (Waiting::Asked(_, question, warning), Some(run)) = (&self.waiting, self.run.clone()) else {
+    async fn answered(&mut self, answer: Option<Input>, view: &mut dyn View) -> Result<(), Failure> {
+        let (Waiting::Prompted(_, question, warning), Some(run)) = (&self.waiting, self.run.clone()) else {
             return Ok(());
         };
         let (question, warning) = (*question, warning.clone());
-        self.waiting = Waiting::Told(run.signalbox.state.clone());
+        self.waiting = Waiting::Reported(run.signalbox.state.clone());
         let decision = answer.map(|answer| match answer {
-            Typed::Line(line) => question.decision(&line),
-            Typed::End => Decision::Unclear,
+            Input::Line(line) => question.decision(&line),
+            Input::End => Decision::Unclear,
         });
         match decision {
             // Stdin is closed.
@@ -258,14 +258,14 @@ impl<'a> Driver<'a> {
     fn run_update(&mut self, update: Update<Run>, view: &mut dyn View) -> Result<(), Failure> {
         match update {
             Update::New(run) => {
-                self.is_connected(view);
+                self.on_connect(view);
                 view.update(&run)?;
-                if run.is_canceling() && !std::mem::replace(&mut self.told_cancel, true) {
+                if run.is_canceling() && !std::mem::replace(&mut self.cancel_reported, true) {
                     view.note("cancel requested: terraform finishes its current operations, and stops");
                 }
                 self.run = Some(run);
             }
-            Update::Interrupted(why) => self.is_lost(&why, view),
+            Update::Interrupted(why) => self.on_disconnect(&why, view),
         }
         Ok(())
     }
@@ -278,52 +278,52 @@ impl<'a> Driver<'a> {
     ) -> Result<(), Failure> {
         match update {
             Update::New(chunk) => {
-                self.is_connected(view);
+                self.on_connect(view);
                 view.log(stage, &chunk.bytes)?;
             }
-            Update::Interrupted(why) => self.is_lost(&why, view),
+            Update::Interrupted(why) => self.on_disconnect(&why, view),
         }
         Ok(())
     }
 
     /// Reports an outage once, although both streams notice it.
-    fn is_lost(&mut self, why: &ClientError, view: &mut dyn View) {
+    fn on_disconnect(&mut self, why: &ClientError, view: &mut dyn View) {
         if std::mem::replace(&mut self.connected, false) {
-            view.note(&lost(why));
+            view.note(&connection_lost_message(why));
         }
     }
 
-    fn is_connected(&mut self, view: &mut dyn View) {
+    fn on_connect(&mut self, view: &mut dyn View) {
         if !std::mem::replace(&mut self.connected, true) {
             view.note("connected again");
         }
     }
 
     /// Waits for the next event.
-    async fn next(&mut self, interrupts: &mut Signal) -> Happened {
+    async fn next(&mut self, interrupts: &mut Signal) -> Event {
         let is_over = self.run.as_ref().is_some_and(Run::is_final);
         let settled = match &self.waiting {
             Waiting::Settling(until) if self.log.is_none() => Some(*until),
             _ => None,
         };
-        let is_asked = matches!(self.waiting, Waiting::Asked(..));
+        let is_asked = matches!(self.waiting, Waiting::Prompted(..));
         tokio::select! {
-            _ = interrupts.recv() => Happened::Interrupt,
-            update = self.runs.next(), if !is_over => update.map_or(Happened::RunsOver, |update| Happened::Run(Box::new(update))),
-            (stage, update) = next_of(&mut self.log), if self.log.is_some() => Happened::Log(stage, update),
-            answer = self.answers.next(), if is_asked => Happened::Answer(answer),
-            () = tokio::time::sleep_until(settled.unwrap_or_else(Instant::now)), if settled.is_some() => Happened::Settled,
+            _ = interrupts.recv() => Event::Interrupt,
+            update = self.runs.next(), if !is_over => update.map_or(Event::RunStreamClosed, |update| Event::Run(Box::new(update))),
+            (stage, update) = next_of(&mut self.log), if self.log.is_some() => Event::Log(stage, update),
+            answer = self.answers.next(), if is_asked => Event::Answer(answer),
+            () = tokio::time::sleep_until(settled.unwrap_or_else(Instant::now)), if settled.is_some() => Event::Settled,
         }
     }
 }
 
 /// An input to the event loop.
-enum Happened {
+enum Event {
     Interrupt,
     Run(Box<Result<Update<Run>, ClientError>>),
-    RunsOver,
+    RunStreamClosed,
     Log(Stage, Option<Result<Update<LogChunk>, ClientError>>),
-    Answer(Option<Typed>),
+    Answer(Option<Input>),
     Settled,
 }
 

@@ -42,7 +42,7 @@ impl Human {
     }
 
     /// Runs `show` with the spinner hidden.
-    fn aside<T>(&self, show: impl FnOnce() -> T) -> T {
+    fn suspend_spinner<T>(&self, show: impl FnOnce() -> T) -> T {
         match &self.spinner {
             Some(spinner) => spinner.suspend(show),
             None => show(),
@@ -55,11 +55,11 @@ impl Human {
         }
         self.at_line_start = text.ends_with('\n');
         let output = self.output;
-        self.aside(|| output.print(text))
+        self.suspend_spinner(|| output.print(text))
     }
 
     fn spin(&mut self, run: &Run) {
-        if !self.output.is_watched || run.is_final() {
+        if !self.output.is_interactive || run.is_final() {
             self.clear();
             return;
         }
@@ -131,13 +131,13 @@ impl View for Human {
 
     fn note(&mut self, text: &str) {
         let output = self.output;
-        self.aside(|| output.note(text));
+        self.suspend_spinner(|| output.note(text));
     }
 
     fn review(&mut self, review: &Review) -> Result<(), Failure> {
         let all = format!("signalbox run show {}", self.id);
-        let most = reviewing::BESIDE_A_QUESTION;
-        let text = reviewing::sections(review, most, &all, self.output.notes);
+        let max = reviewing::MAX_CHANGES_AT_PROMPT;
+        let text = reviewing::sections(review, max, &all, self.output.notes);
         self.note(text.trim_end());
         Ok(())
     }
@@ -149,14 +149,15 @@ impl View for Human {
             None => lines.push(format!("{}: waiting for a decision:", self.id)),
         }
         let steps = next_steps(run).into_iter().filter(|step| !step.command.starts_with("signalbox logs"));
-        lines.extend(steps.map(|step| format!("  {}  ({})", terminal::line(&step.command), step.does)));
+        lines
+            .extend(steps.map(|step| format!("  {}  ({})", terminal::line(&step.command), step.description)));
         self.note(&lines.join("\n"));
         Ok(())
     }
 
     fn ask(&mut self, question: &str) {
         self.clear();
-        self.output.ask(&format!("\n{question}"));
+        self.output.prompt(&format!("\n{question}"));
     }
 
     fn end(&mut self, run: &Run, _: Exit) -> Result<(), Failure> {

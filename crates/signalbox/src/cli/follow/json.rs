@@ -5,7 +5,7 @@ use review::Review;
 use serde::Serialize;
 
 use super::super::failure::{Exit, Failure};
-use super::super::json_output::{ReviewShape, RunShape};
+use super::super::json_output::{ReviewJson, RunJson};
 use super::super::output::Output;
 use super::super::terminal;
 use super::View;
@@ -25,19 +25,19 @@ pub(super) struct Json {
 #[serde(tag = "event", rename_all = "kebab-case")]
 enum Line<'a> {
     /// The current run. Sent first, and on every change.
-    Run { run: RunShape<'a> },
+    Run { run: RunJson<'a> },
     /// A line of a log, without its colours.
     Log { stage: &'a str, line: &'a str },
     /// A log is complete.
     LogEnd { stage: &'a str },
     /// The plan summary, sent before a decision is needed.
-    Review { review: ReviewShape<'a> },
+    Review { review: ReviewJson<'a> },
     /// The run needs a user's decision.
-    Waiting { run: RunShape<'a> },
+    Waiting { run: RunJson<'a> },
     /// An informational message.
     Note { text: &'a str },
     /// The final result. Always the last line.
-    End { exit_status: u8, run: RunShape<'a> },
+    End { exit_status: u8, run: RunJson<'a> },
 }
 
 impl Json {
@@ -67,7 +67,7 @@ impl Json {
 
 impl View for Json {
     fn update(&mut self, run: &Run) -> Result<(), Failure> {
-        self.line(&Line::Run { run: RunShape::new(run) })
+        self.line(&Line::Run { run: RunJson::new(run) })
     }
 
     fn state(&mut self, _: &Run) -> Result<(), Failure> {
@@ -95,18 +95,18 @@ impl View for Json {
     }
 
     fn review(&mut self, review: &Review) -> Result<(), Failure> {
-        self.line(&Line::Review { review: ReviewShape(review) })
+        self.line(&Line::Review { review: ReviewJson(review) })
     }
 
     fn waits(&mut self, run: &Run) -> Result<(), Failure> {
-        self.line(&Line::Waiting { run: RunShape::new(run) })
+        self.line(&Line::Waiting { run: RunJson::new(run) })
     }
 
     /// JSON output never prompts.
     fn ask(&mut self, _: &str) {}
 
     fn end(&mut self, run: &Run, exit: Exit) -> Result<(), Failure> {
-        self.line(&Line::End { exit_status: exit.status(), run: RunShape::new(run) })
+        self.line(&Line::End { exit_status: exit.status(), run: RunJson::new(run) })
     }
 
     fn close(&mut self) {}

@@ -4,7 +4,7 @@ use client::{Progress, Run, Stage};
 
 /// Selects the next log to show: each once, in stage order.
 #[derive(Debug)]
-pub(super) struct Plot {
+pub(super) struct LogOrder {
     rest: std::vec::IntoIter<Stage>,
     next: Option<Stage>,
 }
@@ -20,7 +20,7 @@ pub(super) enum Next {
     Done,
 }
 
-impl Plot {
+impl LogOrder {
     pub(super) fn new(first: Stage) -> Self {
         let stages: Vec<_> = Stage::EXECUTED.into_iter().filter(|stage| *stage >= first).collect();
         let mut rest = stages.into_iter();
@@ -54,7 +54,7 @@ mod tests {
     const APPLYING: State = State::Applying(Work::Executing(Execution::Running));
 
     fn order(first: Stage, states: &[State]) -> Vec<Next> {
-        let mut plot = Plot::new(first);
+        let mut plot = LogOrder::new(first);
         states.iter().map(|state| plot.next(&sample::run(*state, |_| {}))).collect()
     }
 

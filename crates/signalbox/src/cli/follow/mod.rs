@@ -1,6 +1,6 @@
 //! Follows a run: shows its states and logs in order, and prompts for decisions.
 //!
-//! [`Plot`](log_order::Plot) selects the next log, a [`View`] displays it, and the driver connects the two.
+//! [`LogOrder`](log_order::LogOrder) selects the next log, a [`View`] displays it, and the driver connects the two.
 
 mod driver;
 mod human;
@@ -21,28 +21,28 @@ pub(crate) use view::View;
 
 /// How to handle a run that needs a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Answer {
+pub(crate) enum PromptMode {
     /// Prompt the user, if there is a terminal.
     #[default]
-    Person,
+    Interactive,
     /// Confirm and override without prompting.
     #[cfg_attr(not(any(daemon, test)), expect(dead_code, reason = "only the demo answers for the user"))]
-    Yes,
+    AutoApprove,
     /// Never prompt: report the wait, and keep following until the run is decided elsewhere.
-    Nobody,
+    Never,
 }
 
 /// Options for [`follow`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
-    pub(crate) answer: Answer,
+    pub(crate) answer: PromptMode,
     /// The first stage whose log is shown.
     pub(crate) first: Stage,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { answer: Answer::default(), first: Stage::Plan }
+        Self { answer: PromptMode::default(), first: Stage::Plan }
     }
 }
 
@@ -64,6 +64,6 @@ pub(crate) fn view(run_id: &str, context: &Context) -> Box<dyn View> {
     }
 }
 
-pub(crate) fn lost(why: &ClientError) -> String {
+pub(crate) fn connection_lost_message(why: &ClientError) -> String {
     format!("connection lost, trying again: {}", terminal::line(&why.to_string()))
 }

@@ -100,23 +100,23 @@ impl Question {
 
 /// Input read from stdin.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Typed {
+pub(crate) enum Input {
     Line(String),
     /// Ctrl-D. A terminal can still deliver input afterwards.
     End,
 }
 
 /// After this many consecutive EOFs, the terminal is considered closed.
-const LAST_END: usize = 5;
+const MAX_CONSECUTIVE_EOFS: usize = 5;
 
 /// Reads stdin on a dedicated thread, because a terminal read cannot be canceled. The thread ends with the process.
 #[derive(Default)]
-pub(crate) struct Answers(Option<mpsc::UnboundedReceiver<Typed>>);
+pub(crate) struct LineReader(Option<mpsc::UnboundedReceiver<Input>>);
 
-impl Answers {
+impl LineReader {
     /// Discards input typed before the prompt, and starts the reader thread if needed.
     pub(crate) fn expect(&mut self) {
-        terminal::forget_typed();
+        terminal::discard_input();
         match &mut self.0 {
             Some(lines) => while lines.try_recv().is_ok() {},
             None => self.0 = Some(read_lines()),
@@ -124,27 +124,27 @@ impl Answers {
     }
 
     /// Returns the next input, or `None` once stdin is closed.
-    pub(crate) async fn next(&mut self) -> Option<Typed> {
+    pub(crate) async fn next(&mut self) -> Option<Input> {
         self.0.as_mut()?.recv().await
     }
 }
 
-fn read_lines() -> mpsc::UnboundedReceiver<Typed> {
+fn read_lines() -> mpsc::UnboundedReceiver<Input> {
     let (sender, receiver) = mpsc::unbounded_channel();
     std::thread::spawn(move || {
         let may_go_on = std::io::stdin().is_terminal();
         let mut ends = 0;
-        while ends < LAST_END {
+        while ends < MAX_CONSECUTIVE_EOFS {
             let mut line = String::new();
             let typed = match std::io::stdin().lock().read_line(&mut line) {
                 Ok(0) if may_go_on => {
                     ends += 1;
-                    Typed::End
+                    Input::End
                 }
                 Ok(0) | Err(_) => break,
                 Ok(_) => {
                     ends = 0;
-                    Typed::Line(line)
+                    Input::Line(line)
                 }
             };
             if sender.send(typed).is_err() {

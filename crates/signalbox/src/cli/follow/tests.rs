@@ -13,7 +13,7 @@ use tokio::sync::{Notify, watch};
 use wire::{Identifier, PolicyCheckAttributes, Relationship, samples};
 
 use super::driver::Driver;
-use super::{Answer, Options, View};
+use super::{Options, PromptMode, View};
 use crate::cli::context::Context;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
@@ -28,28 +28,28 @@ struct Script {
 }
 
 /// The paths of the POST requests received.
-type Asked = Arc<Mutex<Vec<String>>>;
+type PostedPaths = Arc<Mutex<Vec<String>>>;
 
 /// A latch that tasks can await.
 type Flag = Arc<watch::Sender<bool>>;
 
-async fn serve(script: Script) -> (String, Asked) {
+async fn serve(script: Script) -> (String, PostedPaths) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
-    let asked = Asked::default();
+    let asked = PostedPaths::default();
     let flags = [false, script.decided_elsewhere].map(|flag| Flag::new(watch::channel(flag).0));
     let script = Arc::new(script);
     let log = Arc::clone(&asked);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            tokio::spawn(answer(stream, Arc::clone(&script), flags.clone(), Arc::clone(&log)));
+            tokio::spawn(respond(stream, Arc::clone(&script), flags.clone(), Arc::clone(&log)));
         }
     });
     (address, asked)
 }
 
 /// Handles one request and closes the connection. A log ends only after the `before` events were sent.
-async fn answer(mut stream: TcpStream, script: Arc<Script>, [told, decide]: [Flag; 2], asked: Asked) {
+async fn respond(mut stream: TcpStream, script: Arc<Script>, [told, decide]: [Flag; 2], asked: PostedPaths) {
     let mut request = Vec::new();
     while !request.windows(4).any(|window| window == b"\r\n\r\n") {
         if stream.read_buf(&mut request).await.unwrap() == 0 {
@@ -115,13 +115,13 @@ fn runs(states: &[State]) -> Vec<Value> {
 
 /// A view that records its calls.
 #[derive(Default)]
-struct Record {
+struct RecordingView {
     lines: Vec<String>,
     /// Notified when the run is reported as waiting.
-    told: Arc<Notify>,
+    waiting: Arc<Notify>,
 }
 
-impl View for Record {
+impl View for RecordingView {
     fn update(&mut self, _: &Run) -> Result<(), Failure> {
         Ok(())
     }
@@ -152,7 +152,7 @@ impl View for Record {
 
     fn waits(&mut self, _: &Run) -> Result<(), Failure> {
         self.lines.push("waits".to_owned());
-        self.told.notify_one();
+        self.waiting.notify_one();
         Ok(())
     }
 
@@ -170,14 +170,15 @@ impl View for Record {
 
 fn context(address: &str) -> Context {
     let paint = Paint::new(false);
-    let output = Output { json: false, paint, notes: paint, is_watched: false, width: None, can_ask: false };
+    let output =
+        Output { json: false, paint, notes: paint, is_interactive: false, width: None, can_prompt: false };
     Context { client: Client::new(address, "token").unwrap(), output }
 }
 
 async fn follow(options: Options, script: Script) -> (Vec<String>, Vec<String>, Exit) {
     let (address, asked) = serve(script).await;
     let context = context(&address);
-    let mut view = Record::default();
+    let mut view = RecordingView::default();
     let exit = Driver::new("run-1", options, &context).run(&mut view).await.unwrap();
     let asked = asked.lock().unwrap().clone();
     (view.lines, asked, exit)
@@ -190,7 +191,7 @@ async fn state_is_shown_after_preceding_log() {
         after: runs(&[APPLYING, State::Applied]),
         decided_elsewhere: false,
     };
-    let options = Options { answer: Answer::Yes, ..Options::default() };
+    let options = Options { answer: PromptMode::AutoApprove, ..Options::default() };
     let (shown, asked, exit) = follow(options, script).await;
     let after_the_plan = shown.iter().position(|line| line == "end").unwrap();
     assert!(shown[..after_the_plan].contains(&"the plan log".to_owned()), "{shown:?}");
@@ -209,8 +210,8 @@ async fn waiting_run_is_reported_once_and_followed() {
     };
     let (address, _) = serve(script).await;
     let context = context(&address);
-    let mut view = Record::default();
-    let told = Arc::clone(&view.told);
+    let mut view = RecordingView::default();
+    let told = Arc::clone(&view.waiting);
     let elsewhere = async {
         told.notified().await;
         context.client.act_on_run("run-1", client::RunAction::Discard, None).await.unwrap();
@@ -229,7 +230,7 @@ async fn override_targets_policy_check() {
         after: runs(&[State::Discarded(Stage::Plan)]),
         decided_elsewhere: false,
     };
-    let options = Options { answer: Answer::Yes, ..Options::default() };
+    let options = Options { answer: PromptMode::AutoApprove, ..Options::default() };
     let (shown, asked, exit) = follow(options, script).await;
     let logs: Vec<_> = shown.iter().filter(|line| line.starts_with("the ")).map(String::as_str).collect();
     assert_eq!(logs, ["the plan log", "the policy-check log"]);

@@ -30,7 +30,7 @@ pub(super) fn source(
             "the directory belongs to no git repository with a remote called origin",
             "--source directory uses the files in this directory",
         )),
-        (None, Some(repository)) if output.can_ask && !args.yes => ask(repository, proposal, output),
+        (None, Some(repository)) if output.can_prompt && !args.yes => ask(repository, proposal, output),
         _ => Ok(Source::Directory),
     }
 }
@@ -49,7 +49,7 @@ fn ask(repository: Repository, proposal: &Proposal, output: Output) -> Result<So
     output.note("  directory  the files in this directory (default)");
     output.note(&format!("  git        {url}, branch {branch}"));
     output.note("  workflow   that branch, with runs on push and plans of pull requests");
-    output.ask("What should runs use? [directory/git/workflow] ");
+    output.prompt("What should runs use? [directory/git/workflow] ");
     let mut answer = String::new();
     std::io::stdin().lock().read_line(&mut answer)?;
     match answer.trim() {

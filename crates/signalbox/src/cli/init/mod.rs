@@ -66,7 +66,7 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     let address = format!("http://{listen}");
     let mut credentials = Credentials::read()?;
     let before = credentials.address.clone().filter(|before| *before != address);
-    credentials.keep(&address, &own_token);
+    credentials.insert(&address, &own_token);
     let kept_in = credentials.write()?;
     let Proposal { workspaces, notes, .. } = &proposal;
     let steps = report::steps(&path, workspaces);
@@ -89,7 +89,7 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     if let Some(before) = before {
         output.note(&format!(
             "{} commands go to {address} from now on, and no longer to {before}: --address names another daemon",
-            output.notes.with(paint::WAITS, "note:")
+            output.notes.with(paint::ATTENTION, "note:")
         ));
     }
     output.print(&(text + &report::next(&steps, output)))

@@ -62,15 +62,11 @@ pub(super) fn confirm_deletion(what: &str, yes: bool, output: Output) -> Result<
     if yes {
         return Ok(());
     }
-    if !output.can_ask {
+    if !output.can_prompt {
         return Err(Failure::usage(format!("deleting {what} needs confirmation"), "add --yes"));
     }
     let question = format!("Delete {}? This cannot be undone.", terminal::line(what));
-    if output.is_affirmed(&question)? {
-        Ok(())
-    } else {
-        Err(Failure::Local("nothing was deleted".to_owned()))
-    }
+    if output.confirm(&question)? { Ok(()) } else { Err(Failure::Local("nothing was deleted".to_owned())) }
 }
 
 /// Prints the object with --json, and otherwise a line of text.

@@ -8,12 +8,12 @@ use jiff::Timestamp;
 use super::super::args::ActionArgs;
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
-use super::super::follow::prompt::{Answers, Decision, Question, Typed};
+use super::super::follow::prompt::{Decision, Input, LineReader, Question};
 use super::super::follow::{self, Options};
-use super::super::json_output::RunShape;
+use super::super::json_output::RunJson;
 use super::super::next_steps::next_steps;
 use super::super::{terminal, time};
-use super::show::Shown;
+use super::show::RunReport;
 
 /// The polling interval while waiting for a run to stop.
 const POLL: Duration = Duration::from_millis(250);
@@ -27,8 +27,8 @@ pub(super) async fn confirm(
     follow: bool,
     context: &Context,
 ) -> Result<Exit, Failure> {
-    if context.output.can_ask && !yes {
-        let shown = Shown::fetch(&args.run.run, context).await?;
+    if context.output.can_prompt && !yes {
+        let shown = RunReport::fetch(&args.run.run, context).await?;
         // If the run is not confirmable, let the daemon report why.
         if let Some(question @ Question::Confirm { .. }) = Question::of(&shown.run) {
             match ask(question, &shown, context).await {
@@ -54,20 +54,20 @@ pub(super) async fn confirm(
 }
 
 /// Shows the plan, and prompts until the user decides. Returns `Unclear` on EOF.
-async fn ask(question: Question, shown: &Shown, context: &Context) -> Decision {
+async fn ask(question: Question, shown: &RunReport, context: &Context) -> Decision {
     let output = context.output;
-    let text = shown.for_decision(Timestamp::now(), output.notes);
+    let text = shown.render_summary(Timestamp::now(), output.notes);
     output.note(&text);
-    let mut answers = Answers::default();
+    let mut answers = LineReader::default();
     loop {
         answers.expect();
-        output.ask(&question.text(&shown.run, shown.review.as_ref()));
+        output.prompt(&question.text(&shown.run, shown.review.as_ref()));
         match answers.next().await {
-            Some(Typed::Line(line)) => match question.decision(&line) {
+            Some(Input::Line(line)) => match question.decision(&line) {
                 Decision::Unclear => output.note(&question.hint()),
                 decision => return decision,
             },
-            Some(Typed::End) | None => {
+            Some(Input::End) | None => {
                 output.note("");
                 return Decision::Unclear;
             }
@@ -77,22 +77,22 @@ async fn ask(question: Question, shown: &Shown, context: &Context) -> Decision {
 
 pub(super) async fn discard(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Discard, context).await?;
-    done(args, "", context).await
+    print_result(args, "", context).await
 }
 
 pub(super) async fn cancel(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::Cancel, context).await?;
-    done(args, "cancel requested", context).await
+    print_result(args, "cancel requested", context).await
 }
 
 pub(super) async fn force_execute(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     act(args, RunAction::ForceExecute, context).await?;
-    done(args, "goes first", context).await
+    print_result(args, "goes first", context).await
 }
 
 pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     context.client.release_run(&args.run.run, args.comment.as_deref()).await?;
-    done(args, "released", context).await
+    print_result(args, "released", context).await
 }
 
 pub(super) async fn override_policies(
@@ -143,7 +143,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
         run = context.client.run(id).await?;
     }
     if run.is_final() {
-        return done(args, "stopped without being killed", context).await;
+        return print_result(args, "stopped without being killed", context).await;
     }
     match act(args, RunAction::ForceCancel, context).await {
         Ok(()) => {
@@ -153,11 +153,11 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
                 }
                 tokio::time::sleep(POLL).await;
             }
-            done(args, "killed", context).await
+            print_result(args, "killed", context).await
         }
         // The run finished in the meantime.
         Err(Failure::Client(ClientError::Conflict(_))) if context.client.run(id).await?.is_final() => {
-            done(args, "stopped without being killed", context).await
+            print_result(args, "stopped without being killed", context).await
         }
         Err(failure) => Err(failure),
     }
@@ -170,7 +170,7 @@ async fn act(args: &ActionArgs, action: RunAction, context: &Context) -> Result<
 /// Reports a confirmation or override, and optionally follows the run.
 async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context) -> Result<Exit, Failure> {
     if !follow {
-        return done(args, what, context).await;
+        return print_result(args, what, context).await;
     }
     if !context.output.json {
         context.output.note(&format!("{}: {what}", args.run.run));
@@ -179,11 +179,11 @@ async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context)
     follow::follow(&args.run.run, Options { first: Stage::Apply, ..Options::default() }, context).await
 }
 
-async fn done(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, Failure> {
+async fn print_result(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, Failure> {
     let run = context.client.run(&args.run.run).await?;
     let output = context.output;
     if output.json {
-        output.document(&RunShape::new(&run), false)?;
+        output.document(&RunJson::new(&run), false)?;
     } else {
         // `what` is empty if the state alone describes the result.
         let what = if what.is_empty() { String::new() } else { format!("{what}; ") };
@@ -195,6 +195,6 @@ async fn done(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, 
 
 fn hint(run: &Run, context: &Context) {
     if let Some(step) = next_steps(run).into_iter().next().filter(|_| !run.is_final()) {
-        context.output.note(&terminal::line(&format!("{} with: {}", step.does, step.command)));
+        context.output.note(&terminal::line(&format!("{} with: {}", step.description, step.command)));
     }
 }

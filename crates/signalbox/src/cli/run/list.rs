@@ -7,7 +7,7 @@ use serde_json::json;
 use super::super::args::ListArgs;
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
-use super::super::json_output::RunShape;
+use super::super::json_output::RunJson;
 use super::super::paint::{self, Paint};
 use super::super::table::{Cell, Table};
 use super::super::{names, terminal, time};
@@ -26,7 +26,7 @@ pub(super) async fn run(args: &ListArgs, context: &Context) -> Result<Exit, Fail
     }
     let output = context.output;
     if output.json {
-        let shapes: Vec<_> = runs.iter().map(RunShape::new).collect();
+        let shapes: Vec<_> = runs.iter().map(RunJson::new).collect();
         output.document(&json!({ "runs": shapes, "has_more": more }), false)?;
     } else if runs.is_empty() {
         output.note(match args.state.is_empty() {

@@ -23,7 +23,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
             // The name may resolve to a different run than the one that the user reviewed.
-            if !context.output.can_ask && !yes && !meant.starts_with("run-") {
+            if !context.output.can_prompt && !yes && !meant.starts_with("run-") {
                 return Err(Failure::refused(
                     format!(
                         "{meant} now refers to {}, and there is no terminal to confirm that this is the plan that \

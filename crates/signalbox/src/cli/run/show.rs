@@ -19,7 +19,7 @@ use super::super::{terminal, time};
 const SHORT_SHA: usize = 10;
 
 /// A run with the related records that `run show` displays.
-pub(crate) struct Shown {
+pub(crate) struct RunReport {
     pub(crate) run: Run,
     checks: Vec<PolicyCheck>,
     tasks: Vec<TaskStage>,
@@ -28,18 +28,18 @@ pub(crate) struct Shown {
 }
 
 pub(super) async fn run(id: &str, context: &Context) -> Result<Exit, Failure> {
-    let shown = Shown::fetch(id, context).await?;
+    let shown = RunReport::fetch(id, context).await?;
     let output = context.output;
     if output.json {
-        let Shown { run, checks, tasks, events, review } = &shown;
+        let RunReport { run, checks, tasks, events, review } = &shown;
         output.document(&RunDetails::new(run, review.as_ref(), checks, tasks, events), false)?;
     } else {
-        output.print(&shown.whole(Timestamp::now(), output.paint))?;
+        output.print(&shown.render(Timestamp::now(), output.paint))?;
     }
     Ok(Exit::Success)
 }
 
-impl Shown {
+impl RunReport {
     pub(crate) async fn fetch(id: &str, context: &Context) -> Result<Self, Failure> {
         let client = &context.client;
         let (run, checks, events, review) = tokio::try_join!(
@@ -57,9 +57,9 @@ impl Shown {
     }
 
     /// Renders the summary, error, timeline and next steps.
-    fn whole(&self, now: Timestamp, paint: Paint) -> String {
+    fn render(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, events, .. } = self;
-        let mut text = self.for_decision(now, paint);
+        let mut text = self.render_summary(now, paint);
         let heading = |text: &str| paint.with(paint::HEADING, text);
         if let Some(why) = run.error() {
             let heading = if run.is_errored() { paint.with(paint::BAD, "Error") } else { heading("Reason") };
@@ -74,7 +74,7 @@ impl Shown {
             let _ = writeln!(text, "\n{}", heading("Next"));
             let width = steps.iter().map(|step| step.command.len()).max().unwrap_or(0);
             for step in steps {
-                let does = paint.with(paint::FAINT, step.does);
+                let does = paint.with(paint::FAINT, step.description);
                 let _ = writeln!(text, "  {:width$}  {does}", terminal::line(&step.command));
             }
         }
@@ -85,7 +85,7 @@ impl Shown {
     }
 
     /// Renders the details needed to confirm the run, including every planned change.
-    pub(crate) fn for_decision(&self, now: Timestamp, paint: Paint) -> String {
+    pub(crate) fn render_summary(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, checks, tasks, review, .. } = self;
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
@@ -387,7 +387,7 @@ mod tests {
         let json = r#"{"terraform_version":"1.11.4","resource_changes":[
             {"address":"a.b","change":{"actions":["delete"]}},{"address":"c.d","change":{"actions":["create"]}}]}"#;
         let review = Review::read(json.as_bytes()).ok();
-        let shown = Shown { run, checks: vec![check], tasks: Vec::new(), events: events.into(), review };
-        insta::assert_snapshot!("show", shown.whole(at("2026-01-01T00:03:00Z"), Paint::new(false)));
+        let shown = RunReport { run, checks: vec![check], tasks: Vec::new(), events: events.into(), review };
+        insta::assert_snapshot!("show", shown.render(at("2026-01-01T00:03:00Z"), Paint::new(false)));
     }
 }

@@ -6,7 +6,7 @@ use super::super::args::{RetryArgs, StartArgs};
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
-use super::super::json_output::RunShape;
+use super::super::json_output::RunJson;
 use super::super::{change, names, paint, rejected_reload, terminal, variable};
 
 /// Returns warnings about why the new run may not proceed as expected.
@@ -28,7 +28,7 @@ fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<St
 }
 
 pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Failure> {
-    let variables = variable::together(&args.var_file, &args.var)?;
+    let variables = variable::merge(&args.var_file, &args.var)?;
     rejected_reload::warn(context).await;
 
     let mut extras = RunExtras::default();
@@ -51,7 +51,7 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
 }
 
 pub(super) async fn retry(mut args: RetryArgs, context: &Context) -> Result<Exit, Failure> {
-    let variables = variable::together(&args.var_file, &args.var)?;
+    let variables = variable::merge(&args.var_file, &args.var)?;
     names::resolve_run(&mut args.run, context).await?;
     let earlier = context.client.run(&args.run.run).await?;
     let workspace = names::workspace(earlier.workspace_name.as_deref().unwrap_or_default(), context).await?;
@@ -70,7 +70,7 @@ async fn report(
 ) -> Result<Exit, Failure> {
     let output = context.output;
     for remark in remarks {
-        output.note(&format!("{} {}", output.notes.with(paint::WAITS, "note:"), terminal::line(&remark)));
+        output.note(&format!("{} {}", output.notes.with(paint::ATTENTION, "note:"), terminal::line(&remark)));
     }
     if follows {
         if !output.json {
@@ -84,7 +84,7 @@ async fn report(
     }
     if output.json {
         let run = context.client.run(&run.id).await?;
-        output.document(&RunShape::new(&run), false)?;
+        output.document(&RunJson::new(&run), false)?;
     } else {
         output.print(&format!(
             "{}: queued in {}\n",

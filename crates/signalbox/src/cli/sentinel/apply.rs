@@ -11,7 +11,7 @@ use sentinel::set::{
 use sentinel::{Data, Error, ErrorKind, Evaluation, Evaluator, Outcome, Policy};
 use serde_json::{Value as Json, json};
 
-use super::local::{self, BesideOrHere, DeskFiles, DeskHost};
+use super::local::{self, CliFiles, CliHost, FallbackFiles};
 use crate::cli::args::sentinel::ApplyArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
@@ -36,7 +36,7 @@ pub(super) fn run(args: &ApplyArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 fn apply(args: &ApplyArgs, output: Output, warnings: &mut Vec<String>) -> Result<Exit, Failure> {
-    let Configured { mut config, folder, files } = configuration(args.config.as_deref())?;
+    let LoadedConfig { mut config, folder, files } = configuration(args.config.as_deref())?;
     let sources = Sources::new(files);
     let known = config.warnings.iter().cloned().chain(config.unknown_settings());
     known.for_each(|warning| warn(warning, output, warnings));
@@ -51,15 +51,19 @@ fn apply(args: &ApplyArgs, output: Output, warnings: &mut Vec<String>) -> Result
         config.globals.push((name.clone(), typed_value(value)));
     }
     match &args.policy {
-        Some(policy) => one(policy, &config, &sources, &folder, args, output, warnings),
-        None => all(config, files, &folder, args, output, warnings),
+        Some(policy) => apply_one(policy, &config, &sources, &folder, args, output, warnings),
+        None => apply_all(config, files, &folder, args, output, warnings),
     }
 }
 
 /// Records a warning for the JSON document, and prints it immediately in text mode.
 fn warn(warning: String, output: Output, warnings: &mut Vec<String>) {
     if !output.json {
-        output.note(&format!("{} {}", output.notes.with(paint::WAITS, "warning:"), terminal::line(&warning)));
+        output.note(&format!(
+            "{} {}",
+            output.notes.with(paint::ATTENTION, "warning:"),
+            terminal::line(&warning)
+        ));
     }
     warnings.push(warning);
 }
@@ -82,37 +86,37 @@ fn document(mut outcome: Json, result: bool, failure: Option<&Failure>, warnings
 }
 
 /// A loaded configuration, and the means to resolve its paths.
-struct Configured {
+struct LoadedConfig {
     config: Config,
     /// The base directory for relative paths.
     folder: String,
     files: &'static dyn Files,
 }
 
-fn configuration(path: Option<&str>) -> Result<Configured, Failure> {
-    let of = |config, folder: &str| Configured { config, folder: folder.to_owned(), files: &DeskFiles };
+fn configuration(path: Option<&str>) -> Result<LoadedConfig, Failure> {
+    let of = |config, folder: &str| LoadedConfig { config, folder: folder.to_owned(), files: &CliFiles };
     let Some(path) = path else {
-        return Ok(of(find_config(&DeskFiles, "")?.unwrap_or_default(), ""));
+        return Ok(of(find_config(&CliFiles, "")?.unwrap_or_default(), ""));
     };
     if Path::new(path).is_dir() {
-        return Ok(of(load_config(&DeskFiles, path)?, path));
+        return Ok(of(load_config(&CliFiles, path)?, path));
     }
-    let config = read_config(&DeskFiles, path)?;
-    let folder = DeskFiles.resolve(path, "..").unwrap_or_default();
-    config.check_paths(|path| require_one(&folder, path))?;
-    Ok(Configured { config, folder, files: &BesideOrHere })
+    let config = read_config(&CliFiles, path)?;
+    let folder = CliFiles.resolve(path, "..").unwrap_or_default();
+    config.check_paths(|path| require_unambiguous(&folder, path))?;
+    Ok(LoadedConfig { config, folder, files: &FallbackFiles })
 }
 
 /// Rejects a path that resolves to different files relative to the configuration and to the working directory, which
 /// the Sentinel CLI uses.
-fn require_one(folder: &str, path: &str) -> Result<(), Error> {
-    let beside = DeskFiles.resolve(folder, path).unwrap_or_default();
-    let here = DeskFiles.resolve("", path).unwrap_or_default();
+fn require_unambiguous(folder: &str, path: &str) -> Result<(), Error> {
+    let beside = CliFiles.resolve(folder, path).unwrap_or_default();
+    let here = CliFiles.resolve("", path).unwrap_or_default();
     let is_file = |path: &str| Path::new(path).is_file();
     if beside == here || !is_file(&beside) || !is_file(&here) {
         return Ok(());
     }
-    match (DeskFiles.read(&beside), DeskFiles.read(&here)) {
+    match (CliFiles.read(&beside), CliFiles.read(&here)) {
         (Ok(one), Ok(other)) if one != other => Err(Error::new(
             ErrorKind::Config,
             format!("`{path}` is `{beside}` next to the configuration and `{here}` in the working directory"),
@@ -151,16 +155,16 @@ fn params(args: &ApplyArgs) -> Result<HashMap<String, Data>, Failure> {
 }
 
 /// Prompts for missing parameters, if there is a terminal.
-fn ask_for<'n>(
+fn prompt_for_params<'n>(
     needed: impl Iterator<Item = &'n str>,
     params: &mut HashMap<String, Data>,
     output: Output,
 ) -> Result<(), Failure> {
     for name in needed {
-        if !output.can_ask || params.contains_key(name) {
+        if !output.can_prompt || params.contains_key(name) {
             continue;
         }
-        output.ask(&format!("The value of the parameter {}, as JSON or text: ", terminal::line(name)));
+        output.prompt(&format!("The value of the parameter {}, as JSON or text: ", terminal::line(name)));
         let mut answer = String::new();
         if std::io::stdin().lock().read_line(&mut answer)? > 0 {
             params.insert(name.to_owned(), typed_value(answer.trim_end_matches(['\r', '\n'])));
@@ -191,7 +195,7 @@ fn unused_params(
     config.unused_params(&units)
 }
 
-fn one(
+fn apply_one(
     policy: &str,
     config: &Config,
     sources: &Sources<'_>,
@@ -224,20 +228,20 @@ fn one(
         return Err(Failure::usage(format!("the policy has no parameter `{name}`"), help));
     }
     let own = known.map(|known| known.params.as_slice()).unwrap_or_default();
-    let surplus = known.map(|known| config.surplus_params(known, &unit)).unwrap_or_default();
+    let surplus = known.map(|known| config.undeclared_params(known, &unit)).unwrap_or_default();
     let unused = unused_params(config, policy, &unit, sources, folder);
     warn_of_params(surplus.into_iter().chain(unused), output, warnings);
     let mut params: HashMap<String, Data> =
         config.params.iter().chain(own).cloned().chain(params(args)?).collect();
     let needed = unit.params().filter(|(_, needed)| *needed).map(|(name, _)| name);
-    ask_for(needed, &mut params, output)?;
+    prompt_for_params(needed, &mut params, output)?;
     let environment = sources.environment(config, folder);
     let limits = local::limits(args.timeout);
     let evaluation = Evaluator::new()
         .environment(environment)
         .params(params.clone())
         .limits(limits)
-        .host(&DeskHost::new(&args.http_host, limits))
+        .host(&CliHost::new(&args.http_host, limits))
         .evaluate(&unit);
     local::warnings().for_each(|warning| warn(warning, output, warnings));
     let passed = evaluation.outcome.passed();
@@ -275,7 +279,7 @@ fn one(
     Ok(ended)
 }
 
-fn all(
+fn apply_all(
     config: Config,
     files: &dyn Files,
     folder: &str,
@@ -291,7 +295,7 @@ fn all(
     }
     let set = PolicySet::of(config, files, folder);
     let mut params = params(args)?;
-    ask_for(set.unset_params().into_iter(), &mut params, output)?;
+    prompt_for_params(set.unset_params().into_iter(), &mut params, output)?;
     let inputs = Inputs { params, ..Inputs::default() };
     if let Some((name, _)) = args.param.iter().find(|(name, _)| !set.may_have_param(name)) {
         return Err(Failure::usage(
@@ -299,10 +303,10 @@ fn all(
             "a parameter's name follows `param` at the top of a policy",
         ));
     }
-    warn_of_params(set.surplus_params().chain(set.unused_params()), output, warnings);
+    warn_of_params(set.undeclared_params().chain(set.unused_params()), output, warnings);
     let limits = local::limits(args.timeout);
     let outcome =
-        set.evaluate_on(local::processors(), &inputs, limits, &DeskHost::new(&args.http_host, limits));
+        set.evaluate_on(local::processors(), &inputs, limits, &CliHost::new(&args.http_host, limits));
     local::warnings().for_each(|warning| warn(warning, output, warnings));
     if output.json {
         output.document(&document(outcome.json(), outcome.result(), None, warnings), false)?;

@@ -20,8 +20,8 @@ pub(super) fn run(args: &FmtArgs, output: Output) -> Result<Exit, Failure> {
     let mut formatted = Map::new();
     let mut failed = None;
     for file in &args.files {
-        match one(file, args, output) {
-            Ok(Done { changes, text }) => {
+        match format_file(file, args, output) {
+            Ok(FormatResult { changes, text }) => {
                 if changes {
                     unformatted.push(file.as_str());
                 }
@@ -53,14 +53,14 @@ pub(super) fn run(args: &FmtArgs, output: Output) -> Result<Exit, Failure> {
     })
 }
 
-struct Done {
+struct FormatResult {
     /// Whether formatting changes the file.
     changes: bool,
     /// The formatted text, if it goes into the JSON document instead of stdout.
     text: Option<String>,
 }
 
-fn one(file: &str, args: &FmtArgs, output: Output) -> Result<Done, Failure> {
+fn format_file(file: &str, args: &FmtArgs, output: Output) -> Result<FormatResult, Failure> {
     let can_not = |what: &str, error: &io::Error| {
         Failure::usage(format!("can't {what} {file}: {error}"), "name a policy file in UTF-8")
     };
@@ -68,7 +68,7 @@ fn one(file: &str, args: &FmtArgs, output: Output) -> Result<Done, Failure> {
     let text = text.map_err(|error| can_not("read", &error))?;
     let formatted = format(if file == STDIN { "stdin" } else { file }, &text)?;
     let changes = formatted != text;
-    let mut done = Done { changes, text: None };
+    let mut done = FormatResult { changes, text: None };
     if args.check {
         return Ok(done);
     }
@@ -98,22 +98,22 @@ fn replace(path: &Path, old: &str, new: &str) -> io::Result<()> {
     let file = fs::OpenOptions::new().write(true).open(&path)?;
     let metadata = file.metadata()?;
     // After a rename, other hard links would keep the old text.
-    if metadata.nlink() == 1 && put_another(&path, &metadata, new)? {
+    if metadata.nlink() == 1 && replace_by_rename(&path, &metadata, new)? {
         return Ok(());
     }
-    write_over(&file, old, new)
+    overwrite(&file, old, new)
 }
 
 /// Renames a temporary file over `path`. Returns `false` and changes nothing if that is not permitted or would change
 /// the owner.
-fn put_another(path: &Path, metadata: &fs::Metadata, text: &str) -> io::Result<bool> {
+fn replace_by_rename(path: &Path, metadata: &fs::Metadata, text: &str) -> io::Result<bool> {
     let folder = path.parent().unwrap_or_else(|| Path::new("/"));
     let mut other = match tempfile::Builder::new().prefix(".signalbox-fmt-").tempfile_in(folder) {
         Err(error) if is_forbidden(&error) => return Ok(false),
-        made => made?,
+        created => created?,
     };
     // Set the owner first, because chown clears mode bits.
-    if !keeps_owner(other.as_file(), metadata)? {
+    if !try_copy_owner(other.as_file(), metadata)? {
         return Ok(false);
     }
     other.write_all(text.as_bytes())?;
@@ -135,17 +135,17 @@ fn is_forbidden(error: &io::Error) -> bool {
 
 /// Tries to give `file` the owner and group of `old`. A user with only group write access cannot chown, and must not
 /// lock the group out.
-fn keeps_owner(file: &fs::File, old: &fs::Metadata) -> io::Result<bool> {
+fn try_copy_owner(file: &fs::File, old: &fs::Metadata) -> io::Result<bool> {
     let new = file.metadata()?;
     let is_same = (new.uid(), new.gid()) == (old.uid(), old.gid());
     Ok(is_same || fchown(file, Some(old.uid()), Some(old.gid())).is_ok())
 }
 
-fn write_over(file: &fs::File, old: &str, new: &str) -> io::Result<()> {
+fn overwrite(file: &fs::File, old: &str, new: &str) -> io::Result<()> {
     if new.len() > old.len() {
         reserve(file, old.len() as u64, new.len() as u64)?;
     }
-    or_put_back(file, old, || put(file, new))
+    write_or_restore(file, old, || put(file, new))
 }
 
 /// Preallocates space for the longer text, if the file system supports it.
@@ -175,7 +175,7 @@ fn put(file: &fs::File, text: &str) -> io::Result<()> {
 }
 
 /// Restores the old text if `write` fails.
-fn or_put_back(file: &fs::File, old: &str, write: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+fn write_or_restore(file: &fs::File, old: &str, write: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     write().map_err(|error| match put(file, old) {
         Ok(()) => error,
         Err(again) => io::Error::new(
@@ -202,10 +202,10 @@ mod tests {
                 file.write_all_at(&new.as_bytes()[..new.len() - 2], 0)?;
                 Err(io::ErrorKind::StorageFull.into())
             };
-            let error = or_put_back(&file, old, full).unwrap_err();
+            let error = write_or_restore(&file, old, full).unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::StorageFull);
             assert_eq!(fs::read_to_string(&path).unwrap(), old);
-            write_over(&file, old, new).unwrap();
+            overwrite(&file, old, new).unwrap();
             assert_eq!(fs::read_to_string(&path).unwrap(), new);
         }
     }

@@ -16,7 +16,7 @@ use sentinel::{Host, HostError, HttpRequest, HttpResponse, Limits, SystemHost};
 pub(super) fn limits(together: Option<Duration>) -> Limits {
     let usual = Limits::default();
     match together {
-        Some(time) => usual.with_time(time).with_until(Instant::now().checked_add(time)),
+        Some(time) => usual.with_time(time).with_deadline(Instant::now().checked_add(time)),
         None => usual,
     }
 }
@@ -27,9 +27,9 @@ pub(super) fn processors() -> usize {
 }
 
 /// Unrestricted local files, and remote sources over HTTPS or git.
-pub(super) struct DeskFiles;
+pub(super) struct CliFiles;
 
-impl Files for DeskFiles {
+impl Files for CliFiles {
     fn resolve(&self, folder: &str, path: &str) -> Option<String> {
         LocalFiles.resolve(folder, path)
     }
@@ -49,7 +49,7 @@ impl Files for DeskFiles {
     }
 
     fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, HostError>> {
-        UNSUMMED.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned());
+        UNVERIFIED_SOURCES.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned());
         let fetched = match source.strip_prefix("git::") {
             Some(source) => git::fetch(source),
             None => fetch_source(source),
@@ -59,23 +59,23 @@ impl Files for DeskFiles {
 }
 
 /// The sources fetched without a checksum.
-static UNSUMMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+static UNVERIFIED_SOURCES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Drains the warnings about sources without a checksum, which a daemon rejects.
 pub(super) fn warnings() -> impl Iterator<Item = String> {
-    let unsummed = std::mem::take(&mut *UNSUMMED.lock().unwrap_or_else(PoisonError::into_inner));
+    let unsummed = std::mem::take(&mut *UNVERIFIED_SOURCES.lock().unwrap_or_else(PoisonError::into_inner));
     unsummed.into_iter().map(|source| {
         format!("{source} has no checksum, which a daemon requires: an https URL with `?checksum=sha256:…`")
     })
 }
 
 /// Resolves paths relative to the configuration, and falls back to the working directory, which the Sentinel CLI uses.
-pub(super) struct BesideOrHere;
+pub(super) struct FallbackFiles;
 
-impl Files for BesideOrHere {
+impl Files for FallbackFiles {
     fn resolve(&self, folder: &str, path: &str) -> Option<String> {
-        let beside = DeskFiles.resolve(folder, path)?;
-        let here = DeskFiles.resolve("", path)?;
+        let beside = CliFiles.resolve(folder, path)?;
+        let here = CliFiles.resolve("", path)?;
         // Fall back only if the file is missing, so that other errors are reported.
         let is_missing = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
         let is_here =
@@ -84,36 +84,36 @@ impl Files for BesideOrHere {
     }
 
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {
-        DeskFiles.read(path)
+        CliFiles.read(path)
     }
 
     fn list(&self, folder: &str) -> io::Result<Vec<String>> {
-        DeskFiles.list(folder)
+        CliFiles.list(folder)
     }
 
     fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
-        DeskFiles.fetch(url)
+        CliFiles.fetch(url)
     }
 
     fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, HostError>> {
-        DeskFiles.fetch_unsummed(source)
+        CliFiles.fetch_unsummed(source)
     }
 }
 
 /// Provides the system clock, and HTTP access to the `--http-host` hosts.
-pub(super) struct DeskHost {
+pub(super) struct CliHost {
     hosts: Vec<String>,
     /// The request timeout. It is the full evaluation limit, because the caller's remaining time is unknown.
     time: Duration,
 }
 
-impl DeskHost {
+impl CliHost {
     pub(super) fn new(hosts: &[HttpHost], limits: Limits) -> Self {
         Self { hosts: hosts.iter().map(|host| host.as_str().to_owned()).collect(), time: limits.time }
     }
 }
 
-impl Host for DeskHost {
+impl Host for CliHost {
     fn now(&self) -> i128 {
         SystemHost.now()
     }

@@ -19,7 +19,7 @@ use crate::cli::terminal;
 const MAX_PLAN_BYTES: u64 = 512 << 20;
 
 /// Generates mocks from a JSON plan file.
-pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure> {
+pub(crate) fn from_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure> {
     let source = &args.source;
     let no_plan = |why: String| {
         Failure::usage(
@@ -45,7 +45,7 @@ pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure>
 }
 
 /// Generates mocks from a run's policy check inputs.
-pub(crate) async fn of_run(args: &MocksArgs, context: &Context) -> Result<Exit, Failure> {
+pub(crate) async fn from_run(args: &MocksArgs, context: &Context) -> Result<Exit, Failure> {
     let id = &args.source;
     let json = match context.client.plan_json(id).await {
         Err(ClientError::NotFound(problems)) => {

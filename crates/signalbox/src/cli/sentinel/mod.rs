@@ -19,6 +19,6 @@ pub(crate) fn run(command: &SentinelCommand, output: Output) -> Result<Exit, Fai
         SentinelCommand::Test(args) => test::run(args, output),
         SentinelCommand::Apply(args) => apply::run(args, output),
         SentinelCommand::Fmt(args) => fmt::run(args, output),
-        SentinelCommand::Mocks(args) => mocks::of_plan(args, output),
+        SentinelCommand::Mocks(args) => mocks::from_plan(args, output),
     }
 }

@@ -5,7 +5,7 @@ use std::num::NonZeroUsize;
 use sentinel::set::Files as _;
 use sentinel::testing::{Status, TestOptions, TestReport, run_tests};
 
-use super::local::{self, DeskFiles, DeskHost};
+use super::local::{self, CliFiles, CliHost};
 use crate::cli::args::sentinel::TestArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
@@ -13,17 +13,17 @@ use crate::cli::paint::{self, Paint};
 use crate::cli::terminal;
 
 pub(super) fn run(args: &TestArgs, output: Output) -> Result<Exit, Failure> {
-    let mut paths: Vec<String> = args.paths.iter().filter_map(|path| DeskFiles.resolve("", path)).collect();
+    let mut paths: Vec<String> = args.paths.iter().filter_map(|path| CliFiles.resolve("", path)).collect();
     if paths.is_empty() {
         paths.push(String::new());
     }
     let limits = local::limits(Some(args.timeout));
     let threads = args.max_concurrency.map_or_else(local::processors, NonZeroUsize::get);
     let options = TestOptions { run: args.run.clone(), limits, threads };
-    let report = run_tests(&DeskFiles, &paths, &options, &DeskHost::new(&args.http_host, limits))?;
+    let report = run_tests(&CliFiles, &paths, &options, &CliHost::new(&args.http_host, limits))?;
     // A CI job that tests nothing must not pass.
     if report.policies.is_empty() {
-        return Err(nothing(args));
+        return Err(no_tests_error(args));
     }
     if output.json {
         output.document(&report.json(), false)?;
@@ -34,7 +34,7 @@ pub(super) fn run(args: &TestArgs, output: Output) -> Result<Exit, Failure> {
     Ok(if report.passed() { Exit::Success } else { Exit::Errored })
 }
 
-fn nothing(args: &TestArgs) -> Failure {
+fn no_tests_error(args: &TestArgs) -> Failure {
     match &args.run {
         Some(pattern) => Failure::usage(
             format!("no policy and no case matches `{pattern}`"),
@@ -58,8 +58,8 @@ fn painted(text: &str, paint: Paint) -> String {
     let line = |line: &str| {
         let (indent, rest) = line.split_at(if line.starts_with("  ") { 2 } else { 0 });
         for (status, style) in styles {
-            if let Some(rest) = rest.strip_prefix(status.word()).filter(|rest| rest.starts_with(" - ")) {
-                return format!("{indent}{}{rest}\n", paint.with(style, status.word()));
+            if let Some(rest) = rest.strip_prefix(status.label()).filter(|rest| rest.starts_with(" - ")) {
+                return format!("{indent}{}{rest}\n", paint.with(style, status.label()));
             }
         }
         format!("{line}\n")

@@ -11,7 +11,7 @@ use super::options::Options;
 pub(super) async fn probe(options: &Options) -> Result<PgConnectOptions, String> {
     let attempt = async |connect: PgConnectOptions| {
         let answer = tokio::time::timeout(options.connect_limit * 2, encoding(&connect)).await;
-        answer.unwrap_or_else(|_| Err(silence())).map(|encoding| (connect, encoding))
+        answer.unwrap_or_else(|_| Err(timeout_error())).map(|encoding| (connect, encoding))
     };
     let result = match (attempt(options.connect.clone()).await, options.fallback) {
         (Err(error), Some(mode)) if is_about_tls(&error) => {
@@ -60,6 +60,6 @@ fn is_about_tls(error: &sqlx::Error) -> bool {
     }
 }
 
-pub(super) fn silence() -> sqlx::Error {
+pub(super) fn timeout_error() -> sqlx::Error {
     io::Error::new(ErrorKind::TimedOut, "the server does not answer").into()
 }

@@ -30,6 +30,6 @@ fn counted(call: &Call<'_, '_>, value: &Value) -> Result<Str, Error> {
     let text = call.string(value)?;
     call.eval.meter.read(text.len())?;
     // Base64 encodes three bytes as four.
-    call.eval.meter.room(text.len().saturating_mul(4) / 3)?;
+    call.eval.meter.check_memory(text.len().saturating_mul(4) / 3)?;
     Ok(text)
 }

@@ -6,11 +6,11 @@ use crate::value::Value;
 use crate::value::ops::{self, Truth};
 
 pub(super) const FUNCTIONS: Functions = &[
-    (&["filter"], |call| over(call, |call, entries, with| keep(call, entries, with, true))),
+    (&["filter"], |call| over(call, |call, entries, with| filter_entries(call, entries, with, true))),
     (&["find"], |call| over(call, find)),
     (&["matches"], |call| over(call, matching)),
     (&["reduce"], reduce),
-    (&["reject"], |call| over(call, |call, entries, with| keep(call, entries, with, false))),
+    (&["reject"], |call| over(call, |call, entries, with| filter_entries(call, entries, with, false))),
 ];
 
 /// `(index or key, value)` pairs.
@@ -30,7 +30,7 @@ fn over(
 }
 
 fn matching(call: &mut Call<'_, '_>, entries: Entries, partial: &Value) -> Result<Value, Error> {
-    let Value::Map(_) = partial else { return Err(call.wanted("a map to compare with", partial)) };
+    let Value::Map(_) = partial else { return Err(call.type_error("a map to compare with", partial)) };
     let mut kept = Vec::new();
     for (_, item) in entries {
         if includes(call, &item, partial, 0)? {
@@ -50,7 +50,12 @@ fn find(call: &mut Call<'_, '_>, entries: Entries, with: &Value) -> Result<Value
 }
 
 /// An undefined predicate is not true: `filter` leaves the element out, `reject` keeps it.
-fn keep(call: &mut Call<'_, '_>, entries: Entries, with: &Value, wanted: bool) -> Result<Value, Error> {
+fn filter_entries(
+    call: &mut Call<'_, '_>,
+    entries: Entries,
+    with: &Value,
+    wanted: bool,
+) -> Result<Value, Error> {
     let mut kept = Vec::new();
     for (key, item) in entries {
         if (predicate(call, with, &key, &item)? == Truth::True) == wanted {
@@ -69,7 +74,7 @@ fn entries(call: &Call<'_, '_>, items: &Value) -> Result<Entries, Error> {
         Value::Map(map) => {
             Ok(call.entries(map)?.into_iter().map(|(key, value)| (Value::from_key(&key), value)).collect())
         }
-        other => Err(call.wanted("a list or a map", other)),
+        other => Err(call.type_error("a list or a map", other)),
     }
 }
 
@@ -80,7 +85,7 @@ fn predicate(call: &mut Call<'_, '_>, with: &Value, key: &Value, item: &Value) -
             call.callback(with, vec![item.clone(), key.clone()])?
         }
         Value::Func(_) | Value::Builtin(_) | Value::Native(_) => call.callback(with, vec![item.clone()])?,
-        other => return Err(call.wanted("a function", other)),
+        other => return Err(call.type_error("a function", other)),
     };
     Ok(match result {
         Value::Bool(value) => value.into(),
@@ -103,7 +108,7 @@ fn reduce(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let arity = match &with {
         Value::Func(closure) => closure.arity(),
         Value::Builtin(_) | Value::Native(_) => 2,
-        other => return Err(call.wanted("a function", other)),
+        other => return Err(call.type_error("a function", other)),
     };
     let mut result = initial;
     for (key, item) in entries {

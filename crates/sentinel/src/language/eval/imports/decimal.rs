@@ -12,20 +12,22 @@ use crate::error::Error;
 use crate::value::{Map, Value};
 
 pub(super) const FUNCTIONS: Functions = &[
-    (&["new"], |call| of_number(call, |number| number.object())),
+    (&["new"], |call| with_number(call, |number| number.object())),
     (&["infinity", "inf"], |call| {
-        of_number(call, |sign| Number::Infinite { negative: sign.is_negative() }.object())
+        with_number(call, |sign| Number::Infinite { negative: sign.is_negative() }.object())
     }),
-    (&["is_nan", "isnan"], |call| of_number(call, |number| Value::Bool(number == Number::Nan))),
+    (&["is_nan", "isnan"], |call| with_number(call, |number| Value::Bool(number == Number::Nan))),
     (&["is_infinite", "is_inf", "isinf", "isinfinite"], |call| {
-        of_number(call, |number| Value::Bool(matches!(number, Number::Infinite { .. })))
+        with_number(call, |number| Value::Bool(matches!(number, Number::Infinite { .. })))
     }),
 ];
 
 pub(super) const METHODS: Methods = &[
     (&["is"], |call, this| compare(call, this, Ordering::is_eq)),
     // NaN is unordered, and unequal to everything.
-    (&["is_not"], |call, this| of_two(call, this, |a, b| Value::Bool(a.compare(b) != Some(Ordering::Equal)))),
+    (&["is_not"], |call, this| {
+        with_operands(call, this, |a, b| Value::Bool(a.compare(b) != Some(Ordering::Equal)))
+    }),
     (&["less_than", "lt"], |call, this| compare(call, this, Ordering::is_lt)),
     (&["less_than_or_equals", "lte"], |call, this| compare(call, this, Ordering::is_le)),
     (&["greater_than", "gt"], |call, this| compare(call, this, Ordering::is_gt)),
@@ -50,7 +52,7 @@ pub(super) fn constant(name: &str) -> Option<Value> {
     (name == "nan").then(|| Number::Nan.object())
 }
 
-fn of_number(call: &Call<'_, '_>, result: fn(Number) -> Value) -> Result<Value, Error> {
+fn with_number(call: &Call<'_, '_>, result: fn(Number) -> Value) -> Result<Value, Error> {
     call.with_one(|call, value| number(call, value).map(result))
 }
 
@@ -67,9 +69,9 @@ fn number(call: &Call<'_, '_>, value: &Value) -> Result<Number, Error> {
         Value::Map(map) => match map.get_name(b"string") {
             Some(Value::Str(text)) if text.len() > MAX_LENGTH => None,
             Some(Value::Str(text)) => Number::parse(&text.to_text()),
-            _ => return Err(call.wanted("a number", value)),
+            _ => return Err(call.type_error("a number", value)),
         },
-        other => return Err(call.wanted("a number, a string or a decimal", other)),
+        other => return Err(call.type_error("a number, a string or a decimal", other)),
     };
     let shown = || crate::value::display::excerpt(value);
     found.ok_or_else(|| call.error(format!("was given `{}`, which is not a decimal number", shown())))
@@ -88,7 +90,7 @@ fn unary(call: &Call<'_, '_>, this: &Map, operation: fn(&Number) -> Number) -> R
     Ok(operation(&this).object())
 }
 
-fn of_two(
+fn with_operands(
     call: &Call<'_, '_>,
     this: &Map,
     result: impl Fn(&Number, &Number) -> Value,
@@ -102,9 +104,9 @@ fn binary(
     this: &Map,
     operation: fn(&Number, &Number) -> Number,
 ) -> Result<Value, Error> {
-    of_two(call, this, |a, b| operation(a, b).object())
+    with_operands(call, this, |a, b| operation(a, b).object())
 }
 
 fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(Ordering) -> bool) -> Result<Value, Error> {
-    of_two(call, this, |a, b| Value::Bool(a.compare(b).is_some_and(holds)))
+    with_operands(call, this, |a, b| Value::Bool(a.compare(b).is_some_and(holds)))
 }

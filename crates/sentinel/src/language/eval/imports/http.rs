@@ -126,11 +126,11 @@ fn without_certificate_verification(call: &mut Call<'_, '_>, map: &Map) -> Resul
     call.with(|call, []| with(call, map, "certificate_verification", Value::Bool(false)))
 }
 
-fn within(call: &Call<'_, '_>, value: Value, least: i64, most: i64) -> Result<Value, Error> {
+fn within(call: &Call<'_, '_>, value: Value, min: i64, max: i64) -> Result<Value, Error> {
     match value {
-        Value::Int(number) if (least..=most).contains(&number) => Ok(value),
-        Value::Int(number) => Err(call.error(format!("takes {least} to {most}, not {number}"))),
-        other => Err(call.wanted("an int", &other)),
+        Value::Int(number) if (min..=max).contains(&number) => Ok(value),
+        Value::Int(number) => Err(call.error(format!("takes {min} to {max}, not {number}"))),
+        other => Err(call.type_error("an int", &other)),
     }
 }
 
@@ -148,7 +148,7 @@ fn with_method(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
 fn with_basic_auth(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
     call.with(|call, [user, password]| {
         let (user, password) = (call.text(&user)?, call.text(&password)?);
-        call.eval.meter.room(2 * (user.len() + password.len()))?;
+        call.eval.meter.check_memory(2 * (user.len() + password.len()))?;
         let credentials = format!("Basic {}", STANDARD.encode(format!("{user}:{password}")));
         let credentials = call.result(credentials)?;
         set_header(call, map, "Authorization", credentials)
@@ -197,10 +197,10 @@ fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&st
         Value::Str(_) if method.is_some() => new_request(call, &target)?,
         other => other,
     };
-    let Value::Map(request) = &target else { return Err(call.wanted("a URL or a request", &target)) };
+    let Value::Map(request) = &target else { return Err(call.type_error("a URL or a request", &target)) };
     let text = |map: &Map, name: &str| match map.get_name(name.as_bytes()) {
         Some(Value::Str(text)) => {
-            call.eval.meter.room(text.len())?;
+            call.eval.meter.check_memory(text.len())?;
             Ok::<_, Error>(text.to_text().into_owned())
         }
         _ => Ok(String::new()),
@@ -245,7 +245,7 @@ fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&st
             .error(format!("got the status {} from {}", response.status, show::excerpt_of(&request.url)))
             .note("list the status in `accept_status_codes` to handle the response yourself"));
     }
-    call.eval.meter.room(response.body.len())?;
+    call.eval.meter.check_memory(response.body.len())?;
     let mut headers: BTreeMap<String, String> = BTreeMap::new();
     for (name, value) in response.headers {
         let all = headers.entry(canonical(&name)).or_default();

@@ -18,7 +18,7 @@ fn unmarshal(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
     let text = call.string(value)?;
     call.eval.meter.steps(text.len() / 8)?;
     // Parsed values can be many times larger than their JSON, as with `[0,0,…`.
-    call.eval.meter.room(text.len().saturating_mul(16))?;
+    call.eval.meter.check_memory(text.len().saturating_mul(16))?;
     let data: Data = stack::foreign(|| serde_json::from_slice(text.as_bytes())).map_err(|error| {
         match is_too_deep(text.as_bytes()) {
             true => call.error(format!("was given a document that is nested more than {MAX_DEPTH} deep")),
@@ -82,7 +82,7 @@ struct Out<'m> {
 
 impl Out<'_> {
     fn push(&mut self, piece: &str) -> Result<(), Error> {
-        self.meter.room(piece.len())?;
+        self.meter.check_memory(piece.len())?;
         self.text.push_str(piece);
         Ok(())
     }
@@ -91,7 +91,7 @@ impl Out<'_> {
         self.meter.read(text.len())?;
         // An escaped control character takes up to six bytes.
         let escapes: usize = text.bytes().map(|byte| usize::from(byte < b' ') * 5).sum();
-        self.meter.room(text.len() + escapes)?;
+        self.meter.check_memory(text.len() + escapes)?;
         let quoted = serde_json::to_string(text).unwrap_or_default();
         self.push(&quoted)
     }

@@ -6,18 +6,18 @@ use crate::value::Value;
 use crate::value::ops::{self, Truth};
 
 pub(super) const FUNCTIONS: Functions = &[
-    (&["concat"], |call| of_lists(call, concat)),
-    (&["difference", "diff"], |call| of_lists(call, difference)),
-    (&["intersection"], |call| of_lists(call, intersection)),
+    (&["concat"], |call| combine_lists(call, concat)),
+    (&["difference", "diff"], |call| combine_lists(call, difference)),
+    (&["intersection"], |call| combine_lists(call, intersection)),
     (&["sort"], sort),
     (&["sum"], |call| call.with(sum)),
-    (&["union"], |call| of_lists(call, union)),
+    (&["union"], |call| combine_lists(call, union)),
 ];
 
 type Items = Vec<Value>;
 
 /// Applies `combine` to the first list argument and the remaining ones.
-fn of_lists(
+fn combine_lists(
     call: &mut Call<'_, '_>,
     combine: impl Fn(&Call<'_, '_>, Items, Vec<Items>) -> Result<Items, Error>,
 ) -> Result<Value, Error> {
@@ -49,16 +49,22 @@ fn union(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items,
 
 /// Returns the unique elements common to all lists.
 fn intersection(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
-    let common = others.iter().try_fold(first, |items, other| keep(call, items, other, true))?;
+    let common =
+        others.iter().try_fold(first, |items, other| filter_by_membership(call, items, other, true))?;
     union(call, common, Vec::new())
 }
 
 /// Returns the elements of the first list that are in no other.
 fn difference(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
-    others.iter().try_fold(first, |items, other| keep(call, items, other, false))
+    others.iter().try_fold(first, |items, other| filter_by_membership(call, items, other, false))
 }
 
-fn keep(call: &Call<'_, '_>, items: Items, other: &[Value], in_other: bool) -> Result<Items, Error> {
+fn filter_by_membership(
+    call: &Call<'_, '_>,
+    items: Items,
+    other: &[Value],
+    in_other: bool,
+) -> Result<Items, Error> {
     call.eval.meter.steps(items.len())?;
     let mut kept = Vec::new();
     for item in items {
@@ -76,7 +82,7 @@ fn sum(call: &mut Call<'_, '_>, [items]: [Value; 1]) -> Result<Value, Error> {
             Value::Int(i) => sum += i as f64,
             Value::Float(f) => sum += f,
             Value::Undefined(origin) => return Ok(Value::Undefined(origin)),
-            other => return Err(call.wanted("numbers", &other)),
+            other => return Err(call.type_error("numbers", &other)),
         }
     }
     Ok(Value::Float(sum))
@@ -110,7 +116,7 @@ fn sort(call: &mut Call<'_, '_>) -> Result<Value, Error> {
                 let greater = match order {
                     Value::Int(order) => order > 0,
                     Value::Float(order) => order > 0.0,
-                    other => return Err(call.wanted("a function that returns -1, 0 or 1", &other)),
+                    other => return Err(call.type_error("a function that returns -1, 0 or 1", &other)),
                 };
                 merged.extend(if greater { right.next() } else { left.next() }.cloned());
             }

@@ -25,14 +25,14 @@ fn get(call: &mut Call<'_, '_>) -> Result<Value, Error> {
         args => return Err(call.error(format!("takes 2 or 3 arguments, not {}", args.len()))),
     };
     let path = path_of(call, path)?;
-    let found = get_at(call, object, &path, OfNothing::IsThere)?.filter(|value| !value.is_undefined());
+    let found = get_at(call, object, &path, EmptySplat::EmptyList)?.filter(|value| !value.is_undefined());
     Ok(found.or(default).unwrap_or_else(|| call.missing()))
 }
 
 fn has(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let [object, path] = call.exactly()?;
     let path = path_of(call, &path)?;
-    let found = get_at(call, &object, &path, OfNothing::IsMissing)?;
+    let found = get_at(call, &object, &path, EmptySplat::Missing)?;
     Ok(Value::Bool(found.is_some_and(|value| !value.is_undefined())))
 }
 
@@ -81,14 +81,14 @@ fn path_of(call: &Call<'_, '_>, path: &Value) -> Result<Vec<String>, Error> {
     if text.bytes().filter(|byte| *byte == b'.').count() >= MAX_NESTING as usize {
         return Err(too_deep());
     }
-    call.eval.meter.room(text.len())?;
+    call.eval.meter.check_memory(text.len())?;
     Ok(text.split('.').map(str::to_owned).collect())
 }
 
 fn map_of(call: &Call<'_, '_>, object: &Value) -> Result<Map, Error> {
     match object {
         Value::Map(map) => Ok(map.clone()),
-        other => Err(call.wanted("a map", other)),
+        other => Err(call.type_error("a map", other)),
     }
 }
 
@@ -105,23 +105,23 @@ fn index(part: &str, length: usize) -> Option<usize> {
 
 /// The result of a splat over an empty collection.
 #[derive(Clone, Copy, PartialEq)]
-enum OfNothing {
+enum EmptySplat {
     /// An empty list.
-    IsThere,
+    EmptyList,
     /// No match, because no element has the rest of the path.
-    IsMissing,
+    Missing,
 }
 
 fn get_at(
     call: &Call<'_, '_>,
     object: &Value,
     path: &[String],
-    of_nothing: OfNothing,
+    of_nothing: EmptySplat,
 ) -> Result<Option<Value>, Error> {
     call.eval.meter.step()?;
     let Some((part, rest)) = path.split_first() else { return Ok(Some(object.clone())) };
     call.eval.meter.read(part.len())?;
-    call.eval.meter.deeper(|| get_part(call, object, part, rest, of_nothing))
+    call.eval.meter.with_stack(|| get_part(call, object, part, rest, of_nothing))
 }
 
 fn get_part(
@@ -129,7 +129,7 @@ fn get_part(
     object: &Value,
     part: &str,
     rest: &[String],
-    of_nothing: OfNothing,
+    of_nothing: EmptySplat,
 ) -> Result<Option<Value>, Error> {
     match object {
         Value::Map(map) => match entry(call, map, part)? {
@@ -155,9 +155,9 @@ fn get_each(
     call: &Call<'_, '_>,
     items: Vec<Value>,
     rest: &[String],
-    of_nothing: OfNothing,
+    of_nothing: EmptySplat,
 ) -> Result<Option<Value>, Error> {
-    if items.is_empty() && of_nothing == OfNothing::IsThere {
+    if items.is_empty() && of_nothing == EmptySplat::EmptyList {
         return Ok(Some(Value::list(Vec::new())));
     }
     let mut found = Vec::new();
@@ -179,7 +179,7 @@ fn set_at(
     call.eval.meter.step()?;
     let Some((part, rest)) = path.split_first() else { return Ok(value.clone()) };
     call.eval.meter.text(part.len())?;
-    call.eval.meter.deeper(|| set_part(call, object, part, rest, value))
+    call.eval.meter.with_stack(|| set_part(call, object, part, rest, value))
 }
 
 fn set_part(
@@ -235,7 +235,7 @@ fn unset_at(call: &Call<'_, '_>, object: &Value, path: &[String]) -> Result<Valu
     call.eval.meter.step()?;
     let Some((part, rest)) = path.split_first() else { return Ok(object.clone()) };
     call.eval.meter.read(part.len())?;
-    call.eval.meter.deeper(|| unset_part(call, object, part, rest))
+    call.eval.meter.with_stack(|| unset_part(call, object, part, rest))
 }
 
 fn unset_part(call: &Call<'_, '_>, object: &Value, part: &str, rest: &[String]) -> Result<Value, Error> {
@@ -295,7 +295,7 @@ fn pick_at(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<O
     };
     // Each element is compared with the first segment of every path.
     let compared: usize = paths.iter().map(|path| 1 + path[0].len() / 16).sum();
-    let pick = |value: &Value, rest: &[&[String]]| call.eval.meter.deeper(|| pick_at(call, value, rest));
+    let pick = |value: &Value, rest: &[&[String]]| call.eval.meter.with_stack(|| pick_at(call, value, rest));
     match object {
         Value::Map(map) => {
             let mut kept = BTreeMap::new();

@@ -23,7 +23,7 @@ use crate::error::{Error, nearest};
 use crate::language::eval::Interpreter;
 use crate::memory::Counted;
 use crate::source::Span;
-use crate::value::{ENTRY, Map, NATIVE, NativeFn, Receiver, Seen, Value, ops};
+use crate::value::{ENTRY_SIZE, Map, NATIVE, NativeFn, Peeked, Receiver, Value, ops};
 
 /// A table of functions, each with its name and aliases.
 type Table<Body> = &'static [(&'static [&'static str], Body)];
@@ -125,7 +125,7 @@ impl Std {
         if named(self.functions, &text).is_some()
             && let Some(import) = Std::ALL.iter().position(|std| std.name == self.name)
         {
-            eval.meter.room(NATIVE)?;
+            eval.meter.check_memory(NATIVE)?;
             return Ok(Some(NativeFn::Std { import, name: name.clone() }.into()));
         }
         Ok(None)
@@ -209,7 +209,7 @@ impl Call<'_, '_> {
         Value::Undefined(self.eval.here(self.span))
     }
 
-    fn wanted(&self, what: &str, value: &Value) -> Error {
+    fn type_error(&self, what: &str, value: &Value) -> Error {
         let error = self.error(format!("needs {what}, not {}", value.type_name()));
         self.eval.explain(error, value)
     }
@@ -217,7 +217,7 @@ impl Call<'_, '_> {
     fn string(&self, value: &Value) -> Result<Str, Error> {
         match value {
             Value::Str(text) => Ok(text.clone()),
-            other => Err(self.wanted("a string", other)),
+            other => Err(self.type_error("a string", other)),
         }
     }
 
@@ -227,10 +227,10 @@ impl Call<'_, '_> {
             Value::Str(text) => {
                 self.eval.meter.read(text.len())?;
                 // Invalid UTF-8 requires a copy.
-                self.eval.meter.room(text.len())?;
+                self.eval.meter.check_memory(text.len())?;
                 Ok(text.to_text())
             }
-            other => Err(self.wanted("a string", other)),
+            other => Err(self.type_error("a string", other)),
         }
     }
 
@@ -243,7 +243,7 @@ impl Call<'_, '_> {
 
     /// Reserves memory until the call returns.
     fn hold(&self, bytes: usize) -> Result<(), Error> {
-        self.eval.meter.room(bytes)?;
+        self.eval.meter.check_memory(bytes)?;
         let mut held = self.held.take();
         held.grow(bytes);
         self.held.set(held);
@@ -257,13 +257,13 @@ impl Call<'_, '_> {
                 self.hold(list.len() * size_of::<Value>())?;
                 list.snapshot(&self.eval.meter)
             }
-            other => Err(self.wanted("a list", other)),
+            other => Err(self.type_error("a list", other)),
         }
     }
 
     /// Copies the entries of a map.
     fn entries(&self, map: &Map) -> Result<Vec<(Key, Value)>, Error> {
-        self.hold(map.len() * ENTRY)?;
+        self.hold(map.len() * ENTRY_SIZE)?;
         map.snapshot(&self.eval.meter)
     }
 
@@ -280,8 +280,8 @@ fn count_object(result: &Value, eval: &Interpreter<'_>) -> Result<(), Error> {
         return Ok(());
     }
     for (_, member) in map.peek(map.len()) {
-        eval.meter.room(ENTRY)?;
-        if let Seen::Data(Data::Str(text)) = member {
+        eval.meter.check_memory(ENTRY_SIZE)?;
+        if let Peeked::Data(Data::Str(text)) = member {
             eval.meter.text(text.len())?;
         }
     }

@@ -15,7 +15,7 @@ fn module(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
     }
     let data = ops::to_data(&path, &call.eval.meter)?;
     let Some(names) = data.as_ref().filter(|_| matches!(path, Value::List(_))) else {
-        return Err(call.wanted("the path of a module, a list of strings", &path));
+        return Err(call.type_error("the path of a module, a list of strings", &path));
     };
     let Some(address) = address_of(names.items()) else { return Ok(Value::Null) };
     let found = match map.get_name(MODULES.as_bytes()) {

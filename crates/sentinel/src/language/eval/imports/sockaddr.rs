@@ -10,17 +10,17 @@ use crate::value::Value;
 use crate::value::display::excerpt;
 
 pub(super) const FUNCTIONS: Functions = &[
-    (&["is_contained"], |call| of_two(call, |outer, inner| outer.contains(&inner))),
-    (&["is_equal"], |call| of_two(call, |a, b| a == b)),
-    (&["is_ipv4"], |call| of_one(call, |network| matches!(network, IpNet::V4(_)))),
-    (&["is_ipv6"], |call| of_one(call, |network| matches!(network, IpNet::V6(_)))),
+    (&["is_contained"], |call| binary(call, |outer, inner| outer.contains(&inner))),
+    (&["is_equal"], |call| binary(call, |a, b| a == b)),
+    (&["is_ipv4"], |call| unary(call, |network| matches!(network, IpNet::V4(_)))),
+    (&["is_ipv6"], |call| unary(call, |network| matches!(network, IpNet::V6(_)))),
 ];
 
-fn of_one(call: &mut Call<'_, '_>, holds: fn(IpNet) -> bool) -> Result<Value, Error> {
+fn unary(call: &mut Call<'_, '_>, holds: fn(IpNet) -> bool) -> Result<Value, Error> {
     call.with(|call, [address]| Ok(Value::Bool(holds(parse(call, &address)?))))
 }
 
-fn of_two(call: &mut Call<'_, '_>, holds: fn(IpNet, IpNet) -> bool) -> Result<Value, Error> {
+fn binary(call: &mut Call<'_, '_>, holds: fn(IpNet, IpNet) -> bool) -> Result<Value, Error> {
     call.with(|call, [a, b]| Ok(Value::Bool(holds(parse(call, &a)?, parse(call, &b)?))))
 }
 

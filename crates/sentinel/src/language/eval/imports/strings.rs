@@ -30,7 +30,7 @@ fn rewrite(call: &mut Call<'_, '_>, rewritten: fn(&str) -> String) -> Result<Val
     call.with(|call, [text]| {
         let text = call.text(&text)?;
         // Case conversion can make a string longer.
-        call.eval.meter.room(text.len() * 2)?;
+        call.eval.meter.check_memory(text.len() * 2)?;
         call.result(rewritten(&text))
     })
 }
@@ -78,7 +78,7 @@ fn join(call: &mut Call<'_, '_>, [items, separator]: [Value; 2]) -> Result<Value
     let mut parts = Vec::new();
     flatten(call, &items, &mut parts, 0)?;
     let length = parts.iter().map(|part| part.len() + separator.len()).sum();
-    call.eval.meter.room(length)?;
+    call.eval.meter.check_memory(length)?;
     let bytes: Vec<&[u8]> = parts.iter().map(Str::as_bytes).collect();
     call.result(bytes.join(separator.as_bytes()))
 }
@@ -93,7 +93,7 @@ fn flatten(call: &Call<'_, '_>, items: &Value, parts: &mut Vec<Str>, depth: u32)
             Value::Str(text) => parts.push(text),
             Value::Int(_) | Value::Bool(_) => parts.push(display::show(&item).into()),
             Value::Float(f) => parts.push(show::show_float(f).into()),
-            other => return Err(call.wanted("a list of strings, numbers and bools", &other)),
+            other => return Err(call.type_error("a list of strings, numbers and bools", &other)),
         }
     }
     Ok(())
@@ -112,7 +112,7 @@ fn split(call: &mut Call<'_, '_>, [text, separator]: [Value; 2]) -> Result<Value
     };
     if separator.is_empty() {
         meter.read(text.len())?;
-        meter.room(text.len())?;
+        meter.check_memory(text.len())?;
         let text = text.to_text();
         count(text.chars().count())?;
         return Ok(Value::list(text.chars().map(|c| Value::str(c.to_string())).collect()));
@@ -136,13 +136,13 @@ fn replace(call: &mut Call<'_, '_>) -> Result<Value, Error> {
         [text, old, new, Value::Int(count)] => {
             (text, old, new, usize::try_from(*count).unwrap_or(usize::MAX))
         }
-        [_, _, _, other] => return Err(call.wanted("an int as its fourth argument", other)),
+        [_, _, _, other] => return Err(call.type_error("an int as its fourth argument", other)),
         args => return Err(call.error(format!("takes 3 or 4 arguments, not {}", args.len()))),
     };
     let (text, old, new) = (call.text(text)?, call.text(old)?, call.text(new)?);
     let found = if old.is_empty() { text.chars().count() + 1 } else { text.matches(&*old).count() };
     let added = found.min(count).saturating_mul(new.len());
     call.eval.meter.read(added)?;
-    call.eval.meter.room(added.saturating_add(text.len()))?;
+    call.eval.meter.check_memory(added.saturating_add(text.len()))?;
     call.result(text.replacen(&*old, &new, count))
 }

@@ -11,7 +11,7 @@ use crate::language::eval::Interpreter;
 use crate::value::{Map, Receiver, Value, ops};
 
 pub(super) const FUNCTIONS: Functions =
-    &[(&["load"], |call| call.with_one(|call, value| Ok(moment(call, value)?.object())))];
+    &[(&["load"], |call| call.with_one(|call, value| Ok(time_arg(call, value)?.object())))];
 
 pub(super) const METHODS: Methods = &[
     (&["add"], |call, this| call.with_one(|call, duration| add(call, this, duration))),
@@ -60,7 +60,7 @@ fn now(eval: &mut Interpreter<'_>) -> Result<Value, Error> {
             Some(Data::Int(seconds)) => from_seconds(*seconds),
             Some(Data::Str(text)) => parse(&text.to_text()),
             Some(_) => None,
-            None => Moment::new(eval.host.now(), 0),
+            None => OffsetTime::new(eval.host.now(), 0),
         },
     };
     let mut moment =
@@ -73,7 +73,7 @@ fn now(eval: &mut Interpreter<'_>) -> Result<Value, Error> {
             moment.nanoseconds.clamp(Timestamp::MIN.as_nanosecond(), Timestamp::MAX.as_nanosecond());
         let instant = Timestamp::from_nanosecond(nanoseconds).unwrap_or_default();
         let offset = zone.to_offset(instant).seconds();
-        moment = Moment::new(moment.nanoseconds, offset)
+        moment = OffsetTime::new(moment.nanoseconds, offset)
             .ok_or_else(|| Error::runtime("the configured time of `time.now` is out of range"))?;
     }
     let value = moment.object();
@@ -84,7 +84,7 @@ fn now(eval: &mut Interpreter<'_>) -> Result<Value, Error> {
 /// An instant with a UTC offset, whose local year has at most four digits.
 ///
 /// jiff's `Timestamp` cannot represent `9999-12-31T23:59:59Z`, which many services use to mean "never".
-struct Moment {
+struct OffsetTime {
     /// Nanoseconds since the start of 1970 in UTC.
     nanoseconds: i128,
     /// The UTC offset in seconds.
@@ -94,13 +94,13 @@ struct Moment {
 
 const NANOSECONDS: i128 = 1_000_000_000;
 
-impl Moment {
+impl OffsetTime {
     /// `None` when the year is out of range.
-    fn new(nanoseconds: i128, offset: i32) -> Option<Moment> {
+    fn new(nanoseconds: i128, offset: i32) -> Option<OffsetTime> {
         let local = nanoseconds.checked_add(i128::from(offset) * NANOSECONDS)?;
         let since = SignedDuration::try_from_nanos_i128(local)?;
         let civil = DateTime::constant(1970, 1, 1, 0, 0, 0, 0).checked_add(since).ok()?;
-        Some(Moment { nanoseconds, offset, civil })
+        Some(OffsetTime { nanoseconds, offset, civil })
     }
 
     fn object(&self) -> Value {
@@ -130,7 +130,7 @@ impl Moment {
     }
 
     /// Reads a timespace object, which the policy may have modified.
-    fn of_object(map: &Map) -> Option<Moment> {
+    fn from_object(map: &Map) -> Option<OffsetTime> {
         let nanoseconds = match map.get_name(b"unix_nano") {
             Some(Value::Int(nanoseconds)) => i128::from(nanoseconds),
             // Beyond `i64`, `unix_nano` is a float with microsecond error, so prefer the exact `unix` seconds.
@@ -149,19 +149,19 @@ impl Moment {
             Some(Value::Int(zone)) => i32::try_from(zone).ok().filter(|zone| zone.abs() < MAX_OFFSET)?,
             _ => 0,
         };
-        Moment::new(nanoseconds, offset)
+        OffsetTime::new(nanoseconds, offset)
     }
 }
 
 /// The exclusive upper bound of a UTC offset's magnitude, in seconds.
 const MAX_OFFSET: i32 = 26 * 3600;
 
-fn from_seconds(seconds: i64) -> Option<Moment> {
-    Moment::new(i128::from(seconds) * NANOSECONDS, 0)
+fn from_seconds(seconds: i64) -> Option<OffsetTime> {
+    OffsetTime::new(i128::from(seconds) * NANOSECONDS, 0)
 }
 
 /// RFC 3339, with `Z` or an offset.
-fn parse(text: &str) -> Option<Moment> {
+fn parse(text: &str) -> Option<OffsetTime> {
     let (local, offset) = match text.strip_suffix(['Z', 'z']) {
         Some(local) => (local, 0),
         None => {
@@ -177,7 +177,7 @@ fn parse(text: &str) -> Option<Moment> {
     }
     let civil: DateTime = local.parse().ok()?;
     let since = civil.duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0));
-    Moment::new(since.as_nanos() - i128::from(offset) * NANOSECONDS, offset)
+    OffsetTime::new(since.as_nanos() - i128::from(offset) * NANOSECONDS, offset)
 }
 
 /// Parses an offset such as `-08:00` into seconds.
@@ -207,17 +207,17 @@ fn has_form(text: &[u8], form: &[u8]) -> bool {
 }
 
 /// Parses Unix seconds, an RFC 3339 string or a timespace.
-fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
+fn time_arg(call: &Call<'_, '_>, value: &Value) -> Result<OffsetTime, Error> {
     if let Value::Str(text) = value {
         call.eval.meter.read(text.len())?;
     }
     let found = match value {
         Value::Int(seconds) => from_seconds(*seconds),
-        Value::Float(seconds) if seconds.is_finite() => Moment::new((seconds * 1e9) as i128, 0),
+        Value::Float(seconds) if seconds.is_finite() => OffsetTime::new((seconds * 1e9) as i128, 0),
         Value::Float(_) => None,
         Value::Str(text) => parse(&text.to_text()),
-        Value::Map(map) => Moment::of_object(map),
-        other => return Err(call.wanted("seconds, an RFC 3339 time or a timespace", other)),
+        Value::Map(map) => OffsetTime::from_object(map),
+        other => return Err(call.type_error("seconds, an RFC 3339 time or a timespace", other)),
     };
     found.ok_or_else(|| {
         call.error(format!("was given {}, which is not a time", crate::value::display::excerpt(value)))
@@ -226,20 +226,20 @@ fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
 }
 
 fn add(call: &Call<'_, '_>, this: &Map, duration: &Value) -> Result<Value, Error> {
-    let this = moment(call, &Value::Map(this.clone()))?;
+    let this = time_arg(call, &Value::Map(this.clone()))?;
     let nanoseconds = match duration {
         Value::Int(nanoseconds) => *nanoseconds,
         // Floats are truncated, per the 0.14.4 release notes.
         Value::Float(nanoseconds) => *nanoseconds as i64,
-        other => return Err(call.wanted("a number of nanoseconds", other)),
+        other => return Err(call.type_error("a number of nanoseconds", other)),
     };
-    let sum = Moment::new(this.nanoseconds + i128::from(nanoseconds), this.offset);
+    let sum = OffsetTime::new(this.nanoseconds + i128::from(nanoseconds), this.offset);
     Ok(sum.ok_or_else(|| call.error("comes to a time that is out of range"))?.object())
 }
 
 /// Returns `this - other` in nanoseconds.
 fn difference(call: &Call<'_, '_>, this: &Map, other: &Value) -> Result<i128, Error> {
-    Ok(moment(call, &Value::Map(this.clone()))?.nanoseconds - moment(call, other)?.nanoseconds)
+    Ok(time_arg(call, &Value::Map(this.clone()))?.nanoseconds - time_arg(call, other)?.nanoseconds)
 }
 
 fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(i128) -> bool) -> Result<Value, Error> {

@@ -135,7 +135,7 @@ fn version(call: &Call<'_, '_>, value: &Value) -> Result<Version, Error> {
     let text = match value {
         Value::Map(map) => match map.get_name(b"version") {
             Some(Value::Str(text)) => text,
-            _ => return Err(call.wanted("a version", value)),
+            _ => return Err(call.type_error("a version", value)),
         },
         other => call.string(other)?,
     };

@@ -7,7 +7,7 @@ use num_traits::{One, Signed, ToPrimitive, Zero};
 use super::number::{Number, PRECISION, adjusted, finite, is_integer, is_odd, round};
 
 /// The precision of intermediate results.
-const WORKING: u64 = PRECISION + 20;
+const WORKING_PRECISION: u64 = PRECISION + 20;
 
 /// ln 10.
 const LN_10: &str = "2.302585092994045684017991454684364207601101488628772976033327900967572609677352480235\
@@ -38,8 +38,8 @@ impl Number {
                     let (zero, sum) = if a.is_zero() { (a, b) } else { (b, a) };
                     // The sum takes the larger scale, up to the precision limit.
                     let own = sum.fractional_digit_count();
-                    let most = own + PRECISION as i64 - sum.digits() as i64;
-                    let scale = zero.fractional_digit_count().min(most);
+                    let max = own + PRECISION as i64 - sum.digits() as i64;
+                    let scale = zero.fractional_digit_count().min(max);
                     return finite(if scale > own { sum.with_scale(scale) } else { sum.clone() });
                 }
                 // Skip rescaling if one operand is too small to affect the result.
@@ -212,7 +212,7 @@ impl Number {
                 true => self.neg().power(exponent),
             };
         }
-        Number::Finite(round(ln(base) * power, WORKING)).exp()
+        Number::Finite(round(ln(base) * power, WORKING_PRECISION)).exp()
     }
 
     fn power_of_special(&self, exponent: &Number) -> Number {
@@ -276,7 +276,7 @@ fn sqrt(value: &BigDecimal) -> Option<BigDecimal> {
     // Make the exponent even so that it can be halved, then take the coefficient's root.
     let (coefficient, scale) = value.as_bigint_and_exponent();
     let digits = value.digits() as i64;
-    let mut shift = (2 * WORKING as i64 - digits).max(0);
+    let mut shift = (2 * WORKING_PRECISION as i64 - digits).max(0);
     shift += (scale + shift) & 1;
     let shifted = coefficient * BigInt::from(10).pow(u32::try_from(shift).ok()?);
     let root = shifted.sqrt();
@@ -297,21 +297,21 @@ fn exp(value: &BigDecimal) -> Option<BigDecimal> {
     if adjusted(value) > 11 {
         return None;
     }
-    if adjusted(value) < -(WORKING as i64) {
+    if adjusted(value) < -(WORKING_PRECISION as i64) {
         return Some(BigDecimal::one());
     }
     // e^x = 10^k · e^r, with r smaller than ln 10
-    let tens = divide(value, &ln_10(), WORKING).with_scale_round(0, RoundingMode::Floor);
+    let tens = divide(value, &ln_10(), WORKING_PRECISION).with_scale_round(0, RoundingMode::Floor);
     let count = tens.to_i64()?;
-    let rest = round(value - tens * ln_10(), WORKING);
+    let rest = round(value - tens * ln_10(), WORKING_PRECISION);
     let mut sum = BigDecimal::one();
     let mut term = BigDecimal::one();
     for at in 1..400 {
-        term = round(divide(&(term * &rest), &BigDecimal::from(at), WORKING), WORKING);
-        if term.is_zero() || adjusted(&term) < -(WORKING as i64) {
+        term = round(divide(&(term * &rest), &BigDecimal::from(at), WORKING_PRECISION), WORKING_PRECISION);
+        if term.is_zero() || adjusted(&term) < -(WORKING_PRECISION as i64) {
             break;
         }
-        sum = round(sum + &term, WORKING);
+        sum = round(sum + &term, WORKING_PRECISION);
     }
     let (coefficient, scale) = sum.as_bigint_and_exponent();
     Some(BigDecimal::new(coefficient, scale - count))
@@ -328,8 +328,8 @@ fn ln(value: &BigDecimal) -> BigDecimal {
     // Halley's method triples the correct digits on each iteration.
     for _ in 0..4 {
         let power = exp(&result).unwrap_or_else(BigDecimal::one);
-        let step = divide(&(&mantissa - &power), &(&mantissa + &power), WORKING);
-        result = round(result + step * 2, WORKING);
+        let step = divide(&(&mantissa - &power), &(&mantissa + &power), WORKING_PRECISION);
+        result = round(result + step * 2, WORKING_PRECISION);
     }
-    round(result + ln_10() * shift, WORKING)
+    round(result + ln_10() * shift, WORKING_PRECISION)
 }

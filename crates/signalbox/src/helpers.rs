@@ -1,0 +1,43 @@
+//! The helper processes that the daemon starts from its own binary.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use runner::{exports, steps, terragrunt};
+
+/// The entry point of a helper process that takes one path argument.
+type Helper = fn(&Path) -> ExitCode;
+
+/// Runs the helper that the command line names, if any.
+pub(crate) fn run() -> Option<ExitCode> {
+    let mut arguments = std::env::args_os();
+    let program = PathBuf::from(arguments.next()?);
+    if program.ends_with(terragrunt::RECORDER) {
+        return Some(terragrunt::run_recorder(&program, arguments));
+    }
+    match arguments.next()?.to_str()? {
+        "confine" => Some(executor::confine(arguments)),
+        exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
+        terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
+        name => match (helper(name)?, arguments.next()?, arguments.next()) {
+            (part, argument, None) => Some(part(Path::new(&argument))),
+            _ => None,
+        },
+    }
+}
+
+/// Looks up a helper by name. Helpers run before any other setup: they must stay small, and have no threads or runtime
+/// when they detach or set resource limits.
+fn helper(name: &str) -> Option<Helper> {
+    match name {
+        steps::PREPARE_UNIT => Some(terragrunt::run_prepare),
+        steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
+        "executor" => Some(executor::run),
+        "policy-check" => Some(policy::run_check),
+        "take-configuration" => Some(source::run_fetch),
+        "install-engine" => Some(toolchain::run_install),
+        "install-providers" => Some(providers::run_install),
+        "write-variables" => Some(runner::variables::run_write_variables),
+        _ => None,
+    }
+}

@@ -1,0 +1,364 @@
+//! Fetches a source into the work directory, and writes the archive and the report.
+
+use files::Replacement;
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Component, Path, PathBuf};
+use text::escaped;
+
+use crate::backend::{self, BackendMode};
+use crate::directory;
+use crate::display::{display_path, log_line, without_credentials};
+use crate::entry::Entry;
+use crate::error::Error;
+use crate::evidence::FoundState;
+use crate::git::GitSource;
+use crate::lfs;
+use crate::module_calls::may_download_modules;
+use crate::module_files::{Dialect, terraform_files};
+use crate::pack::pack;
+use crate::placeholders;
+use crate::record;
+use crate::report::{Commit, DetectedStorage, Digest, FetchReport, GitRef};
+use crate::request::{FORMAT, FetchRequest, Source};
+use crate::root_module;
+use crate::selection::Selection;
+use crate::state_setup;
+use crate::submodules::Submodules;
+use crate::tree::{FetchedTree, Tree};
+use crate::unit;
+use crate::unpack::{self, UnpackContext};
+use crate::variables;
+
+/// Fetches a configuration, sets up its state and writes the report. Progress goes to `log`, but git writes to stdout
+/// and stderr.
+///
+/// On an error, no report is written and the work directory's contents are unusable.
+pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport, Error> {
+    if request.format != FORMAT {
+        return Err(Error::Format { found: request.format });
+    }
+    let request = absolute(request)?;
+    check_overlap(&request)?;
+    let FetchedSource { taken, root, commit, git_ref, excluded_states: left } = fetch_source(&request, log)?;
+    let invocation = &request.invocation;
+
+    let workdir = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
+    if invocation.terragrunt {
+        if !unit::is_unit(&workdir) {
+            return Err(Error::NoUnit(display_root(&request.source, &root)));
+        }
+        root_module::check_files(invocation, &taken.work, &workdir)?;
+        let report = FetchReport {
+            format: FORMAT,
+            unit: Some(unit::set_up(&request, &taken, &root)?),
+            digest: record(&request, &taken, &root, log)?,
+            root: workdir,
+            commit,
+            git_ref,
+            state: DetectedStorage::ByBackend { kind: String::new() },
+            state_file: None,
+            variables: BTreeMap::new(),
+        };
+        return write(&report, &request).map(|()| report);
+    }
+    let files = terraform_files(&workdir, invocation.dialect).map_err(|cause| Error::Unreadable {
+        path: workdir.clone(),
+        cause,
+        advice: "name a directory",
+    })?;
+    if files.is_empty() {
+        if unit::is_unit(&workdir) {
+            return Err(Error::NeedsTerragrunt(display_root(&request.source, &root)));
+        }
+        if terraform_files(&workdir, Dialect::OpenTofu).is_ok_and(|files| !files.is_empty()) {
+            return Err(Error::NeedsOpenTofu(display_root(&request.source, &root)));
+        }
+        return Err(Error::NoFiles {
+            root: display_root(&request.source, &root),
+            found: taken.directories_with_terraform_files(),
+        });
+    }
+    root_module::check_files(invocation, &taken.work, &workdir)?;
+    let keeping = root_module::with_backend_config(backend::detect(&workdir, &files)?, invocation, &workdir)?;
+    state_setup::check_existing(&request, &workdir, &root, &keeping, &left, log)?;
+    mark(
+        invocation.no_modules_marker.as_deref(),
+        !may_download_modules(&taken.work, &workdir, invocation.dialect),
+    )?;
+    mark(invocation.no_backend_marker.as_deref(), !matches!(keeping, BackendMode::Backend(_)))?;
+    let digest = record(&request, &taken, &root, log)?;
+    let (state, state_file) = state_setup::install(&request, &workdir, &files, keeping, &left, log)?;
+
+    let variables = variables::declared(&workdir, &files);
+    let report = FetchReport {
+        format: FORMAT,
+        root: workdir,
+        commit,
+        digest,
+        state,
+        state_file,
+        git_ref,
+        variables,
+        unit: None,
+    };
+    write(&report, &request)?;
+    Ok(report)
+}
+
+/// Logs the configuration's size, and archives it if requested. Generated files are not part of the archive.
+fn record(
+    request: &FetchRequest,
+    taken: &FetchedTree,
+    root: &Path,
+    log: &mut dyn Write,
+) -> Result<Option<Digest>, Error> {
+    let count = taken.files();
+    log_line(
+        log,
+        &format!(
+            "Taken: {} in {count} {}.",
+            text::bytes(taken.bytes),
+            if count == 1 { "file" } else { "files" }
+        ),
+    );
+
+    let Some(path) = &request.archive else { return Ok(None) };
+    let omitted = record::private_files(request, taken, root);
+    if !omitted.is_empty() {
+        let count = text::count(omitted.len(), "file");
+        log_line(
+            log,
+            &format!("Not in the downloadable configuration: {count} that may hold other workspaces' data."),
+        );
+    }
+    pack(taken, &omitted, path).map(Some)
+}
+
+/// Creates or removes a marker file, which lets the executor skip later steps.
+fn mark(marker: Option<&Path>, set: bool) -> Result<(), Error> {
+    let Some(path) = marker else { return Ok(()) };
+    let marked = if set { fs::write(path, "") } else { files::remove(path) };
+    marked.map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
+}
+
+fn write(report: &FetchReport, request: &FetchRequest) -> Result<(), Error> {
+    let write = || {
+        let mut new = Replacement::begin(&request.report)?;
+        new.file().write_all(&serde_json::to_vec_pretty(report)?)?;
+        new.commit()
+    };
+    write().map_err(|cause| Error::Unwritable { path: request.report.clone(), cause })
+}
+
+/// A configuration that was copied into the work directory.
+struct FetchedSource {
+    taken: FetchedTree,
+    /// Where terraform runs, relative to the work directory.
+    root: PathBuf,
+    commit: Option<Commit>,
+    git_ref: Option<GitRef>,
+    /// The source's excluded state files.
+    excluded_states: Vec<FoundState>,
+}
+
+fn fetch_source(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchedSource, Error> {
+    let mut left = Vec::new();
+    let mut git_ref = None;
+    let limits = request.limits;
+    let root = normalize_working_directory(&request.working_directory)?;
+    let at =
+        if root.as_os_str().is_empty() { String::new() } else { format!(", in {}", display_path(&root)) };
+    let (taken, commit) = match &request.source {
+        Source::Directory { path } => {
+            log_line(log, &format!("Configuration: {}{at}", display_path(path)));
+            let source = directory::open(path)?;
+            let ignore = directory::ignore_rules(&source)?;
+            let here = fs::canonicalize(path).unwrap_or_else(|_| path.clone());
+            let inside = |file: &PathBuf| file.strip_prefix(&here).ok().map(Path::to_owned);
+            let left_out = request.leave_out.iter().filter_map(inside).collect();
+            let selection =
+                Selection { root: root.clone(), ignore, excluded: left_out, ..Selection::default() };
+            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
+            directory::copy(&source, &selection, &mut tree, &mut left)?;
+            (tree.finish()?, None)
+        }
+        Source::Git { url, reference } => {
+            log_line(
+                log,
+                &format!("Configuration: {} at {}{at}", without_credentials(url), escaped(reference)),
+            );
+            let source = GitSource::new(url, reference)?;
+            let mirrored = request.invocation.mirrored.as_ref();
+            let mut fetched =
+                source.fetch_through(mirrored.map(|mirrored| &*mirrored.path), &request.scratch, log)?;
+            git_ref =
+                mirrored.map(|mirrored| mirrored.git_ref.clone()).or_else(|| source.resolved_ref(&fetched));
+            let commit = &fetched.commit;
+            log_line(
+                log,
+                &format!("Commit: {} {}", commit.sha, escaped(commit.subject().unwrap_or_default())),
+            );
+            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
+            let selection = Selection {
+                root: root.clone(),
+                ignore: std::mem::take(&mut fetched.ignore),
+                ..Selection::default()
+            };
+            let top = Path::new("");
+            let mut taking =
+                UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
+            fetched.repository.unpack(&source, &fetched.commit, top, &mut taking)?;
+            lfs::fetch(&source, top, taking.tree, &request.scratch, log)?;
+            let mut submodules = Submodules { scratch: &request.scratch, context: taking, log, count: 0 };
+            if !request.invocation.skip_submodules {
+                submodules.fetch(&source, &fetched, top, 1)?;
+            }
+            (tree.finish()?, Some(fetched.commit))
+        }
+        Source::Archive { path } => {
+            log_line(log, &format!("Configuration: as it was recorded for this run{at}"));
+            let file = directory::open_named(path, "upload the configuration again")?;
+            // `.terraformignore` was already applied when the archive was packed.
+            let selection = Selection { root: root.clone(), installed_modules: true, ..Selection::default() };
+            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
+            let mut taking =
+                UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
+            unpack::archive(path, file, &mut taking)?;
+            (tree.finish()?, None)
+        }
+    };
+    is_directory(&taken, &root)?;
+    placeholders::check(&taken, commit.is_some(), log)?;
+    Ok(FetchedSource { taken, root, commit, git_ref, excluded_states: left })
+}
+
+/// Normalizes the working directory, and rejects absolute paths and `..`. The result is empty for the source root.
+fn normalize_working_directory(working_directory: &str) -> Result<PathBuf, Error> {
+    let mut inside = PathBuf::new();
+    for component in Path::new(working_directory).components() {
+        match component {
+            Component::CurDir => {}
+            Component::Normal(name) => inside.push(name),
+            Component::Prefix(_) | Component::RootDir | Component::ParentDir => {
+                return Err(Error::WorkingDirectory(escaped(working_directory)));
+            }
+        }
+    }
+    Ok(inside)
+}
+
+/// The working directory's name for error messages.
+fn display_root(source: &Source, root: &Path) -> PathBuf {
+    match source {
+        Source::Directory { path } | Source::Archive { path } if root.as_os_str().is_empty() => path.clone(),
+        Source::Git { .. } if root.as_os_str().is_empty() => PathBuf::from("the repository"),
+        _ => root.to_owned(),
+    }
+}
+
+/// Checks that `root` is a directory with no symlink in its path, because Terraform would then resolve `..` differently
+/// from git.
+fn is_directory(taken: &FetchedTree, root: &Path) -> Result<(), Error> {
+    let mut upper: Vec<&Path> = root.ancestors().filter(|part| !part.as_os_str().is_empty()).collect();
+    upper.reverse();
+    for part in upper {
+        match taken.entries.get(part) {
+            Some(Entry::Directory) => {}
+            Some(Entry::Link { target }) => {
+                return Err(Error::LinkNotFollowed {
+                    path: part.to_owned(),
+                    target: target.clone(),
+                    advice: "set the working directory to the link's target",
+                });
+            }
+            Some(Entry::File { .. }) | None => {
+                let found = taken.directories_with_terraform_files();
+                return Err(Error::NoSuchPath { path: display_path(root), found });
+            }
+        }
+    }
+    Ok(())
+}
+
+fn absolute(request: &FetchRequest) -> Result<FetchRequest, Error> {
+    let absolute = |path: &Path| {
+        std::path::absolute(path).map_err(|cause| Error::Unreadable {
+            path: path.to_owned(),
+            cause,
+            advice: "give an absolute path",
+        })
+    };
+    let source = match &request.source {
+        Source::Directory { path } => Source::Directory { path: absolute(path)? },
+        Source::Archive { path } => Source::Archive { path: absolute(path)? },
+        git @ Source::Git { .. } => git.clone(),
+    };
+    Ok(FetchRequest {
+        source,
+        work: absolute(&request.work)?,
+        scratch: absolute(&request.scratch)?,
+        archive: request.archive.as_deref().map(absolute).transpose()?,
+        state: request.state.as_deref().map(absolute).transpose()?,
+        report: absolute(&request.report)?,
+        ..request.clone()
+    })
+}
+
+/// Creates the work directory's parent, and checks that no other path in the request overlaps the work directory.
+fn check_overlap(request: &FetchRequest) -> Result<(), Error> {
+    let unwritable = |cause| Error::Unwritable { path: request.work.clone(), cause };
+    let (Some(beside), Some(name)) = (request.work.parent(), request.work.file_name()) else {
+        return Err(unwritable(io::ErrorKind::InvalidInput.into()));
+    };
+    DirBuilder::new().recursive(true).mode(0o700).create(beside).map_err(unwritable)?;
+    let work = fs::canonicalize(beside).map_err(unwritable)?.join(name);
+    let overlap = |what, path: &Path, advice| {
+        Err(Error::Overlap { what, path: path.to_owned(), work: request.work.clone(), advice })
+    };
+    if let Source::Directory { path } = &request.source {
+        // A missing source is reported when it is opened.
+        if let Ok(source) = fs::canonicalize(path)
+            && (source.starts_with(&work) || work.starts_with(&source))
+        {
+            return overlap("the source directory", path, "move signalbox's `data_dir` out of the source");
+        }
+    }
+    let archive = match &request.source {
+        Source::Archive { path } => Some(path),
+        Source::Directory { .. } | Source::Git { .. } => None,
+    };
+    let others = [
+        ("the source archive", archive),
+        ("the archive", request.archive.as_ref()),
+        ("the state", request.state.as_ref()),
+        ("the report", Some(&request.report)),
+    ];
+    for (what, path) in others {
+        let Some(path) = path else { continue };
+        let parent = path.parent().and_then(|parent| fs::canonicalize(parent).ok());
+        if parent.is_some_and(|parent| parent.starts_with(&work)) || path.starts_with(&request.work) {
+            return overlap(what, path, "move it out of the work directory");
+        }
+    }
+    Ok(())
+}
+
+/// Creates or empties the work directory.
+fn reset_work_dir(work: &Path) -> Result<PathBuf, Error> {
+    let unwritable = |cause| Error::Unwritable { path: work.to_owned(), cause };
+    match fs::symlink_metadata(work) {
+        Ok(found) if found.is_dir() => {
+            files::empty_directory(work).map_err(unwritable)?;
+            fs::set_permissions(work, Permissions::from_mode(0o700)).map_err(unwritable)?;
+            return Ok(work.to_owned());
+        }
+        Ok(_) => return Err(unwritable(io::ErrorKind::NotADirectory.into())),
+        Err(cause) if cause.kind() == io::ErrorKind::NotFound => {}
+        Err(cause) => return Err(unwritable(cause)),
+    }
+    DirBuilder::new().mode(0o700).create(work).map_err(unwritable)?;
+    Ok(work.to_owned())
+}
