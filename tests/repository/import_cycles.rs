@@ -6,10 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Page, all_right, files};
-
-/// Crates that still have cycles. Only remove entries.
-const CRATES_WITH_CYCLES: [&str; 4] = ["page", "sentinel", "signalbox", "source"];
+use super::{Page, assert_no_errors, files};
 
 /// The segments of a path. A module's path starts at its crate's root.
 type Path<'a> = Vec<&'a str>;
@@ -148,10 +145,9 @@ fn cycles(sources: &[(&str, &str)]) -> Vec<String> {
 }
 
 #[test]
-fn only_the_listed_crates_have_import_cycles() {
+fn no_crate_has_import_cycles() {
     let pages = files("crates", &[".rs"]);
-    let mut crates: BTreeMap<&str, Vec<(&str, &str)>> =
-        CRATES_WITH_CYCLES.map(|name| (name, Vec::new())).into();
+    let mut crates: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
     for Page { path, text } in &pages {
         if let [_, name, "src", file] = path.splitn(4, '/').collect::<Vec<_>>()[..] {
             crates.entry(name).or_default().push((file, text));
@@ -159,14 +155,9 @@ fn only_the_listed_crates_have_import_cycles() {
     }
     let mut wrong = Vec::new();
     for (name, sources) in &crates {
-        let found = cycles(sources);
-        if !CRATES_WITH_CYCLES.contains(name) {
-            wrong.extend(found.iter().map(|cycle| format!("{name} has an import cycle: {cycle}")));
-        } else if found.is_empty() {
-            wrong.push(format!("{name} has no import cycle: remove it from CRATES_WITH_CYCLES"));
-        }
+        wrong.extend(cycles(sources).iter().map(|cycle| format!("{name} has an import cycle: {cycle}")));
     }
-    all_right(crates.len(), &wrong);
+    assert_no_errors(crates.len(), &wrong);
 }
 
 #[test]

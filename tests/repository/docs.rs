@@ -102,13 +102,13 @@ fn anchor(heading: &str) -> String {
 }
 
 /// Fails with all that is wrong, if anything is. `checked`: how much was looked at, which is never nothing.
-fn all_right(checked: usize, wrong: &[String]) {
+fn assert_no_errors(checked: usize, wrong: &[String]) {
     assert!(checked > 0, "nothing was found to check: the form in which it is written has changed");
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
 #[test]
-fn links_lead_to_files_and_headings_that_exist() {
+fn links_resolve() {
     let (mut links, mut wrong) = (0, Vec::new());
     for Page { path, text } in pages() {
         let own = root().join(&path);
@@ -128,7 +128,7 @@ fn links_lead_to_files_and_headings_that_exist() {
             }
         }
     }
-    all_right(links, &wrong);
+    assert_no_errors(links, &wrong);
 }
 
 /// Comments and error messages cite pages by their path from the root.
@@ -148,11 +148,11 @@ fn pages_cited_outside_the_manual_exist() {
             }
         }
     }
-    all_right(cited, &wrong);
+    assert_no_errors(cited, &wrong);
 }
 
 #[test]
-fn files_that_are_named_exist() {
+fn cited_files_exist() {
     let (mut named, mut wrong) = (0, Vec::new());
     for Page { path, text } in pages() {
         for (_, code) in between(&prose(&text), "`", "`") {
@@ -163,12 +163,12 @@ fn files_that_are_named_exist() {
             }
         }
     }
-    all_right(named, &wrong);
+    assert_no_errors(named, &wrong);
 }
 
 /// "`Engine::act` in `crates/engine/src/act.rs`": the file has that name in it.
 #[test]
-fn functions_are_in_the_files_that_are_named_with_them() {
+fn cited_functions_exist() {
     let (mut found, mut wrong) = (0, Vec::new());
     for Page { path, text } in pages() {
         let prose = prose(&text);
@@ -183,7 +183,7 @@ fn functions_are_in_the_files_that_are_named_with_them() {
             }
         }
     }
-    all_right(found, &wrong);
+    assert_no_errors(found, &wrong);
 }
 
 /// Identifiers and numbers.
@@ -193,7 +193,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 /// Code cites a section as `docs/reference/api.md, "Signed URLs"`.
 #[test]
-fn headings_that_are_referred_to_exist() {
+fn cited_headings_exist() {
     let book = files("docs", &[".md"]);
     let mut references = Vec::new();
     for folder in ["crates", "tests", "tools"] {
@@ -218,7 +218,7 @@ fn headings_that_are_referred_to_exist() {
             format!("{path} refers to {heading:?} in docs/{page}, which is not there")
         })
         .collect();
-    all_right(references.len(), &wrong);
+    assert_no_errors(references.len(), &wrong);
 }
 
 #[test]
@@ -228,12 +228,12 @@ fn every_page_is_in_the_summary() {
     let missing =
         names.iter().filter(|name| *name != "SUMMARY.md" && !summary.contains(&format!("({name})")));
     let wrong: Vec<_> = missing.map(|name| format!("docs/{name} is not in docs/SUMMARY.md")).collect();
-    all_right(names.len(), &wrong);
+    assert_no_errors(names.len(), &wrong);
 }
 
 /// The table of what the terraform command can do is made of the names of the tests that show it.
 #[test]
-fn what_terraform_can_do_is_what_tests_show() {
+fn terraform_command_table_matches_tests() {
     let mut shown = BTreeSet::new();
     for Page { text, .. } in files("tests/blackbox/terraform_cli", &[".rs"]) {
         for (_, tests) in between(&text, "\nshows! {", "\n}") {
@@ -255,7 +255,7 @@ fn what_terraform_can_do_is_what_tests_show() {
         told.into_iter().filter(|line| !line.contains("---")).map(str::to_owned).collect::<BTreeSet<_>>();
     let wrong: Vec<_> =
         shown.symmetric_difference(&told).map(|line| format!("only in one of both: {line}")).collect();
-    all_right(shown.len(), &wrong);
+    assert_no_errors(shown.len(), &wrong);
 }
 
 #[test]
@@ -269,5 +269,5 @@ fn every_setting_is_in_the_reference_and_the_example() {
         let missing = settings.iter().filter(|(_, name)| !known.contains(name));
         wrong.extend(missing.map(|(_, name)| format!("{file} lacks the setting {name}")));
     }
-    all_right(settings.len(), &wrong);
+    assert_no_errors(settings.len(), &wrong);
 }
