@@ -261,13 +261,17 @@ fn terraform_command_table_matches_tests() {
 #[test]
 fn every_setting_is_in_the_reference_and_the_example() {
     let schema = page(&root().join("crates/config/src/schema.rs")).text;
-    let settings = between(&schema, "entry(\"", "\"");
+    let table = page(&root().join("crates/lifecycle/src/option_table.rs")).text;
+    let options =
+        table.lines().filter(|line| line.contains(" {")).filter_map(|line| line.trim().split_once(": "));
+    let entries = between(&schema, "entry(\"", "\"").into_iter().map(|(_, name)| name);
+    let settings: Vec<_> = entries.chain(options.map(|(name, _)| name)).collect();
     let mut wrong = Vec::new();
     for file in ["docs/reference/configuration.md", "config/signalbox.hcl"] {
         let text = page(&root().join(file)).text;
         let known: BTreeSet<_> = words(&text).collect();
-        let missing = settings.iter().filter(|(_, name)| !known.contains(name));
-        wrong.extend(missing.map(|(_, name)| format!("{file} lacks the setting {name}")));
+        let missing = settings.iter().filter(|name| !known.contains(*name));
+        wrong.extend(missing.map(|name| format!("{file} lacks the setting {name}")));
     }
     assert_no_errors(settings.len(), &wrong);
 }

@@ -1,6 +1,9 @@
 //! The attributes and blocks of the config file. Checks, suggestions and the reference are generated from these tables.
 
+use lifecycle::option_kinds::{self, Kind as _};
+
 /// An attribute or block in a schema.
+#[derive(Clone, Copy)]
 pub(crate) struct Entry {
     pub(crate) name: &'static str,
     /// An example: an attribute's value, or a whole block.
@@ -404,134 +407,123 @@ pub(crate) const POLICY_SET: Schema = Schema {
     blocks: &[entry("source", "source \"git\" { … }")],
 };
 
+const BEFORE_OPTIONS: &[Entry] = &[
+    entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+    entry("working_directory", "\"network\"").doc(
+        "path within the source",
+        "its root",
+        "Where Terraform runs",
+    ),
+    entry("engine", "\"terraform\"").doc("as in `server`", "the server's", "Terraform or OpenTofu"),
+    entry("terraform_version", "\"~> 1.11\"").doc("as in `server`", "the server's", "The engine's version"),
+    entry("terraform", "\"/usr/local/bin/terraform\"").doc(
+        "as in `server`",
+        "the server's",
+        "The engine's binary",
+    ),
+    entry("auto_apply", "false").doc("bool", "`false`", "[Auto-apply](../guides/workspaces.md#auto-apply)"),
+    entry("variables", "{ region = \"eu-west-1\" }").doc(
+        "map",
+        "`{}`",
+        "[Terraform variables](../guides/variables.md)",
+    ),
+    entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }").doc(
+        "map",
+        "`{}`",
+        "Secret Terraform variables",
+    ),
+    entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
+        "map of strings",
+        "`{}`",
+        "[Environment variables](../guides/run-environment.md)",
+    ),
+    entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
+        "map of strings",
+        "`{}`",
+        "Secret environment variables",
+    ),
+    entry("backend_config", "{ key = \"prod.tfstate\" }").doc(
+        "map",
+        "`{}`",
+        "[Backend arguments](../guides/backends.md)",
+    ),
+    entry("sensitive_backend_config", "{ secret_key = env(\"STATE_SECRET_KEY\") }").doc(
+        "map",
+        "`{}`",
+        "Secret backend arguments",
+    ),
+];
+
+macro_rules! entries {
+    ($(#[doc = $doc:literal] $name:ident: $kind:ident { example: $example:literal, default: $default:literal })*) => {
+        &[$(entry(stringify!($name), $example).doc(option_kinds::$kind::NAME, $default, $doc.trim_ascii()),)*]
+    };
+}
+const OPTIONS: &[Entry] = lifecycle::workspace_options!(entries);
+
+const AFTER_OPTIONS: &[Entry] = &[
+    entry("terragrunt", "true").doc("bool", "`false`", "[Terragrunt](../guides/terragrunt.md)"),
+    entry("access", "{ platform = \"write\" }").doc(
+        "map of team to level",
+        "`{}`",
+        "[Permissions](../operations/permissions.md)",
+    ),
+    entry("agent_pool", "\"private\"").doc(
+        "pool name",
+        "none",
+        "Executes runs on that pool's [agents](../guides/agents.md)",
+    ),
+    entry("depends_on", "[\"network\"]").doc(
+        "workspace names",
+        "`[]`",
+        "Workspaces that are [applied first](../guides/ordered-applies.md)",
+    ),
+    entry("run_triggers", "[\"network\"]").doc(
+        "workspace names",
+        "`[]`",
+        "[Upstream workspaces](../guides/connecting-workspaces.md)",
+    ),
+    entry("remote_state_consumers", "[\"app-*\"]").doc(
+        "patterns",
+        "`[]`",
+        "Workspaces that can read the state",
+    ),
+    entry("keep_runs", "1000").doc("as in `server`", "the server's", "Retention of runs"),
+    entry("keep_runs_for", "\"365d\"").doc("as in `server`", "the server's", "Retention of runs"),
+    entry("keep_states", "200").doc("as in `server`", "the server's", "Retention of state versions"),
+    entry("keep_states_for", "\"365d\"").doc("as in `server`", "the server's", "Retention of state versions"),
+    entry("project", "\"shop\"").doc("name of a `project` block", "none", "Its project"),
+    entry("tags", "{ stage = \"prod\" }").doc("map of strings", "none", "Tags with values"),
+    entry("tag_names", "[\"network\"]").doc("strings", "none", "Tags without values"),
+    entry("variable_sets", "[\"aws\"]").doc("names of `variable_set` blocks", "`[]`", "Attached sets"),
+    // The last four identify a workspace, so they have no defaults.
+    entry("adopt", "true").doc(
+        "bool",
+        "`false`",
+        "[Takes over](../guides/workspaces.md#adopt-a-workspace) an API-managed workspace",
+    ),
+    entry("renamed_from", "\"net\"").doc("name", "none", "The workspace's previous name"),
+    entry("for_each", "toset([\"staging\", \"prod\"])").doc(
+        "map, or set of strings",
+        "none",
+        "[Generates workspaces](../guides/many-workspaces.md)",
+    ),
+    entry("name", "\"${each.key}-network\"").doc("name", "LABEL-KEY", "The name of each generated workspace"),
+];
+
+const WORKSPACE_ATTRIBUTES: [Entry; BEFORE_OPTIONS.len() + OPTIONS.len() + AFTER_OPTIONS.len()] = {
+    let mut all = [OPTIONS[0]; _];
+    let (before, rest) = all.split_at_mut(BEFORE_OPTIONS.len());
+    let (options, after) = rest.split_at_mut(OPTIONS.len());
+    before.copy_from_slice(BEFORE_OPTIONS);
+    options.copy_from_slice(OPTIONS);
+    after.copy_from_slice(AFTER_OPTIONS);
+    all
+};
+
 pub(crate) const WORKSPACE: Schema = Schema {
     description: "a workspace",
-    attributes: &[
-        entry("description", "\"…\"").doc("string", "none", "Shown to users"),
-        entry("working_directory", "\"network\"").doc(
-            "path within the source",
-            "its root",
-            "Where Terraform runs",
-        ),
-        entry("engine", "\"terraform\"").doc("as in `server`", "the server's", "Terraform or OpenTofu"),
-        entry("terraform_version", "\"~> 1.11\"").doc(
-            "as in `server`",
-            "the server's",
-            "The engine's version",
-        ),
-        entry("terraform", "\"/usr/local/bin/terraform\"").doc(
-            "as in `server`",
-            "the server's",
-            "The engine's binary",
-        ),
-        entry("auto_apply", "false").doc(
-            "bool",
-            "`false`",
-            "[Auto-apply](../guides/workspaces.md#auto-apply)",
-        ),
-        entry("variables", "{ region = \"eu-west-1\" }").doc(
-            "map",
-            "`{}`",
-            "[Terraform variables](../guides/variables.md)",
-        ),
-        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }").doc(
-            "map",
-            "`{}`",
-            "Secret Terraform variables",
-        ),
-        entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
-            "map of strings",
-            "`{}`",
-            "[Environment variables](../guides/run-environment.md)",
-        ),
-        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
-            "map of strings",
-            "`{}`",
-            "Secret environment variables",
-        ),
-        entry("var_files", "[\"env/prod.tfvars\"]").doc(
-            "up to 100 paths",
-            "`[]`",
-            "Relative to the working directory",
-        ),
-        entry("backend_config", "{ key = \"prod.tfstate\" }").doc(
-            "map",
-            "`{}`",
-            "[Backend arguments](../guides/backends.md)",
-        ),
-        entry("sensitive_backend_config", "{ secret_key = env(\"STATE_SECRET_KEY\") }").doc(
-            "map",
-            "`{}`",
-            "Secret backend arguments",
-        ),
-        entry("backend_config_files", "[\"env/prod.s3.tfbackend\"]").doc(
-            "up to 100 paths",
-            "`[]`",
-            "Relative to the working directory",
-        ),
-        entry("terraform_workspace", "\"prod\"").doc(
-            "name",
-            "[derived](../guides/backends.md#terraform-cli-workspaces)",
-            "`terraform.workspace`",
-        ),
-        entry("parallelism", "10").doc("1–256", "the engine's", "`-parallelism`"),
-        entry("lock_timeout", "\"30s\"").doc("duration", "the engine's", "`-lock-timeout`"),
-        entry("terragrunt", "true").doc("bool", "`false`", "[Terragrunt](../guides/terragrunt.md)"),
-        entry("access", "{ platform = \"write\" }").doc(
-            "map of team to level",
-            "`{}`",
-            "[Permissions](../operations/permissions.md)",
-        ),
-        entry("agent_pool", "\"private\"").doc(
-            "pool name",
-            "none",
-            "Executes runs on that pool's [agents](../guides/agents.md)",
-        ),
-        entry("depends_on", "[\"network\"]").doc(
-            "workspace names",
-            "`[]`",
-            "Workspaces that are [applied first](../guides/ordered-applies.md)",
-        ),
-        entry("run_triggers", "[\"network\"]").doc(
-            "workspace names",
-            "`[]`",
-            "[Upstream workspaces](../guides/connecting-workspaces.md)",
-        ),
-        entry("remote_state_consumers", "[\"app-*\"]").doc(
-            "patterns",
-            "`[]`",
-            "Workspaces that can read the state",
-        ),
-        entry("keep_runs", "1000").doc("as in `server`", "the server's", "Retention of runs"),
-        entry("keep_runs_for", "\"365d\"").doc("as in `server`", "the server's", "Retention of runs"),
-        entry("keep_states", "200").doc("as in `server`", "the server's", "Retention of state versions"),
-        entry("keep_states_for", "\"365d\"").doc(
-            "as in `server`",
-            "the server's",
-            "Retention of state versions",
-        ),
-        entry("project", "\"shop\"").doc("name of a `project` block", "none", "Its project"),
-        entry("tags", "{ stage = \"prod\" }").doc("map of strings", "none", "Tags with values"),
-        entry("tag_names", "[\"network\"]").doc("strings", "none", "Tags without values"),
-        entry("variable_sets", "[\"aws\"]").doc("names of `variable_set` blocks", "`[]`", "Attached sets"),
-        // The last four identify a workspace, so they have no defaults.
-        entry("adopt", "true").doc(
-            "bool",
-            "`false`",
-            "[Takes over](../guides/workspaces.md#adopt-a-workspace) an API-managed workspace",
-        ),
-        entry("renamed_from", "\"net\"").doc("name", "none", "The workspace's previous name"),
-        entry("for_each", "toset([\"staging\", \"prod\"])").doc(
-            "map, or set of strings",
-            "none",
-            "[Generates workspaces](../guides/many-workspaces.md)",
-        ),
-        entry("name", "\"${each.key}-network\"").doc(
-            "name",
-            "LABEL-KEY",
-            "The name of each generated workspace",
-        ),
-    ],
+    attributes: &WORKSPACE_ATTRIBUTES,
     blocks: &[
         entry("source", "source \"directory\" { … }"),
         entry("vcs", "vcs { … }"),

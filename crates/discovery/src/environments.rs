@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use lifecycle::CommandOptions;
-use lifecycle::command_options::check_terraform_workspace;
+use lifecycle::option_kinds::check_terraform_workspace;
 use source::{DetectedStorage, Survey, terraform_workspace_of};
 
 use crate::notes::Notes;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use hcl_reader::{is_identifier, literal_of, quoted};
-use lifecycle::command_options::duration_text;
+use lifecycle::option_kinds::duration_text;
 use serde_json::Value;
 use vcs::PathPatterns;
 use versions::Engine;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use lifecycle::command_options::check_file;
+use lifecycle::option_kinds::check_file;
 use source::Survey;
 
 use crate::environments::{Files, RootFiles};

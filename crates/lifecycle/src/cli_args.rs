@@ -3,7 +3,7 @@
 //! Terraform never sees these variables. Options that cannot change the meaning of a run are passed as arguments. Every
 //! other option is refused, with the setting that replaces it.
 
-use crate::command_options::{InvalidOption, duration_text, lock_timeout, parallelism};
+use crate::option_kinds::{InvalidOption, duration_text, parallelism, timeout};
 
 /// A terraform command that accepts extra options.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ fn option<'a>(
     Ok(match (name, value) {
         ("parallelism", _) => (format!("-parallelism={}", parallelism(value)?), &[Plan, Apply]),
         ("lock-timeout", _) => {
-            (format!("-lock-timeout={}", duration_text(lock_timeout(value)?)), &[Init, Plan, Apply])
+            (format!("-lock-timeout={}", duration_text(timeout(value)?)), &[Init, Plan, Apply])
         }
         ("no-color", "true") => ("-no-color".to_owned(), &[Init, Plan, Apply]),
         ("input", "false") => ("-input=false".to_owned(), &[Init, Plan, Apply]),

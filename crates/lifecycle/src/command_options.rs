@@ -1,169 +1,32 @@
 //! Workspace settings that become command-line options of terraform.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
-use std::time::Duration;
 
-use jiff::SignedDuration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Valid values of `-parallelism`, as in HCP Terraform.
-pub const PARALLELISM: RangeInclusive<u64> = 1..=256;
-/// The maximum number of entries in a file list or backend configuration.
-pub const MAX_ENTRIES: usize = 100;
+use crate::option_kinds::{self, Kind};
 
-const MAX_PATH: usize = 1024;
-const MAX_NAME: usize = 90;
-const MAX_LOCK_TIMEOUT: Duration = Duration::from_hours(24);
-
-/// The options that apply to every run of a workspace. Holds no secrets.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", default)]
-pub struct CommandOptions {
-    /// `-var-file` paths, relative to the working directory. Later files win.
-    pub var_files: Vec<String>,
-    /// `-backend-config` paths, relative to the working directory. Later files win.
-    pub backend_config_files: Vec<String>,
-    /// Backend arguments. They override the files.
-    pub backend_config: BTreeMap<String, Value>,
-    /// The value of `terraform.workspace`.
-    pub terraform_workspace: Option<String>,
-    /// `-parallelism` for plan and apply.
-    pub parallelism: Option<u64>,
-    /// `-lock-timeout` for plan and apply.
-    pub lock_timeout: Option<Duration>,
-    /// Whether the working directory is a Terragrunt unit, which supplies further options.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub terragrunt: bool,
+macro_rules! command_options {
+    ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+        /// The options that apply to every run of a workspace. Holds no secrets.
+        #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+        #[serde(rename_all = "kebab-case", default)]
+        pub struct CommandOptions {
+            $(#[$doc] pub $name: <option_kinds::$kind as Kind>::Value,)*
+            /// Backend arguments. They override the files.
+            pub backend_config: BTreeMap<String, Value>,
+            /// Whether the working directory is a Terragrunt unit, which supplies further options.
+            #[serde(skip_serializing_if = "std::ops::Not::not")]
+            pub terragrunt: bool,
+        }
+    };
 }
+crate::workspace_options!(command_options);
 
 impl CommandOptions {
     /// The variable and backend files, relative to the working directory.
     pub fn files(&self) -> Vec<String> {
         [&self.var_files[..], &self.backend_config_files].concat()
-    }
-}
-
-/// A value that a setting does not accept. The message never quotes the value, which may be a secret.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{problem}; {fix}")]
-pub struct InvalidOption {
-    /// A description of the problem.
-    pub problem: &'static str,
-    /// A suggested fix.
-    pub fix: &'static str,
-}
-
-/// Validates a path in `var_files` or `backend_config_files`. A run checks that the file exists.
-///
-/// # Errors
-/// [`InvalidOption`] if the value is invalid.
-pub fn check_file(path: &str) -> Result<(), InvalidOption> {
-    let problem = match path {
-        _ if path.trim().is_empty() => "the path is empty",
-        _ if path.len() > MAX_PATH => "the path is longer than 1024 bytes",
-        _ if path.starts_with(['/', '~']) => "the path is not relative",
-        _ if path.contains('\\') => "the path contains a backslash",
-        _ if path.contains(char::is_control) => "the path contains a control character",
-        // `-backend-config` would read it as KEY=VALUE.
-        _ if path.contains('=') => "the path contains `=`",
-        _ => return Ok(()),
-    };
-    Err(InvalidOption {
-        problem,
-        fix: "use a path relative to the working directory, such as \"env/prod.tfvars\"",
-    })
-}
-
-/// Validates the name of a Terraform CLI workspace.
-///
-/// # Errors
-/// [`InvalidOption`] if the value is invalid.
-pub fn check_terraform_workspace(name: &str) -> Result<(), InvalidOption> {
-    let valid = (1..=MAX_NAME).contains(&name.len())
-        && !name.starts_with(['-', '.'])
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.~+@:".contains(c));
-    valid.then_some(()).ok_or(InvalidOption {
-        problem: "not a Terraform workspace name",
-        fix: "use a name from `terraform workspace list`: up to 90 letters, digits, `-`, `_` and `.`",
-    })
-}
-
-/// Validates the name of a backend argument.
-///
-/// # Errors
-/// [`InvalidOption`] if the value is invalid.
-pub fn check_backend_key(key: &str) -> Result<(), InvalidOption> {
-    let valid = key.starts_with(|c: char| c.is_alphabetic() || c == '_')
-        && key.chars().all(|c| c.is_alphanumeric() || c == '_');
-    valid.then_some(()).ok_or(InvalidOption {
-        problem: "not the name of a backend argument",
-        fix: "use letters, digits and `_`, and an object for nested arguments",
-    })
-}
-
-/// Parses a value of `-parallelism`.
-///
-/// # Errors
-/// [`InvalidOption`] if the value is invalid.
-pub fn parallelism(text: &str) -> Result<u64, InvalidOption> {
-    let number = text.trim().parse().ok().filter(|number| PARALLELISM.contains(number));
-    number.ok_or(InvalidOption { problem: "invalid parallelism", fix: "use a whole number from 1 to 256" })
-}
-
-/// Parses a value of `-lock-timeout`.
-///
-/// # Errors
-/// [`InvalidOption`] if the value is invalid.
-pub fn lock_timeout(text: &str) -> Result<Duration, InvalidOption> {
-    let signed = if text == "0" { Some(SignedDuration::ZERO) } else { text.parse().ok() };
-    let duration = signed.and_then(|signed| Duration::try_from(signed).ok());
-    duration.filter(|duration| *duration <= MAX_LOCK_TIMEOUT).ok_or(InvalidOption {
-        problem: "invalid lock timeout",
-        fix: "use a duration of up to 24 hours, such as \"30s\" or \"5m\"",
-    })
-}
-
-/// Formats a duration so that both terraform and [`lock_timeout`] parse it.
-pub fn duration_text(duration: Duration) -> String {
-    format!("{}s", duration.as_secs_f64())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn files_are_relative_paths() {
-        for path in ["env/prod.tfvars", "../common.tfvars.json", "my env/é.tfvars"] {
-            assert_eq!(check_file(path), Ok(()), "{path}");
-        }
-        for path in ["", " ", "/etc/a", "~/a", "env\\a", "a\nb", "key=a", &"a".repeat(1025)] {
-            assert!(check_file(path).is_err(), "{path}");
-        }
-    }
-
-    #[test]
-    fn names_cannot_become_paths_options_or_hcl() {
-        assert_eq!(check_terraform_workspace("prod-eu_1.a"), Ok(()));
-        for name in ["", "..", "a/b", "-force", "a b"] {
-            assert!(check_terraform_workspace(name).is_err(), "{name}");
-        }
-        assert_eq!(check_backend_key("secret_key"), Ok(()));
-        for key in ["", "1a", "a.b", "a = 1\nb"] {
-            assert!(check_backend_key(key).is_err(), "{key}");
-        }
-    }
-
-    #[test]
-    fn lock_timeouts_round_trip() {
-        for (given, shown) in [("5m", "300s"), ("0", "0s"), ("1500ms", "1.5s")] {
-            assert_eq!(duration_text(lock_timeout(given).unwrap()), shown);
-            assert_eq!(lock_timeout(shown), lock_timeout(given));
-        }
-        for text in ["", "30", "-1s", "25h"] {
-            assert!(lock_timeout(text).is_err(), "{text}");
-        }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use lifecycle::option_kinds::{self, Kind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -106,27 +107,23 @@ pub struct WorkspaceAttributes {
     pub signalbox: WorkspaceExtension,
 }
 
-/// A workspace's Terraform or OpenTofu command settings.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", default)]
-pub struct CommandSettings {
-    /// `terraform` or `tofu`.
-    pub engine: String,
-    /// Variable files, relative to the working directory. Later files win.
-    pub var_files: Vec<String>,
-    /// Backend configuration files, relative to the working directory. Later files win.
-    pub backend_config_files: Vec<String>,
-    /// Backend arguments, which override the files. Visible only with permission to read variables.
-    pub backend_config: Option<BTreeMap<String, Value>>,
-    /// Secret backend arguments. Each value reads as `null`, and writing `null` keeps it.
-    pub sensitive_backend_config: Option<BTreeMap<String, Value>>,
-    /// The Terraform CLI workspace, which is the value of `terraform.workspace`.
-    pub terraform_workspace: Option<String>,
-    /// `-parallelism` for plan and apply, from 1 to 256.
-    pub parallelism: Option<u64>,
-    /// `-lock-timeout` for plan and apply, such as `30s`.
-    pub lock_timeout: Option<String>,
+macro_rules! command_settings {
+    ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+        /// A workspace's Terraform or OpenTofu command settings.
+        #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+        #[serde(rename_all = "kebab-case", default)]
+        pub struct CommandSettings {
+            /// `terraform` or `tofu`.
+            pub engine: String,
+            /// Backend arguments, which override the files. Visible only with permission to read variables.
+            pub backend_config: Option<BTreeMap<String, Value>>,
+            /// Secret backend arguments. Each value reads as `null`, and writing `null` keeps it.
+            pub sensitive_backend_config: Option<BTreeMap<String, Value>>,
+            $(#[$doc] pub $name: <option_kinds::$kind as Kind>::Output,)*
+        }
+    };
 }
+lifecycle::workspace_options!(command_settings);
 
 /// Statistics for up to 100 of a workspace's newest runs in the last 30 days. `null` in list responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use engine::PublicSettings;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunId;
+use lifecycle::option_kinds::{self, Kind as _};
 use source::without_credentials;
 use store::{ExecutionMode, Origin, Run, Source, StateStorage, Workspace};
 use wire::{
@@ -217,16 +218,17 @@ fn commands(settings: &PublicSettings, access: WorkspacePermissionSet) -> wire::
     let options = settings.command_options.clone();
     let shows_values = access.allows(Action::ReadVariables);
     let secrets = settings.sensitive_backend_keys.iter().map(|name| (name.clone(), serde_json::Value::Null));
-    wire::CommandSettings {
-        engine: settings.engine.to_string(),
-        var_files: options.var_files,
-        backend_config_files: options.backend_config_files,
-        backend_config: shows_values.then_some(options.backend_config),
-        sensitive_backend_config: shows_values.then(|| secrets.collect()),
-        terraform_workspace: options.terraform_workspace,
-        parallelism: options.parallelism,
-        lock_timeout: options.lock_timeout.map(lifecycle::command_options::duration_text),
+    macro_rules! render {
+        ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+            wire::CommandSettings {
+                engine: settings.engine.to_string(),
+                backend_config: shows_values.then_some(options.backend_config),
+                sensitive_backend_config: shows_values.then(|| secrets.collect()),
+                $($name: option_kinds::$kind::render(options.$name),)*
+            }
+        };
     }
+    lifecycle::workspace_options!(render)
 }
 
 /// Returns the configuration source with credentials removed.

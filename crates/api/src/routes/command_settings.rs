@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::sync::LazyLock;
 
 use admin::Admin;
 use axum::http::HeaderMap;
 use axum::http::header::USER_AGENT;
 use engine::Refusal;
-use lifecycle::command_options::{
-    MAX_ENTRIES, check_backend_key, check_file, check_terraform_workspace, lock_timeout, parallelism,
-};
+use lifecycle::option_kinds::{self, Kind, check_all, check_backend_key};
 use store::{Digest, Settings};
 use wire::{Patch, WorkspaceSettings};
 
@@ -35,7 +34,7 @@ impl CommandPatch {
         }
         let mut new_secrets = BTreeMap::new();
         if let Patch::Set(secrets) = &body.sensitive_backend_config {
-            check_all(SECRETS, secrets.keys(), check_backend_key)?;
+            check_all(secrets.keys(), check_backend_key).map_err(|why| invalid(SECRETS, why))?;
             for (name, value) in secrets.iter().filter(|(_, value)| !value.is_null()) {
                 new_secrets.insert(name.clone(), admin.store_backend_secret(value).await?);
             }
@@ -46,32 +45,22 @@ impl CommandPatch {
     pub(super) fn apply(self, settings: &mut Settings) -> Result<(), Refusal> {
         let Self { body, new_secrets } = self;
         let options = &mut settings.command_options;
-        set("/data/attributes/engine", &mut settings.chosen_engine, body.engine.map(|name| name.parse()))?;
-        let name = body.terraform_workspace.map(|name| check_terraform_workspace(&name).map(|()| name));
-        set("/data/attributes/terraform-workspace", &mut options.terraform_workspace, name)?;
-        set(
-            "/data/attributes/parallelism",
-            &mut options.parallelism,
-            body.parallelism.map(|limit| parallelism(&limit.to_string())),
-        )?;
-        set(
-            "/data/attributes/lock-timeout",
-            &mut options.lock_timeout,
-            body.lock_timeout.map(|text| lock_timeout(&text)),
-        )?;
-        for (pointer, files, patch) in [
-            ("/data/attributes/var-files", &mut options.var_files, body.var_files),
-            (
-                "/data/attributes/backend-config-files",
-                &mut options.backend_config_files,
-                body.backend_config_files,
-            ),
-        ] {
-            replace(files, patch);
-            check_all(pointer, files.iter(), check_file)?;
+        set("/data/attributes/engine", &mut settings.chosen_engine, body.engine, |name| {
+            name.parse().map(Some)
+        })?;
+        macro_rules! set_options {
+            ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {$({
+                static POINTER: LazyLock<String> = LazyLock::new(|| pointer_to(stringify!($name)));
+                set(&POINTER, &mut options.$name, body.$name, option_kinds::$kind::parse)?;
+            })*};
         }
-        replace(&mut options.backend_config, body.backend_config);
-        check_all("/data/attributes/backend-config", options.backend_config.keys(), check_backend_key)?;
+        lifecycle::workspace_options!(set_options);
+        set(
+            "/data/attributes/backend-config",
+            &mut options.backend_config,
+            body.backend_config,
+            |arguments| check_all(arguments.keys(), check_backend_key).map(|()| arguments),
+        )?;
 
         let secrets = &mut settings.backend_secrets;
         if !body.sensitive_backend_config.is_kept() {
@@ -95,27 +84,18 @@ fn invalid(pointer: &'static str, why: impl Display) -> Refusal {
     Refusal::Invalid { pointer, detail: why.to_string() }
 }
 
-fn set<T, E: Display>(
+fn pointer_to(field: &str) -> String {
+    format!("/data/attributes/{}", field.replace('_', "-"))
+}
+
+/// Applies a patch. `null` resets the field to its default.
+fn set<I, T: Default, E: Display>(
     pointer: &'static str,
-    field: &mut Option<T>,
-    patch: Patch<Result<T, E>>,
+    field: &mut T,
+    patch: Patch<I>,
+    parse: impl FnOnce(I) -> Result<T, E>,
 ) -> Result<(), Refusal> {
-    *field = patch.apply(field.take().map(Ok)).transpose().map_err(|why| invalid(pointer, why))?;
+    let value = patch.map(parse).apply(Some(Ok(std::mem::take(field))));
+    *field = value.transpose().map_err(|why| invalid(pointer, why))?.unwrap_or_default();
     Ok(())
-}
-
-fn replace<T: Default>(field: &mut T, patch: Patch<T>) {
-    *field = patch.apply(Some(std::mem::take(field))).unwrap_or_default();
-}
-
-fn check_all<'a, E: Display>(
-    pointer: &'static str,
-    mut entries: impl ExactSizeIterator<Item = &'a String>,
-    check: fn(&str) -> Result<(), E>,
-) -> Result<(), Refusal> {
-    if entries.len() > MAX_ENTRIES {
-        return Err(invalid(pointer, format!("more than {MAX_ENTRIES} entries")));
-    }
-    entries
-        .try_for_each(|entry| check(entry).map_err(|why| invalid(pointer, format!("\"{entry:.80}\": {why}"))))
 }

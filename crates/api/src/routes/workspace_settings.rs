@@ -25,7 +25,13 @@ pub(super) fn apply(
     settings: &mut Settings,
 ) -> Result<()> {
     settings.execution_mode = execution_settings::changed(&body, settings.execution_mode)?;
-    let WorkspaceSettings {
+    // The pattern is exhaustive, so that no attribute can be accepted and ignored.
+    macro_rules! pattern {
+        ({ $($field:tt)* } $(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+            WorkspaceSettings { $($field)* $($name: _,)* }
+        };
+    }
+    let lifecycle::workspace_options!(pattern {
         name: _,
         description,
         execution_mode: _,
@@ -54,14 +60,9 @@ pub(super) fn apply(
         setting_overwrites,
         // Handled in `command_settings`.
         engine: _,
-        var_files: _,
-        backend_config_files: _,
         backend_config: _,
         sensitive_backend_config: _,
-        terraform_workspace: _,
-        parallelism: _,
-        lock_timeout: _,
-    } = body;
+    }) = body;
 
     let refusals = [
         (matches!(auto_destroy_at, Patch::Set(_)), "auto-destroy-at", "auto-destroy is not supported"),

@@ -573,23 +573,18 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     block.sensitive("sensitive_variables", sensitive_variables);
     block.map("environment", environment);
     block.sensitive("sensitive_environment", sensitive_environment);
-    let CommandOptions {
-        var_files,
-        backend_config_files,
-        backend_config,
-        terraform_workspace,
-        parallelism,
-        lock_timeout,
-        terragrunt,
-    } = command_options;
-    block.show("var_files", var_files);
-    block.show("backend_config_files", backend_config_files);
-    block.map("backend_config", backend_config);
+    macro_rules! show_options {
+        ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+            let CommandOptions { $($name,)* backend_config, terragrunt } = command_options;
+            $(show_options!($kind, $name);)*
+            block.map("backend_config", backend_config);
+            block.show("terragrunt", terragrunt.then_some(true));
+        };
+        (Timeout, $name:ident) => { block.duration(stringify!($name), *$name) };
+        ($kind:ident, $name:ident) => { block.show(stringify!($name), $name) };
+    }
+    lifecycle::workspace_options!(show_options);
     block.sensitive("sensitive_backend_config", sensitive_backend_config);
-    block.show("terraform_workspace", terraform_workspace);
-    block.show("parallelism", parallelism);
-    block.duration("lock_timeout", *lock_timeout);
-    block.show("terragrunt", terragrunt.then_some(true));
     access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
     block.show("renamed_from", renamed_from);
     block.show("adopt", adopt.then_some(true));

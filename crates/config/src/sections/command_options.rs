@@ -4,8 +4,8 @@ use std::path::Path;
 
 use indexmap::IndexMap;
 use lifecycle::CommandOptions;
-use lifecycle::command_options::{
-    InvalidOption, MAX_ENTRIES, PARALLELISM, check_file, check_terraform_workspace,
+use lifecycle::option_kinds::{
+    self, InvalidOption, Kind, MAX_ENTRIES, PARALLELISM, check_file, check_terraform_workspace,
 };
 use serde_json::Value;
 
@@ -23,25 +23,50 @@ pub(super) fn command_options(
     context: &mut Context<'_>,
 ) -> (CommandOptions, IndexMap<String, Sensitive<Value>>) {
     let (plain, sensitive) = backend_config(fields, context);
-    let options = CommandOptions {
-        var_files: files(fields, "var_files", context),
-        backend_config_files: files(fields, "backend_config_files", context),
-        backend_config: plain.into_iter().collect(),
-        terraform_workspace: fields.optional("terraform_workspace", context).map(|WorkspaceName(name)| name),
-        parallelism: fields.integer("parallelism", PARALLELISM, context),
-        lock_timeout: fields.optional("lock_timeout", context),
-        terragrunt: fields.optional("terragrunt", context).unwrap_or(false),
-    };
-    (options, sensitive)
+    macro_rules! read {
+        ($(#[$doc:meta] $name:ident: $kind:ident $reference:tt)*) => {
+            CommandOptions {
+                $($name: option_kinds::$kind::read(fields, stringify!($name), context),)*
+                backend_config: plain.into_iter().collect(),
+                terragrunt: fields.optional("terragrunt", context).unwrap_or(false),
+            }
+        };
+    }
+    (lifecycle::workspace_options!(read), sensitive)
 }
 
-fn files(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
-    let Some(List(files)) = fields.optional::<List<File>>(name, context) else { return Vec::new() };
-    if let Some((_, span)) = files.get(MAX_ENTRIES) {
-        let message = format!("`{name}` has more than {MAX_ENTRIES} files");
-        context.report(Issue::error(Code::InvalidValue, span, message).help("merge some of them"));
+/// Reads an option of this kind from a block.
+trait Read: Kind {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value;
+}
+
+impl Read for option_kinds::WorkspaceName {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
+        fields.optional(name, context).map(|WorkspaceName(name)| name)
     }
-    files.into_iter().map(|(File(path), _)| path).collect()
+}
+
+impl Read for option_kinds::Parallelism {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
+        fields.integer(name, PARALLELISM, context)
+    }
+}
+
+impl Read for option_kinds::Timeout {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
+        fields.optional(name, context)
+    }
+}
+
+impl Read for option_kinds::Files {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
+        let Some(List(files)) = fields.optional::<List<File>>(name, context) else { return Vec::new() };
+        if let Some((_, span)) = files.get(MAX_ENTRIES) {
+            let message = format!("`{name}` has more than {MAX_ENTRIES} files");
+            context.report(Issue::error(Code::InvalidValue, span, message).help("merge some of them"));
+        }
+        files.into_iter().map(|(File(path), _)| path).collect()
+    }
 }
 
 fn fault(invalid: InvalidOption) -> ValueError {

@@ -1,6 +1,6 @@
 //! Turns Terraform's options and environment variables into workspace settings.
 
-use lifecycle::command_options::{self, check_backend_key, check_file};
+use lifecycle::option_kinds::{self, check_backend_key, check_file};
 
 use super::shell::{self, UNKNOWN, Variables};
 use crate::module::Module;
@@ -57,10 +57,10 @@ impl Settings<'_> {
             ("upgrade", "true") => self.init_option("-upgrade"),
             ("lockfile", "readonly") => self.init_option("-lockfile=readonly"),
             ("parallelism", _) => {
-                options.parallelism = Some(command_options::parallelism(value).map_err(|e| e.problem)?)
+                options.parallelism = Some(option_kinds::parallelism(value).map_err(|e| e.problem)?)
             }
             ("lock-timeout", _) => {
-                options.lock_timeout = Some(command_options::lock_timeout(value).map_err(|e| e.problem)?);
+                options.lock_timeout = Some(option_kinds::timeout(value).map_err(|e| e.problem)?);
             }
             ("var-file", _) => self.var_file(value)?,
             ("var", _) => {

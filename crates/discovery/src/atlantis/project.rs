@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use lifecycle::command_options::check_terraform_workspace;
+use lifecycle::option_kinds::check_terraform_workspace;
 use vcs::PathPatterns;
 use versions::Constraint;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use executor::{Stdout, Step};
 use lifecycle::StageError;
 use lifecycle::cli_args::{self, Command};
-use lifecycle::command_options::duration_text;
+use lifecycle::option_kinds::duration_text;
 use versions::Engine;
 
 use crate::job::{Plan, Setup};
