@@ -25,6 +25,7 @@ use crate::automation::watched::Watched;
 use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
+use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};
 use crate::workspaces::declare::FileManaged;
@@ -77,6 +78,7 @@ pub(crate) struct Context {
     machine: String,
     clock: fn() -> Timestamp,
     pub(crate) run_tokens: RunTokens,
+    pub(crate) creating: CreationLocks,
     /// The token signer, initialized on first use.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
     /// Sends outgoing webhooks.
@@ -160,6 +162,7 @@ impl Context {
             machine: format!("daemon {}", rustix::system::uname().nodename().to_string_lossy()),
             clock,
             run_tokens: RunTokens::default(),
+            creating: CreationLocks::default(),
             signer: tokio::sync::OnceCell::new(),
             webhooks: webhooks::Sender::new(reach),
             egress_policy: reach,

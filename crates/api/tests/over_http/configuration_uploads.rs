@@ -201,3 +201,17 @@ async fn current_configuration_skips_speculative_versions() {
     );
     assert_eq!(workspace["included"][0]["id"], next["data"]["id"]);
 }
+
+#[tokio::test]
+async fn concurrent_uploads_queue_one_intact_run() {
+    let uploads = Uploads::new().await;
+    let created = uploads.create(json!({ "auto-queue-runs": true })).await;
+    let puts = (0..8).map(|_| uploads.put(&created, archive(&["main.tf"])));
+    for response in futures::future::join_all(puts).await {
+        response.ok(200);
+    }
+    let runs = uploads.runs().await;
+    assert_eq!(runs.len(), 1);
+    let run = runs[0]["id"].as_str().unwrap().parse().unwrap();
+    assert!(uploads.server.engine.run_dir(run).settings().exists());
+}

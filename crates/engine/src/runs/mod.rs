@@ -2,6 +2,7 @@
 
 pub(crate) mod act;
 pub(crate) mod consent;
+pub(crate) mod creation;
 pub(crate) mod force_execute;
 pub(crate) mod queue;
 mod record;

@@ -236,6 +236,14 @@ impl Context {
         })
     }
 
+    async fn run_exists(&self, id: RunId) -> Result<bool, store::Error> {
+        match self.store.workspace_of_run(id).await {
+            Ok(_) => Ok(true),
+            Err(store::Error::NotFound(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Stores the run and its settings snapshot.
     async fn create_run(
         &self,
@@ -243,7 +251,13 @@ impl Context {
         settings: Settings,
         progress: Vec<TrackedWrite>,
     ) -> Result<Run, store::Error> {
-        let run_dir = RunDir::new(&self.data_dir, new.id);
+        let id = new.id;
+        // An existing run's snapshot must be neither replaced nor deleted.
+        let _guard = self.creating.lock(id).await;
+        if self.run_exists(id).await? {
+            return Err(store::Error::Exists(id.to_string()));
+        }
+        let run_dir = RunDir::new(&self.data_dir, id);
         // Write the snapshot first, because the run may start immediately.
         settings::write(self.store.blobs(), run_dir.clone(), settings).await?;
         let create = async {
@@ -252,7 +266,10 @@ impl Context {
         };
         let (durable, run) = tokio::join!(settings::make_durable(run_dir.clone()), create);
         if run.is_err() {
-            settings::discard(run_dir).await;
+            // A commit may have succeeded although its reply was lost. Retention removes a directory without a run.
+            if self.run_exists(id).await.is_ok_and(|exists| !exists) {
+                settings::discard(run_dir).await;
+            }
         } else if let Err(error) = durable {
             // If a power failure loses the snapshot, the run fails with an error.
             tracing::warn!(%error, "the settings of a new run can't be made durable");
