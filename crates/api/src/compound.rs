@@ -525,7 +525,8 @@ impl Reader {
                 include_configuration_version(version, with_commit, &mut included);
             }
             if let Some(state) = workspace.current_state_version.and_then(|id| states.get(&id)) {
-                if include.has("outputs") {
+                let access = self.user.access(workspace);
+                if include.has("outputs") && access.allows(Action::ReadOutputs) {
                     for output in self.included_outputs(state).await? {
                         let output = state_version::output_of_workspace(state.id, output);
                         let named = along.outputs.entry(workspace.id).or_default();
@@ -533,7 +534,7 @@ impl Reader {
                         included.add(&output);
                     }
                 }
-                if include.has("current_state_version") {
+                if include.has("current_state_version") && access.allows(Action::ReadState) {
                     let names = self.output_names(state).await?;
                     included.add(&self.state_version_resource(state, Some(&names)));
                 }

@@ -2,6 +2,8 @@
 
 use crate::support::{Seeding, Server, TestResponse, body, create_workspace, new_run, send};
 use axum::http::{Method, Request, header};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use md5::{Digest as _, Md5};
 use serde_json::{Value, json};
 
 async fn post(server: &Server, path: &str, document: &Value) -> TestResponse {
@@ -256,4 +258,35 @@ async fn manages_agent_pools_and_their_tokens() {
     send(&server, Method::GET, "reader", &token, "").await.ok(404);
     send(&server, Method::DELETE, "owner", &one, "").await.ok(204);
     send(&server, Method::GET, "owner", &token, "").await.ok(404);
+}
+
+#[tokio::test]
+async fn includes_require_state_permissions() {
+    let server = Seeding::begin().await.start().await;
+    let team = create(&server, "organizations/acme/teams", &json!({ "name": "edge" })).await;
+    add_member(&server, &team, "stranger").await;
+    let outputs = json!({ "ip": { "value": "10.0.0.1", "type": "string" } });
+    let state =
+        json!({ "version": 4, "serial": 1, "lineage": "a", "outputs": outputs, "resources": [] }).to_string();
+    let upload = json!({ "serial": 1, "md5": text::hex(&Md5::digest(&state)), "state": BASE64_STANDARD.encode(&state) });
+    for (level, expected) in [
+        ("none", &[][..]),
+        ("read-outputs", &["workspace-outputs"]),
+        ("read", &["state-versions", "workspace-outputs"]),
+    ] {
+        let workspace = create_workspace(&server, "acme", &json!({ "name": level })).await;
+        post(&server, &format!("workspaces/{workspace}/actions/lock"), &json!({})).await.ok(200);
+        create(&server, &format!("workspaces/{workspace}/state-versions"), &upload).await;
+        let access = json!({ "data": {
+            "attributes": { "access": "custom", "state-versions": level },
+            "relationships": { "team": to("teams", &team), "workspace": to("workspaces", &workspace) },
+        } });
+        post(&server, "team-workspaces", &access).await.ok(201);
+        let path = format!("/api/v2/workspaces/{workspace}?include=outputs,current_state_version");
+        let document = server.get("stranger", &path).await.ok(200);
+        let included = document["included"].as_array().into_iter().flatten();
+        let mut types: Vec<_> = included.map(|one| one["type"].as_str().unwrap()).collect();
+        types.sort_unstable();
+        assert_eq!(types, expected, "{level}");
+    }
 }
