@@ -61,7 +61,9 @@ impl Remote {
 
     /// Whether the repository is on this machine.
     pub(crate) fn is_local(&self) -> bool {
-        self.url.starts_with('/') || self.url.starts_with("file://")
+        // Git treats anything without a colon before its first slash as a path.
+        let has_host = self.url.split('/').next().is_some_and(|first| first.contains(':'));
+        !has_host || self.url.starts_with("file://")
     }
 
     /// Returns the environment variables that supply the credentials. `count` is the existing `GIT_CONFIG_COUNT`.
@@ -148,6 +150,16 @@ mod tests {
         let Remote { url, login } = Remote::new(url).unwrap();
         let text = |text: OsString| text.into_string().unwrap();
         (url, login.map(|login| (login.scope, text(login.user), login.password.map(text))))
+    }
+
+    #[test]
+    fn relative_paths_are_local() {
+        for url in ["/srv/a", "file:///srv/a", "objects/../../a", "a", "~/a", "a/b:c", ".."] {
+            assert!(Remote::new(url).unwrap().is_local(), "{url}");
+        }
+        for url in ["https://host/a", "ssh://git@host/a", "git@host:a/b", "host:a"] {
+            assert!(!Remote::new(url).unwrap().is_local(), "{url}");
+        }
     }
 
     #[test]
