@@ -123,7 +123,7 @@ fn join_args(args: &[Value], eval: &mut Interpreter<'_>) -> Result<String, Error
         }
         // `show` bounds the output of non-string values.
         let part = display::show(arg);
-        eval.meter.check_memory(part.len() + 1)?;
+        eval.meter.check_memory(text.len() + part.len() + 1)?;
         eval.meter.read(part.len())?;
         if at > 0 {
             text.push(' ');

@@ -302,3 +302,21 @@ main = length(violations) is 20001 and length(before) is 20000 and length(text) 
         assert!(start.elapsed() < Duration::from_secs(5), "it takes {:?}", start.elapsed());
     }
 }
+
+#[test]
+fn output_buffers_count_toward_memory() {
+    // The steps suffice to fill the memory, but not to finish the output.
+    let limits = Limits::default().with_memory(1 << 20).with_steps(1_000_000);
+    let many = ["s"; 5_000].join(", ");
+    for call in [format!("json.marshal([{many}])"), format!("print({many})")] {
+        let source = format!("import \"json\"\ns = \"{}\"\nx = {call}\nmain = true", "x".repeat(100_000));
+        assert_eq!(limit_of(&source, limits), ErrorKind::Limit(Limit::Memory), "{call:.12}");
+    }
+}
+
+#[test]
+fn extreme_decimal_exponent_is_rejected() {
+    let source = "import \"decimal\"\nmain = decimal.new(\"1e-9223372036854775808\").gt(0)";
+    let policy = compile("p.sentinel", source).unwrap();
+    assert!(!Evaluator::new().host(&host()).evaluate(&policy).outcome.passed());
+}

@@ -82,7 +82,7 @@ struct Out<'m> {
 
 impl Out<'_> {
     fn push(&mut self, piece: &str) -> Result<(), Error> {
-        self.meter.check_memory(piece.len())?;
+        self.meter.check_memory(self.text.len() + piece.len())?;
         self.text.push_str(piece);
         Ok(())
     }

@@ -90,7 +90,7 @@ impl Number {
         let digits = [whole, fraction].concat();
         let proper = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
         // Bound the digits and exponent to limit parsing work.
-        if !proper || digits.len() > 10_000 || exponent.abs() > 2 * MAX_EXPONENT {
+        if !proper || digits.len() > 10_000 || exponent.saturating_abs() > 2 * MAX_EXPONENT {
             return None;
         }
         let magnitude = BigInt::parse_bytes(digits.as_bytes(), 10)?;
