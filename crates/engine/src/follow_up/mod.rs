@@ -108,13 +108,15 @@ impl Drop for FollowUpState {
 /// Wakes the actor when runs change.
 async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<FollowUpMessage>) {
     loop {
-        let is_run = match changes.recv().await {
+        let mut is_run = match changes.recv().await {
             Ok(Change::Run { .. }) | Err(RecvError::Lagged(_)) => true,
             Ok(Change::Workspace { .. }) => false,
             Err(RecvError::Closed) => return,
         };
         // Coalesce pending changes.
-        while changes.try_recv().is_ok() {}
+        while let Ok(change) = changes.try_recv() {
+            is_run |= matches!(change, Change::Run { .. });
+        }
         if is_run && actor.send_message(FollowUpMessage::Poll).is_err() {
             return;
         }
