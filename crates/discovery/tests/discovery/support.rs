@@ -49,7 +49,12 @@ impl Checkout {
         let text = proposal.blocks();
         fs::write(self.path("signalbox.hcl"), format!("organization = \"acme\"\n{text}")).unwrap();
         let checked = Config::check(&self.path("signalbox.hcl"), &SystemHost);
-        assert!(checked.config.is_some(), "{}\n{text}", checked.findings.render(false));
+        assert_eq!(
+            checked.findings.count(config::Severity::Error),
+            0,
+            "{}\n{text}",
+            checked.findings.render(false)
+        );
         Found { proposal, text }
     }
 }
