@@ -73,7 +73,7 @@ pub(crate) fn measure(rows: &mut Rows) -> anyhow::Result<()> {
             milliseconds(written),
         ),
         ("  10,000 generated".into(), milliseconds(generated)),
-        ("  ratio (target 2.00)".into(), format!("{:.2}", generated.div_duration_f64(written))),
+        ("  ratio".into(), format!("{:.2}", generated.div_duration_f64(written))),
         ("  100,000 generated".into(), milliseconds(max)),
         (
             "  ratio to 10,000 generated (linear is 10)".into(),

@@ -63,7 +63,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let cpu = |turns: &[Turn]| milliseconds(turns.iter().map(|turn| turn.cpu).sum::<Duration>() / TURNS);
     rows.push((format!("a run with {RESOURCES} resources, alone"), time(&alone)));
     rows.push((format!("  while {FOLLOWERS} follow a log and {POLLING} ask for their runs"), time(&beside)));
-    rows.push(("  ratio (target 1.05)".into(), format!("{ratio:.3} ± {doubt:.3}")));
+    rows.push(("  ratio".into(), format!("{ratio:.3} ± {doubt:.3}")));
     rows.push((
         "  the daemon's time of a core meanwhile".into(),
         format!("{}, alone {}", cpu(&beside), cpu(&alone)),

@@ -42,10 +42,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         times.extend(seen);
     }
     let (took, busy) = (began.elapsed(), daemon.cpu_time()? - before);
-    rows.push((
-        format!("from a program's line to {FOLLOWERS} who follow the log (target p99 50 ms)"),
-        spread(times),
-    ));
+    rows.push((format!("from a program's line to {FOLLOWERS} who follow the log"), spread(times)));
     let share = 100.0 * busy.as_secs_f64() / took.as_secs_f64();
     rows.push(("  of a core, for the daemon, in the meantime".into(), format!("{share:.0} %")));
     Ok(())

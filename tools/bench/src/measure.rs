@@ -100,7 +100,7 @@ async fn overhead_with(resources: usize, rows: &mut Rows) -> anyhow::Result<()> 
         let with = median(times);
         rows.push((name, milliseconds(with)));
         let ratio = with.as_secs_f64() / without.as_secs_f64();
-        rows.push(("  ratio (target 1.10)".into(), format!("{ratio:.3}")));
+        rows.push(("  ratio".into(), format!("{ratio:.3}")));
     }
     rows.push(("  the same terraform commands in a shell".into(), milliseconds(without)));
     Ok(())
@@ -215,7 +215,7 @@ pub(crate) async fn resident_memory(rows: &mut Rows) -> anyhow::Result<()> {
     }
     if let [(few, before), .., (many, after)] = resident[..] {
         let each = after.saturating_sub(before) / (many - few) as u64;
-        rows.push(("  bytes for each idle workspace (target 3,000)".into(), each.to_string()));
+        rows.push(("  bytes for each idle workspace".into(), each.to_string()));
     }
     Ok(())
 }

@@ -36,7 +36,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         .collect();
     let daemon = Daemon::start(dir, 2, &workspaces).await?;
     let of = format!("{WORKSPACES} workspaces and {} finished runs", WORKSPACES * RUNS_EACH + RUNS_OF_ONE);
-    rows.push((format!("start with {of} (target 500 ms)"), milliseconds(daemon.ready_after)));
+    rows.push((format!("start with {of}"), milliseconds(daemon.ready_after)));
     let pending = pending_run(&daemon).await?;
     let requests = [
         ("20 workspaces", "organizations/bench/workspaces?page%5Bsize%5D=20".to_owned()),
@@ -55,7 +55,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let requests = requests.map(|(what, path)| (what.to_owned(), path)).into_iter();
     for (what, path) in requests.chain([of_one(1), of_one(4000)]) {
         let times = response_times(&daemon, &path).await.with_context(|| path.clone())?;
-        rows.push((format!("  {what} (target 5 ms)"), spread(times)));
+        rows.push((format!("  {what}"), spread(times)));
     }
     Ok(())
 }

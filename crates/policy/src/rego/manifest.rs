@@ -73,7 +73,7 @@ pub(super) fn read(name: &str, text: &str) -> (Manifest, Vec<Diagnostic>) {
     if reader.omitted > 0 {
         let all = reader.errors.len() + reader.omitted;
         let message = format!("the file has {all} errors, of which {} are shown", reader.errors.len());
-        reader.errors.push(Diagnostic::of_file(name, message).help("mend those first"));
+        reader.errors.push(Diagnostic::of_file(name, message).help("fix those first"));
     }
     (manifest, reader.errors)
 }
