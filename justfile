@@ -112,3 +112,7 @@ sentinel-corpus DIR *OPTIONS:
 # Updates the snapshot files. Review the changes afterwards.
 snapshots:
     INSTA_UPDATE=always cargo test --workspace
+
+# Fuzzes a parser: hcl, openpgp, compile, evaluate, config or regexp
+fuzz TARGET SECONDS="600":
+    .ci/fuzz {{TARGET}} {{SECONDS}}
