@@ -7,7 +7,7 @@ use axum::body::Body as Content;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use lifecycle::id::{self, PlanId};
-use store::Run;
+use store::{DeletedPlanExport, Object, Records, Run};
 use wire::{
     Body, NewPlanExport, One, PlanAttributes, PlanExport, PlanExportAttributes, PlanExportRelationships,
     Relationship, SENTINEL_MOCKS,
@@ -35,9 +35,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .summary("Downloads a plan export, as a tar.gz with sensitive values masked.")
             .refuses()
             .to(download),
-        delete(ONE, Action::ReadPlanJson)
-            .summary("Does nothing, because exports are generated when they are downloaded.")
-            .to(remove),
+        delete(ONE, Action::ReadPlanJson).summary("Deletes a plan export.").to(remove),
     ]
 }
 
@@ -75,18 +73,43 @@ async fn create(
     if plan_json::masked_digest(&run)?.is_none() {
         return Err(ApiError::conflict("the plan has not finished"));
     }
+    if is_deleted(on.reader.api.store(), &run).await? {
+        on.reader.api.admin().delete_object::<DeletedPlanExport>(run.id.sibling()).await?;
+    }
     Ok(Created(document(&run).into()))
 }
 
+async fn is_deleted(store: &Records, run: &Run) -> Result<bool> {
+    match store.object::<DeletedPlanExport>(run.id.sibling()).await {
+        Ok(_) => Ok(true),
+        Err(store::Error::NotFound(_)) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn require_export(on: &OnRun<id::PlanExport>) -> Result<()> {
+    if is_deleted(on.reader.api.store(), &on.run).await? {
+        return Err(ApiError::not_found(on.run.id.sibling::<id::PlanExport>().described()));
+    }
+    Ok(())
+}
+
 async fn read(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<One<PlanExportAttributes>> {
+    require_export(&on).await?;
     Ok(document(&on.run).into())
 }
 
-async fn remove(_: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<NoContent> {
+async fn remove(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<NoContent> {
+    require_export(&on).await?;
+    let api = &on.reader.api;
+    let marker =
+        Object::new(on.workspace.organization, on.run.id, None, DeletedPlanExport {}, api.engine().now());
+    api.admin().create_object(Object { id: on.run.id.sibling(), ..marker }).await?;
     Ok(NoContent)
 }
 
 async fn download(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<Option<Raw<Archive>>> {
+    require_export(&on).await?;
     let Some(digest) = plan_json::masked_digest(&on.run)? else { return Ok(None) };
     let api = &on.reader.api;
     let plan = api.store().blobs().open_verified(digest).await?;

@@ -448,6 +448,14 @@ async fn plan_export_masks_sensitive_values() {
     assert!(files["sentinel.hcl"].contains("mock-tfplan-v2.sentinel"));
     let plan = &files["mock-tfplan-v2.sentinel"];
     assert!(plan.contains("often") && !plan.contains("hunter2"), "{plan}");
+
+    let delete = || server.send(crate::support::request(axum::http::Method::DELETE, "admin", &path, None));
+    delete().await.ok(204);
+    delete().await.ok(404);
+    server.get("admin", &path).await.ok(404);
+    server.get("admin", &format!("{path}/download")).await.ok(404);
+    server.post("admin", "/api/v2/plan-exports", body("sentinel-mock-bundle-v0")).await.ok(201);
+    server.get("admin", &path).await.ok(200);
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ mod module;
 mod notification;
 mod object;
 mod organization;
+mod plan_export;
 mod policy;
 mod reserved_tag_key;
 pub(crate) mod resources;
@@ -55,6 +56,7 @@ pub use object::{Link, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{
     Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess, Token,
 };
+pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use reserved_tag_key::ReservedTagKey;
 pub use resources::Resources;

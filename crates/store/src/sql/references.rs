@@ -14,10 +14,11 @@ use super::table::Table;
 use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, Comment, FileInventory, Lock, Membership, Module, ModuleVersion, Notification, OAuthClient,
-    ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey,
-    RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, TaskStageRecord, Team, TeamAccess,
-    TeamProjectAccess, Token, Variable, VariableSet, VariableValue, WorkspaceTask,
+    AgentPool, Comment, DeletedPlanExport, FileInventory, Lock, Membership, Module, ModuleVersion,
+    Notification, OAuthClient, ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion,
+    Project, ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult,
+    TaskStageRecord, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet, VariableValue,
+    WorkspaceTask,
 };
 use crate::{Digest, Error};
 
@@ -207,6 +208,7 @@ impl References {
             decoded::<WorkspaceTask>,
             decoded::<TaskStageRecord>,
             decoded::<Comment>,
+            decoded::<DeletedPlanExport>,
             decoded::<ReservedTagKey>,
             decoded::<AgentPool>,
             decoded::<SignIn>,

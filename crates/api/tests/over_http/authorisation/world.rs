@@ -483,6 +483,7 @@ impl World {
         let memberships = store.all_objects::<store::Membership>().await.unwrap();
         let members = store.all_links(store::Link::Member).await.unwrap();
         let beside = [
+            format!("{:?}", store.all_objects::<store::DeletedPlanExport>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::RunTrigger>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::Notification>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::Comment>().await.unwrap()),
