@@ -9,7 +9,7 @@ use store::{BackingError, ConfigurationVersion, StateVersion};
 use crate::Admin;
 
 impl Admin {
-    /// Changes whether the content of a configuration version is there.
+    /// Deletes or restores a configuration version's backing data.
     ///
     /// # Errors
     /// [`Refusal`] if permission is missing, or a run needs the data.

@@ -7,7 +7,7 @@ use store::{Comment, Object, Run, Workspace};
 use crate::Admin;
 
 impl Admin {
-    /// Keeps a comment on the run.
+    /// Adds a comment to the run.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if it is empty or too long.

@@ -39,7 +39,7 @@ pub use tokens::TokenRequest;
 pub use variables::{VariableChange, VariableView};
 pub use workspaces::WorkspaceRequest;
 
-/// Whether a workspace, an organization or a project may have this name.
+/// Validates a workspace, organization or project name.
 ///
 /// # Errors
 /// [`Refusal::Invalid`] if it is empty, too long, or has invalid characters.
@@ -102,7 +102,7 @@ impl Admin {
         self.store().record_audit(event).await
     }
 
-    /// Refuses who may not do this in the organization.
+    /// Checks that the caller holds `needs` in the organization.
     ///
     /// # Errors
     /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.

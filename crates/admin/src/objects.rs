@@ -64,7 +64,7 @@ impl Admin {
     /// Resolves a workspace or project ID to a project.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`]: none of that id in the organization.
+    /// [`Refusal::NotFound`] if the ID is not in the organization.
     pub(crate) async fn project_of(
         &self,
         organization: OrganizationId,

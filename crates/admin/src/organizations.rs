@@ -14,7 +14,7 @@ use crate::{Admin, check_name, map_name_conflict};
 const DEFAULT_PROJECT: &str = "Default Project";
 
 impl Admin {
-    /// Makes an organization, whose owner is who asked for it. The owners of the config file may do that.
+    /// Creates an organization owned by the caller, who must be an owner of the config file's organization.
     ///
     /// # Errors
     /// [`Refusal`] if permission is missing, or the name is invalid or taken.
@@ -72,7 +72,7 @@ impl Admin {
     /// Deletes an API-managed organization and its workspaces.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, a run that is being applied, or the organization of the config file.
+    /// [`Refusal`] if permission is missing, an apply is running, or the config file defines the organization.
     pub async fn delete_organization(
         &self,
         caller: Principal<'_>,
@@ -106,7 +106,7 @@ impl Admin {
     /// Deletes an empty project.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, workspaces that are left, or the default project.
+    /// [`Refusal`] if permission is missing, or the project has workspaces or is the default.
     pub async fn delete_project(&self, caller: Principal<'_>, id: ProjectId) -> Result<(), Refusal> {
         let project = self.project_for(caller, id, ProjectPermissionSet::DELETE).await?;
         self.refuse_file_managed(id)?;

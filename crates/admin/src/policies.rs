@@ -12,7 +12,7 @@ use crate::{Admin, or_not_found};
 pub const MAX_POLICY: u64 = 10 << 20;
 
 impl Admin {
-    /// Keeps the text of a policy.
+    /// Stores a policy's source code.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] if it is not UTF-8.

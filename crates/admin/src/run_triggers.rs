@@ -16,7 +16,7 @@ const MAX_SOURCES: usize = 20;
 const SOURCEABLE: &str = "/data/relationships/sourceable";
 
 impl Admin {
-    /// Has each apply in `source` that changed something queue a run in the workspace.
+    /// Creates a trigger that queues a run in `workspace` after each apply in `source`.
     ///
     /// # Errors
     /// [`Refusal`] if the caller cannot read `source`, or the trigger would form a cycle.

@@ -17,10 +17,10 @@ fn check_team_name(name: &str) -> Result<(), Refusal> {
 }
 
 impl Admin {
-    /// The team, if they may see it and do this in its organization.
+    /// Returns the team if the caller can see it and holds `needs` in its organization.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
     pub fn team_for(
         &self,
         caller: Principal<'_>,
@@ -124,7 +124,7 @@ impl Admin {
     /// Deletes a team, with its access grants and tokens.
     ///
     /// # Errors
-    /// [`Refusal`]: the owners, or a team of the config file.
+    /// [`Refusal`] for the owners team or a config file team.
     pub async fn delete_team(&self, caller: Principal<'_>, team: &KnownTeam) -> Result<(), Refusal> {
         self.check_team_api_managed(team)?;
         if team.name == config::OWNERS {

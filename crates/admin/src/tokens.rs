@@ -30,7 +30,7 @@ fn default_expiry(now: Timestamp) -> Timestamp {
 }
 
 impl Admin {
-    /// Makes a token that lets in whoever acts under this name, and gives it with its secret, which is kept nowhere.
+    /// Creates a token for a principal, and returns it with its secret, which is not stored.
     ///
     /// # Errors
     /// [`Refusal`] if the expiry is in the past, or the principal is a run or run task.
@@ -83,11 +83,11 @@ impl Admin {
         Ok((made, secret))
     }
 
-    /// A token that they may see and take back: their own, that of a team whose members and tokens they manage, that of an
-    /// organization that they own, that of an agent pool that they manage.
+    /// Returns a token that the caller may read and revoke: their own, or that of a team, organization or agent pool
+    /// that they manage.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`].
+    /// [`Refusal::NotFound`] for any other token.
     pub async fn token_for(&self, caller: Principal<'_>, id: TokenId) -> Result<Object<Token>, Refusal> {
         let token: Object<Token> = or_not_found(self.store().object(id).await, || id.described())?;
         let (authorizer, owner) = (self.engine.authorizer(), Principal::parse(&token.data.who));

@@ -10,7 +10,7 @@ use store::{Link, Object, Relink, VariableSet};
 use crate::{Admin, or_not_found};
 
 impl Admin {
-    /// The variable set, if they may do this with it.
+    /// Returns the variable set if the caller holds `needs` for it.
     ///
     /// # Errors
     /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.

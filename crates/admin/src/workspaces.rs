@@ -155,10 +155,11 @@ impl Admin {
     }
 
     /// Deletes an API-managed or removed workspace. With `safely`, or if the caller may not force deletion
-    /// (`Directory::may_force_delete`), it must have no resources.
+    /// (`authz::Authorizer::may_force_delete`), it must have no resources.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, a workspace of the config file, a run that is being applied, or resources.
+    /// [`Refusal`] if permission is missing, the config file defines the workspace, an apply is running, or resources
+    /// remain.
     pub async fn delete_workspace(
         &self,
         caller: Principal<'_>,
@@ -207,7 +208,7 @@ impl Admin {
         )))
     }
 
-    /// Puts workspaces into a project.
+    /// Moves workspaces to a project.
     ///
     /// # Errors
     /// [`Refusal`] if workspace or project permission is missing.

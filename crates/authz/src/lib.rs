@@ -8,8 +8,7 @@
 //! Both sources are merged in memory, so permission checks need no I/O. API changes are reloaded before the response is
 //! sent, and config reloads take effect immediately.
 //!
-//! People and tokens that act for nobody in particular are known by a name ([`Principal`]), which is what records keep of them.
-//! The owners of the config file own every organization.
+//! Records identify a principal ([`Principal`]) by its name. The config file's owners own every organization.
 
 mod authorization;
 mod cache;

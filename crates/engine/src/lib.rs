@@ -18,7 +18,7 @@
 //! * **All changes go through the store.** Actors learn of them only from its change feed.
 //! * **Terraform outlives the daemon.** Stages run in separate executor processes.
 //! * **State is stored first.** A stage that may have written state ends only once that state is stored
-//!   (`state::keeper`).
+//!   (`state::collect`).
 //!
 //! Failed actors restart with exponential backoff (`actors::supervise`). If a run's driver keeps failing, it ends the
 //! run in last-resort mode (`drive::driver::Mode`), and the queue continues. Workspace actors restart indefinitely. If

@@ -183,7 +183,7 @@ impl Engine {
     /// Requests a drift check, which starts once the workspace is idle.
     ///
     /// # Errors
-    /// [`Refusal`]: no permission, no drift detection, or nothing applied.
+    /// [`Refusal`] if permission is missing, drift detection is disabled, or nothing has been applied.
     pub async fn request_drift_check(&self, caller: Principal<'_>, id: WorkspaceId) -> Result<(), Refusal> {
         let name = self.workspace_for(caller, id, Action::QueueRun).await?.name;
         if self.context.registry().await?.drift_of(id).is_none() {

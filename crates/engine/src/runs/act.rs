@@ -249,7 +249,7 @@ impl Engine {
     /// Releases the user's own lock or the daemon's.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, not locked, or locked by another.
+    /// [`Refusal`] if the workspace or permission is missing, or it is unlocked or locked by another user.
     pub async fn unlock_workspace(
         &self,
         caller: Principal<'_>,

@@ -9,12 +9,11 @@ use store::{RecordError, Run, RunUpdate, Workspace};
 use crate::Refusal;
 use crate::context::Context;
 
-/// How long a request waits for the end of runs that it canceled.
+/// How long a request waits for canceled runs to finish.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Context {
-    /// Ends what waits or plans in the workspaces, and deletes them: none of them before all can go. What is being applied is never
-    /// taken away.
+    /// Cancels unfinished runs, and deletes the workspaces once all are idle. Never cancels an apply.
     pub(crate) async fn delete_workspaces(&self, workspaces: &[Workspace]) -> Result<(), Refusal> {
         let store = &self.store;
         for workspace in workspaces {
@@ -41,7 +40,7 @@ impl Context {
 
     async fn cancel_all(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let store = &self.store;
-        // those first that wait: the end of another would be their turn
+        // Cancel from the back, so that no queued run starts.
         let mut left = store.queue(workspace.id).await?;
         while let Some(entry) = left.pop() {
             let run = store.run(entry.run).await?;
@@ -49,9 +48,9 @@ impl Context {
             let why = Some("its workspace was deleted".to_owned());
             let (by, update) = (store::Actor::System, RunUpdate::default());
             match self.record_decision(&run, Event::Cancel, by, why, update).await {
-                // it may be applied by now
+                // The run changed, and may now be applying.
                 Err(RecordError::StateChanged(_)) => left.push(entry),
-                // it ended by itself
+                // An illegal transition means that it has already finished.
                 Ok(_) | Err(RecordError::Illegal(_)) => {}
                 Err(RecordError::Store(error)) => return Err(error.into()),
                 Err(other) => return Err(Refusal::Conflict(other.to_string())),
@@ -60,12 +59,12 @@ impl Context {
         Ok(())
     }
 
-    /// Waits until the runs of the workspace are over, for as long as a request may wait.
+    /// Waits until the workspace's queue is empty.
     async fn wait_until_idle(&self, workspace: WorkspaceId) -> Result<(), Refusal> {
         let mut changes = self.store.changes();
         let over = async {
             while !self.store.queue(workspace).await?.is_empty() {
-                // who missed some reads again as well
+                // A lagged receiver also rereads the queue.
                 let _ = changes.recv().await;
             }
             Ok(())

@@ -111,7 +111,7 @@ impl ReencryptStats {
 }
 
 impl BlobStore {
-    /// [`reseal`](Self::reseal) for an object in the bucket, by way of the cache.
+    /// [`reencrypt`](Self::reencrypt) for an object in the bucket, by way of the cache.
     fn reencrypt_object(&self, bucket: &Bucket, name: &Path, size: u64) -> Result<Option<u64>, Error> {
         let digest = digest_of(name).ok_or_else(|| Error::damaged(name.display(), "it is not a blob"))?;
         let (place, wanted) = (self.path(digest), self.keys.current_id());

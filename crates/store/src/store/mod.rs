@@ -255,7 +255,7 @@ impl Records {
     }
 
     /// Whether any stored file may be unencrypted: the store has been opened without a key, and
-    /// [`reseal`](crate::reseal) has not encrypted it since.
+    /// [`reencrypt`](crate::reencrypt) has not encrypted it since.
     pub const fn may_have_plaintext(&self) -> bool {
         self.may_have_plaintext
     }
