@@ -142,14 +142,14 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "run_task",
-        intro: "A top-level block defines a [run task](../guides/run-tasks.md). One in a workspace attaches it, and can set only the first two.",
+        intro: "A top-level block defines a [run task](../guides/run-tasks.md). One in a workspace attaches it, and can set only `stages` and `enforcement_level`.",
         schema: &schema::RUN_TASK,
         server_prefix: None,
         sample: "run_task \"a\" {\nurl = \"https://a.example\"\n@\n}",
     },
     Section {
         title: "workspace",
-        intro: "`workspace_defaults` accepts all but the last four. A workspace has at most one `source`.",
+        intro: "`workspace_defaults` accepts all but `adopt`, `renamed_from`, `for_each` and `name`. A workspace has at most one `source`.",
         schema: &schema::WORKSPACE,
         server_prefix: None,
         sample: "workspace \"a\" {\n@\n}",
