@@ -88,6 +88,7 @@ async fn large_state_streams_with_bounded_memory() {
 }
 
 #[tokio::test]
+#[ignore = "takes two minutes: `just release-check`"]
 async fn responses_and_uploads_share_memory_budget() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     push(&world, &state_with_output(1, 40 * MIB));

@@ -44,7 +44,13 @@ def tofu(tmp_path):
     return Engine(tmp_path / "tofu-home", "tofu")
 
 
-@pytest.fixture(params=ENGINES)
+# CI covers these two in other tests.
+SLOW_ENGINES = ("terraform-1.5", "terraform-1.11")
+
+
+@pytest.fixture(
+    params=[pytest.param(name, marks=pytest.mark.slow) if name in SLOW_ENGINES else name for name in ENGINES]
+)
 def engine(request, tmp_path):
     """Repeats the test for each engine."""
     return Engine(tmp_path / "engine-home", request.param)

@@ -37,7 +37,8 @@ def machine(tmp_path, daemon):
 
 
 @pytest.mark.parametrize(
-    ("engine_name", "cache_size"), [("terraform-1.11", "10"), ("terraform-1.5", "0"), ("tofu", "10")]
+    ("engine_name", "cache_size"),
+    [("terraform-1.11", "10"), ("terraform-1.5", "0"), pytest.param("tofu", "10", marks=pytest.mark.slow)],
 )
 def test_one_agent_plans_and_another_applies(daemon, machine, scratch, engine_name, cache_size):
     daemon.workspace(

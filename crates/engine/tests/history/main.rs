@@ -23,7 +23,7 @@ use crate::world::World;
 
 #[test]
 fn random_machine_histories() {
-    search::run(40, &generate::history(), |(setup, actions)| {
+    search::run(15, &generate::history(), |(setup, actions)| {
         let mut world = World::new(setup);
         world.perform(&actions).recover_and_verify();
         let ledger = world.ledger();

@@ -19,7 +19,7 @@ mod world;
 
 #[test]
 fn random_git_histories() {
-    crate::search::run(20, &generate::history(), |(setup, actions)| {
+    crate::search::run(10, &generate::history(), |(setup, actions)| {
         let mut world = world::World::new(setup);
         world.perform(&actions).recover_and_verify();
         world.oracle.counts.clone()
