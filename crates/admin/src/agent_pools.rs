@@ -2,7 +2,7 @@
 
 use engine::Refusal;
 use lifecycle::id::{AgentPoolId, OrganizationId, ProjectId, WorkspaceId};
-use store::{AgentPool, Link, Object, Relink};
+use store::{AgentPool, Object};
 
 use crate::Admin;
 
@@ -39,21 +39,5 @@ impl Admin {
             return Err(Refusal::Invalid { pointer: "", detail });
         }
         self.delete_object::<AgentPool>(pool.id).await
-    }
-
-    /// Replaces a pool's allowed workspaces, allowed projects or excluded workspaces.
-    ///
-    /// # Errors
-    /// [`Refusal::NotFound`] if a target is not in the organization.
-    pub async fn link_agent_pool(
-        &self,
-        pool: &Object<AgentPool>,
-        link: Link,
-        to: Vec<String>,
-    ) -> Result<(), Refusal> {
-        for id in &to {
-            self.project_of(pool.organization, id).await?;
-        }
-        self.relink(link, pool.id, to, Relink::Replace).await
     }
 }

@@ -4,7 +4,7 @@ use authz::Principal;
 use engine::Refusal;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::PolicySetId;
-use store::{Blob, Link, Object, Policy, PolicyKind, PolicySet, PolicySetVersion, Relink};
+use store::{Blob, Object, Policy, PolicyKind, PolicySet, PolicySetVersion};
 
 use crate::{Admin, or_not_found};
 
@@ -28,54 +28,28 @@ impl Admin {
         self.update_object(policy.id, change).await.map(drop)
     }
 
-    /// Updates the policies in a set.
+    /// Checks that these policies can be added to a set.
     ///
     /// # Errors
     /// [`Refusal`] if a policy is not in the organization, or its kind differs from the set's.
-    pub async fn link_policies(
-        &self,
-        set: &Object<PolicySet>,
-        policies: Vec<String>,
-        how: Relink,
-    ) -> Result<(), Refusal> {
-        if how != Relink::Remove {
-            for id in &policies {
-                let what = || format!("policy {id:.64}");
-                let parsed = id.parse().map_err(|_| Refusal::not_found(what()))?;
-                let policy: Object<Policy> = or_not_found(self.store().object(parsed).await, what)?;
-                if policy.organization != set.organization {
-                    return Err(Refusal::not_found(what()));
-                }
-                if policy.data.kind != set.data.kind {
-                    let (is, wanted) = (policy.data.kind.as_str(), set.data.kind.as_str());
-                    let detail = format!(
-                        "the policy {} is of the kind {is}, and the set needs the kind {wanted}",
-                        policy.name()
-                    );
-                    return Err(Refusal::Invalid { pointer: "/data", detail });
-                }
+    pub async fn check_policies(&self, set: &Object<PolicySet>, policies: &[String]) -> Result<(), Refusal> {
+        for id in policies {
+            let what = || format!("policy {id:.64}");
+            let parsed = id.parse().map_err(|_| Refusal::not_found(what()))?;
+            let policy: Object<Policy> = or_not_found(self.store().object(parsed).await, what)?;
+            if policy.organization != set.organization {
+                return Err(Refusal::not_found(what()));
+            }
+            if policy.data.kind != set.data.kind {
+                let (is, wanted) = (policy.data.kind.as_str(), set.data.kind.as_str());
+                let detail = format!(
+                    "the policy {} is of the kind {is}, and the set needs the kind {wanted}",
+                    policy.name()
+                );
+                return Err(Refusal::Invalid { pointer: "/data", detail });
             }
         }
-        self.relink(Link::Policy, set.id, policies, how).await
-    }
-
-    /// Updates the workspaces and projects that a set applies to or excludes.
-    ///
-    /// # Errors
-    /// [`Refusal::NotFound`] if a target is not in the organization.
-    pub async fn apply_policy_set(
-        &self,
-        set: &Object<PolicySet>,
-        link: Link,
-        to: Vec<String>,
-        how: Relink,
-    ) -> Result<(), Refusal> {
-        if how != Relink::Remove {
-            for id in &to {
-                self.project_of(set.organization, id).await?;
-            }
-        }
-        self.relink(link, set.id, to, how).await
+        Ok(())
     }
 
     /// Stores a policy set version's archive, and makes the version current. Its creator must still have permission.

@@ -5,7 +5,7 @@ use engine::Refusal;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{OrganizationId, ProjectId, VariableSetId};
-use store::{Link, Object, Relink, VariableSet};
+use store::{Object, VariableSet};
 
 use crate::{Admin, or_not_found};
 
@@ -52,23 +52,22 @@ impl Admin {
         if found.organization == organization { Ok(()) } else { Err(Refusal::not_found(project.described())) }
     }
 
-    /// Attaches a variable set to workspaces and projects, or detaches it.
+    /// Checks that a variable set can be attached to these workspaces and projects.
     ///
     /// # Errors
     /// [`Refusal::NotFound`] for a target outside the set's organization or project.
-    pub async fn apply_variable_set(
+    pub async fn check_variable_set_targets(
         &self,
         set: &Object<VariableSet>,
-        to: Vec<String>,
-        how: Relink,
+        targets: &[String],
     ) -> Result<(), Refusal> {
         let own_project: Option<ProjectId> = set.parent.parse().ok();
-        for id in &to {
+        for id in targets {
             let project = self.project_of(set.organization, id).await?;
             if own_project.is_some_and(|own| own != project) {
                 return Err(Refusal::not_found(format!("workspace or project {id:.64}")));
             }
         }
-        self.relink(Link::VariableSet, set.id, to, how).await
+        Ok(())
     }
 }

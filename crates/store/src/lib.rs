@@ -81,7 +81,7 @@ pub use record::{
     ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
     ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, DeletedPlanExport, Delivery,
     Destination, ExecutionMode, FileInventory, ForgeLinks, Inventory, InventorySources, JobRecord, JobUpdate,
-    JournalEntry, Labels, Link, Lock, Membership, NamePattern, NewConfigurationVersion, NewRun,
+    JournalEntry, Labels, Link, Links, Lock, Membership, NamePattern, NewConfigurationVersion, NewRun,
     NewStateVersion, NewWorkspace, Notification, OAuthClient, Object, ObjectData, ObjectFilter, Operation,
     Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, PlannedMerge, Policy,
     PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink,

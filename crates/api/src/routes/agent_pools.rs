@@ -4,7 +4,7 @@ use authz::Principal;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::id::AgentPoolId;
-use store::{AgentPool, Link, Object, ObjectFilter, Project};
+use store::{AgentPool, Link, Links, Object, ObjectFilter, Project};
 use wire::{
     AgentAttributes, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings, AgentStatus, Body,
     Identifier, NewToken, One, OrganizationAttributes, ProjectAttributes, Related, Relationship,
@@ -111,13 +111,14 @@ impl Reader {
             .collect())
     }
 
-    async fn link_agent_pool(&self, pool: &Object<AgentPool>, related: &Related) -> Result<()> {
-        for (name, link) in LINKS {
-            if let Some(to) = related.get(name) {
-                self.api.admin().link_agent_pool(pool, link, to.ids()).await?;
-            }
+    /// Validates the body's relationships.
+    async fn agent_pool_links(&self, pool: &Object<AgentPool>, related: &Related) -> Result<Links> {
+        let links: Links =
+            LINKS.into_iter().filter_map(|(name, link)| Some((link, related.get(name)?.ids()))).collect();
+        for (_, targets) in &links {
+            self.api.admin().check_link_targets(pool.organization, targets).await?;
         }
-        Ok(())
+        Ok(links)
     }
 
     /// Returns the pools linked to the resource `to`.
@@ -201,12 +202,8 @@ async fn create(
     let (data, engine) = (request.body.data, on.reader.api.engine());
     let mut new = Object::new(on.id, on.id, None, AgentPool { organization_scoped: true }, engine.now());
     apply(data.attributes, &mut new)?;
-    let created = on.reader.api.admin().create_object(new).await?;
-    if let Err(refused) = on.reader.link_agent_pool(&created, &data.relationships).await {
-        // Roll back the creation.
-        on.reader.api.admin().delete_object::<AgentPool>(created.id).await?;
-        return Err(refused);
-    }
+    let links = on.reader.agent_pool_links(&new, &data.relationships).await?;
+    let created = on.reader.api.admin().create_linked_object(new, links).await?;
     Ok(Created(on.reader.agent_pool(&created).await?.into()))
 }
 
@@ -225,8 +222,8 @@ async fn change(
         (pool.name, pool.data) = (wanted.name, wanted.data);
         Ok(())
     };
-    let changed = on.reader.api.admin().update_object(on.pool.id, change).await?;
-    on.reader.link_agent_pool(&changed, &data.relationships).await?;
+    let links = on.reader.agent_pool_links(&on.pool, &data.relationships).await?;
+    let changed = on.reader.api.admin().update_linked_object(on.pool.id, links, change).await?;
     Ok(on.reader.agent_pool(&changed).await?.into())
 }
 

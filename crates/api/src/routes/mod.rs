@@ -22,6 +22,7 @@ mod policy_set_outcomes;
 mod policy_set_settings;
 mod policy_sets;
 mod projects;
+mod relationships;
 mod reserved_tag_keys;
 mod run_create;
 mod run_list;

@@ -6,7 +6,7 @@ use admin::VariableView;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::id::{Id, Kind, OrganizationId};
-use store::{Link, Object, ObjectFilter, PolicySet, PolicySetVersion, Relink, Variable};
+use store::{Link, Links, Object, ObjectFilter, PolicySet, PolicySetVersion, Relink, Variable};
 use wire::{
     Body, Included, One, Patch, PolicySetAttributes, PolicySetSettings, PolicySetVersionAttributes, Related,
     RelatedTo, VariableAttributes, VariableSettings,
@@ -158,30 +158,23 @@ impl Reader {
         Ok(included)
     }
 
-    /// Replaces the set's relationships with those in the body.
-    async fn relate_policy_set(&self, set: &Object<PolicySet>, related: &Related) -> Result<()> {
-        let admin = self.api.admin();
-        let ids = |name: &str| related.get(name).map(RelatedTo::ids);
-        if let Some(policies) = ids("policies") {
-            admin.link_policies(set, policies, Relink::Replace).await?;
+    /// Validates the body's relationships.
+    async fn policy_set_links(&self, set: &Object<PolicySet>, related: &Related) -> Result<Links> {
+        let (admin, mut links) = (self.api.admin(), Links::new());
+        if let Some(policies) = related.get("policies").map(RelatedTo::ids) {
+            admin.check_policies(set, &policies).await?;
+            links.push((Link::Policy, policies));
         }
         for (link, names) in [
-            (Link::PolicySet, [("workspaces", "ws-"), ("projects", "prj-")]),
-            (Link::PolicySetExclusion, [("workspace-exclusions", "ws-"), ("project-exclusions", "prj-")]),
+            (Link::PolicySet, ["workspaces", "projects"]),
+            (Link::PolicySetExclusion, ["workspace-exclusions", "project-exclusions"]),
         ] {
-            let given: Vec<_> =
-                names.into_iter().filter_map(|(name, kind)| Some((kind, ids(name)?))).collect();
-            if given.is_empty() {
-                continue;
+            if let Some(targets) = self.link_targets(link, set.id.to_string(), names, related).await? {
+                admin.check_link_targets(set.organization, &targets).await?;
+                links.push((link, targets));
             }
-            // Preserve omitted relationships, so that policies are not detached by accident.
-            let known = self.api.store().linked(link, [set.id]).await?.remove(&set.id.to_string());
-            let is_named = |id: &String| given.iter().any(|(kind, _)| id.starts_with(kind));
-            let stays = known.unwrap_or_default().into_iter().filter(|id| !is_named(id));
-            let now: Vec<String> = stays.chain(given.iter().flat_map(|(_, ids)| ids.clone())).collect();
-            admin.apply_policy_set(set, link, now, Relink::Replace).await?;
         }
-        Ok(())
+        Ok(links)
     }
 }
 
@@ -211,14 +204,9 @@ async fn create(
     let data = request.body.data;
     let (mut name, mut set) = (None, PolicySet::default());
     apply(data.attributes, true, &mut name, &mut set)?;
-    let engine = on.reader.api.engine();
-    let created =
-        on.reader.api.admin().create_object(Object::new(on.id, on.id, name, set, engine.now())).await?;
-    if let Err(refused) = on.reader.relate_policy_set(&created, &data.relationships).await {
-        // Roll back the creation.
-        on.reader.api.admin().delete_object::<PolicySet>(created.id).await?;
-        return Err(refused);
-    }
+    let new = Object::new(on.id, on.id, name, set, on.reader.api.engine().now());
+    let links = on.reader.policy_set_links(&new, &data.relationships).await?;
+    let created = on.reader.api.admin().create_linked_object(new, links).await?;
     Ok(Created(on.reader.policy_set(&created).await?.into()))
 }
 
@@ -242,8 +230,8 @@ async fn change(
         (object.name, object.data) = (name, PolicySet { version: object.data.version, ..set });
         Ok(())
     };
-    let changed = on.reader.api.admin().update_object(on.set.id, change).await?;
-    on.reader.relate_policy_set(&changed, &data.relationships).await?;
+    let links = on.reader.policy_set_links(&on.set, &data.relationships).await?;
+    let changed = on.reader.api.admin().update_linked_object(on.set.id, links, change).await?;
     Ok(on.reader.policy_set(&changed).await?.into())
 }
 
@@ -253,17 +241,23 @@ async fn remove(on: OnPolicySet, _: AuthorizedRequest) -> Result<NoContent> {
 }
 
 async fn add_policies(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().link_policies(&on.set, request.body.ids(), Relink::Add).await?;
+    let (admin, policies) = (on.reader.api.admin(), request.body.ids());
+    admin.check_policies(&on.set, &policies).await?;
+    admin.relink(Link::Policy, on.set.id, policies, Relink::Add).await?;
     Ok(NoContent)
 }
 
 async fn remove_policies(on: OnPolicySet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().link_policies(&on.set, request.body.ids(), Relink::Remove).await?;
+    on.reader.api.admin().relink(Link::Policy, on.set.id, request.body.ids(), Relink::Remove).await?;
     Ok(NoContent)
 }
 
 async fn relink(on: &OnPolicySet, link: Link, to: &RelatedTo, how: Relink) -> Result<NoContent> {
-    on.reader.api.admin().apply_policy_set(&on.set, link, to.ids(), how).await?;
+    let (admin, targets) = (on.reader.api.admin(), to.ids());
+    if how != Relink::Remove {
+        admin.check_link_targets(on.set.organization, &targets).await?;
+    }
+    admin.relink(link, on.set.id, targets, how).await?;
     Ok(NoContent)
 }
 

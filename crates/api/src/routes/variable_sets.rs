@@ -5,7 +5,7 @@ use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::id::{ProjectId, VariableId, VariableSetId, WorkspaceId};
 use lifecycle::names::check_title;
-use store::{Link, Object, ObjectFilter, Relink, Variable, VariableSet};
+use store::{Link, Links, Object, ObjectFilter, Relink, Variable, VariableSet};
 use wire::{
     Body, Included, Many, One, Related, RelatedTo, VariableAttributes, VariableSetAttributes,
     VariableSetSettings, VariableSettings,
@@ -180,24 +180,13 @@ fn apply(
     Ok(())
 }
 
-/// Replaces the set's workspaces and projects. A relationship that the body omits is unchanged.
-async fn relate(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Result<()> {
-    let store = on.api.store();
-    let mut now =
-        store.linked(Link::VariableSet, [set.id]).await?.remove(&set.id.to_string()).unwrap_or_default();
-    let named = [("workspaces", "ws-"), ("projects", "prj-")]
-        .into_iter()
-        .filter_map(|(name, prefix)| Some((prefix, related.get(name)?.ids())));
-    let mut is_named = false;
-    for (prefix, ids) in named {
-        is_named = true;
-        now.retain(|id| !id.starts_with(prefix));
-        now.extend(ids);
-    }
-    if is_named {
-        on.api.admin().apply_variable_set(set, now, Relink::Replace).await?;
-    }
-    Ok(())
+/// Validates the body's workspaces and projects.
+async fn links(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Result<Links> {
+    let targets =
+        on.link_targets(Link::VariableSet, set.id.to_string(), ["workspaces", "projects"], related).await?;
+    let Some(targets) = targets else { return Ok(Links::new()) };
+    on.api.admin().check_variable_set_targets(set, &targets).await?;
+    Ok(vec![(Link::VariableSet, targets)])
 }
 
 /// Parses the variables to create along with a set.
@@ -225,22 +214,23 @@ async fn create(
     let (mut name, mut set) = (None, VariableSet::default());
     apply(data.attributes, &parent, &mut name, &mut set)?;
     let variables = new_variables(&data.relationships)?;
-    let engine = on.reader.api.engine();
-    let created = on
-        .reader
-        .api
-        .admin()
-        .create_object(Object::new(on.organization, parent, name, set, engine.now()))
-        .await?;
+    let new = Object::new(on.organization, parent, name, set, on.reader.api.engine().now());
+    let links = links(&on.reader, &new, &data.relationships).await?;
+    let admin = on.reader.api.admin();
+    let created = admin.create_object(new).await?;
     let filled = async {
         for variable in variables {
-            on.reader.api.admin().create_variable(on.organization, created.id, variable).await?;
+            admin.create_variable(on.organization, created.id, variable).await?;
         }
-        relate(&on.reader, &created, &data.relationships).await
+        // Attach the set last, so that its workspaces get all of its variables or none.
+        for (link, targets) in links {
+            admin.relink(link, created.id, targets, Relink::Replace).await?;
+        }
+        Ok(())
     };
     if let Err(refused) = filled.await {
         // Roll back the creation.
-        on.reader.api.admin().delete_object::<VariableSet>(created.id).await?;
+        admin.delete_object::<VariableSet>(created.id).await?;
         return Err(refused);
     }
     Ok(Created(on.reader.variable_set(&created, &request.include).await?))
@@ -257,12 +247,12 @@ async fn change(
     let data = request.body.data;
     let (mut name, mut set) = (on.set.name.clone(), on.set.data.clone());
     apply(data.attributes, &on.set.parent, &mut name, &mut set)?;
-    relate(&on.reader, &on.set, &data.relationships).await?;
+    let links = links(&on.reader, &on.set, &data.relationships).await?;
     let change = move |object: &mut Object<VariableSet>| {
         (object.name, object.data) = (name, set);
         Ok(())
     };
-    let changed = on.reader.api.admin().update_object(on.set.id, change).await?;
+    let changed = on.reader.api.admin().update_linked_object(on.set.id, links, change).await?;
     on.reader.variable_set(&changed, &request.include).await
 }
 
@@ -308,7 +298,9 @@ async fn remove_variable(on: OnSetVariable, _: AuthorizedRequest) -> Result<NoCo
 }
 
 async fn attach(on: OnVariableSet, request: AuthorizedRequest<RelatedTo>) -> Result<NoContent> {
-    on.reader.api.admin().apply_variable_set(&on.set, request.body.ids(), Relink::Add).await?;
+    let (admin, targets) = (on.reader.api.admin(), request.body.ids());
+    admin.check_variable_set_targets(&on.set, &targets).await?;
+    admin.relink(Link::VariableSet, on.set.id, targets, Relink::Add).await?;
     Ok(NoContent)
 }
 

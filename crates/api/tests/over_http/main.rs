@@ -13,6 +13,7 @@ mod openapi;
 mod organizations;
 mod policy_sets;
 mod ranges;
+mod relationships;
 mod requests;
 mod round_trip;
 mod runs;

@@ -52,7 +52,7 @@ pub use lifecycle::integration::{Destination, TaskTerms};
 pub use lock::Lock;
 pub use module::{Module, ModuleVersion};
 pub use notification::{Delivery, Notification};
-pub use object::{Link, Object, ObjectData, ObjectFilter, Relink};
+pub use object::{Link, Links, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{
     Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess, Token,
 };

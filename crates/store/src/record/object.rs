@@ -86,6 +86,9 @@ pub enum Link {
     AgentPoolExclusion,
 }
 
+/// An object's complete list of targets for each of some link types. Other types are left unchanged.
+pub type Links = Vec<(Link, Vec<String>)>;
+
 impl Link {
     /// Whether the link affects authorization or which policies apply.
     pub const fn grants(self) -> bool {

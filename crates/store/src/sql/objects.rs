@@ -12,7 +12,7 @@ use super::table::{Columns, Value};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{
-    Link, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Relink, TeamAccess,
+    Link, Links, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Relink, TeamAccess,
     TeamProjectAccess, Token,
 };
 
@@ -322,6 +322,13 @@ pub(crate) async fn relink(
                 .execute(db)
                 .await?;
         }
+    }
+    Ok(())
+}
+
+pub(crate) async fn replace_links(db: &mut Db, owner: &str, links: &Links) -> Result<(), Error> {
+    for (link, targets) in links {
+        relink(db, *link, owner, targets, Relink::Replace).await?;
     }
     Ok(())
 }

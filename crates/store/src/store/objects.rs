@@ -7,8 +7,8 @@ use lifecycle::id::{Id, OrganizationId, ProjectId, WorkspaceId};
 
 use super::{Records, Store};
 use crate::record::{
-    Link, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project, Relink,
-    TagKind, Team,
+    Link, Links, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project,
+    Relink, TagKind, Team,
 };
 use crate::{Error, sql};
 
@@ -18,9 +18,19 @@ impl Store {
     /// # Errors
     /// [`Error::Exists`] if the name is taken; [`Error::NotFound`] if the parent does not exist.
     pub async fn create<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Error> {
+        self.create_with_links(new, Links::new()).await
+    }
+
+    /// Like [`Self::create`], and writes the object's links in the same transaction.
+    pub async fn create_with_links<D: ObjectData>(
+        &self,
+        new: Object<D>,
+        links: Links,
+    ) -> Result<Object<D>, Error> {
         self.write(move |tx| {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
+                sql::objects::replace_links(tx.sql(), &new.id.to_string(), &links).await?;
                 tx.created(new.id);
                 sql::objects::by_id(tx.sql(), new.id).await
             })
@@ -39,12 +49,29 @@ impl Store {
         E: From<Error> + Send + 'static,
         F: FnOnce(&mut Object<D>) -> Result<(), E> + Send + 'static,
     {
+        self.change_with_links(id, now, Links::new(), change).await
+    }
+
+    /// Like [`Self::change`], and replaces the object's links in the same transaction.
+    pub async fn change_with_links<D, E, F>(
+        &self,
+        id: Id<D::Kind>,
+        now: Timestamp,
+        links: Links,
+        change: F,
+    ) -> Result<Object<D>, E>
+    where
+        D: ObjectData,
+        E: From<Error> + Send + 'static,
+        F: FnOnce(&mut Object<D>) -> Result<(), E> + Send + 'static,
+    {
         self.write(move |tx| {
             Box::pin(async move {
                 let mut object: Object<D> = sql::objects::by_id(tx.sql(), id).await?;
                 change(&mut object)?;
                 object.updated_at = now;
                 sql::objects::update(tx.sql(), &object).await?;
+                sql::objects::replace_links(tx.sql(), &id.to_string(), &links).await?;
                 Ok(object)
             })
         })
