@@ -40,7 +40,8 @@ const UNSUPPORTED_PERMISSIONS: [&str; 5] = [
 ];
 
 /// Enabled entitlements. `operations: false` would make clients run Terraform locally.
-const ENABLED_ENTITLEMENTS: [&str; 8] = [
+const ENABLED_ENTITLEMENTS: [&str; 9] = [
+    "agents",
     "vcs-integrations",
     "operations",
     "state-storage",
@@ -51,8 +52,7 @@ const ENABLED_ENTITLEMENTS: [&str; 8] = [
     "global-run-tasks",
 ];
 
-const DISABLED_ENTITLEMENTS: [&str; 12] = [
-    "agents",
+const DISABLED_ENTITLEMENTS: [&str; 11] = [
     "audit-logging",
     "configuration-designer",
     "cost-estimation",

@@ -252,6 +252,7 @@ async fn lists_organizations_and_entitlements() {
     let set = server.get("reader", "/api/v2/organizations/acme/entitlement-set").await.ok(200);
     assert_eq!(set["data"]["type"], "entitlement-sets");
     assert_eq!(set["data"]["attributes"]["operations"], true);
+    assert_eq!(set["data"]["attributes"]["agents"], true);
     for (name, value) in set["data"]["attributes"].as_object().unwrap() {
         assert!(if name.ends_with("-limit") { value.is_null() } else { value.is_boolean() }, "{name}");
     }
