@@ -71,8 +71,9 @@ async fn log_url_requires_valid_signature() {
         assert_eq!(server.get("owner", &path).await.status, 404, "{path}");
     }
     assert_eq!(server.get("", &path).await.bytes, [2]);
-    // The URL is stable within an hour. This assumes that the test does not cross an hour boundary.
-    assert_eq!(log_path(&server, run).await, path);
+    // The URL changes once an hour, so at most once in this test.
+    let second = log_path(&server, run).await;
+    assert!(second == path || second == log_path(&server, run).await);
 }
 
 #[tokio::test]
