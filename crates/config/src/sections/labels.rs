@@ -102,8 +102,26 @@ fn check_module_name(label: &str) -> Result<(), ValueError> {
     Err(ValueError::new(rule, "write it like \"vpc/aws\""))
 }
 
-/// Returns the first nested block of type `name`, and reports any duplicates.
+/// Like [`single_labeled_block`], for a type without labels. A label is only a warning, for compatibility.
 pub(super) fn single_block<'f, 'a>(
+    fields: &'f Fields<'a>,
+    name: &str,
+    context: &mut Context<'_>,
+) -> Option<(&'f Block<'a>, Span)> {
+    let (block, span) = single_labeled_block(fields, name, context)?;
+    if let Some(label) = block.labels.first() {
+        let issue = Issue::warning(
+            Code::NoEffect,
+            &label.span,
+            format!("the name of this `{name}` block is ignored"),
+        );
+        context.report(issue.help(format!("write `{name} {{ … }}`")));
+    }
+    Some((block, span))
+}
+
+/// Returns the first nested block of type `name`, and reports any duplicates.
+pub(super) fn single_labeled_block<'f, 'a>(
     fields: &'f Fields<'a>,
     name: &str,
     context: &mut Context<'_>,

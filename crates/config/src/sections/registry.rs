@@ -7,7 +7,7 @@ use indexmap::IndexMap;
 use versions::Version;
 
 use super::connection::{Connections, forge_link};
-use super::labels::{only_label, register_name, single_block};
+use super::labels::{only_label, register_name, single_labeled_block};
 use super::source::repository_url;
 use super::vcs::texts;
 use crate::context::{Context, Issue, Names, Span};
@@ -72,7 +72,7 @@ fn git_source<'a>(
     context: &mut Context<'_>,
 ) -> Option<(Fields<'a>, Span)> {
     const EXAMPLE: &str = "source \"git\" { url = … }";
-    if let Some((block, span)) = single_block(module, "source", context)
+    if let Some((block, span)) = single_labeled_block(module, "source", context)
         && only_label(block, EXAMPLE, context)?.0 == "git"
     {
         return Some((Fields::read(&block.body, "this source".into(), &span, &MODULE_SOURCE, context), span));
