@@ -24,6 +24,13 @@ pub(crate) fn lines(lines: Vec<String>) -> Vec<String> {
     kept
 }
 
+/// Truncates an error message or a trace to the size limit.
+#[cfg(feature = "rego")]
+pub(crate) fn message(message: String) -> String {
+    let mut left = MAX_BYTES;
+    text(message, &mut left)
+}
+
 /// Truncates a rule trace and its values, putting `main` first.
 pub(crate) fn rules(mut rules: Vec<RuleTrace>) -> Vec<RuleTrace> {
     // The `main` that finishes last decides the verdict.

@@ -247,10 +247,10 @@ fn masked(said: Evaluation, input: &Input) -> Evaluation {
         verdict: match said.verdict {
             Verdict::Passed => Verdict::Passed,
             Verdict::Failed { messages } => Verdict::Failed { messages: mask(messages) },
-            Verdict::Errored { error } => Verdict::Errored { error: secrets.mask(&error) },
+            Verdict::Errored { error } => Verdict::Errored { error: truncate::message(secrets.mask(&error)) },
         },
         prints: mask(said.prints),
-        trace: secrets.mask(&said.trace),
+        trace: truncate::message(secrets.mask(&said.trace)),
         rules: said.rules,
     }
 }

@@ -264,3 +264,10 @@ fn unsupported_function_errors_only_when_called() {
     let error = error_of(verdict("deny contains 1 if { input.none; misspelt(1) }"));
     assert!(error.ends_with("could not find function misspelt"), "{error}");
 }
+
+#[test]
+fn long_error_is_truncated() {
+    let long = r#"long := concat("", ["0123456789abcdefghij" | some _ in numbers.range(1, 20000)])"#;
+    let error = error_of(verdict(&format!("{long}\ndeny contains \"x\" if units.parse(long) > 1")));
+    assert!(error.len() < 300_000 && error.ends_with("more bytes)"), "{error:.200}");
+}
