@@ -56,3 +56,15 @@ async fn finished_run_exports_span_per_state() {
     }
     assert!(!has("small"), "no value of the configuration");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resource_attributes_set_service_name() {
+    let (address, received) = collector();
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start_with_env(&[
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", &address),
+        ("OTEL_RESOURCE_ATTRIBUTES", "service.name=staging-runs"),
+    ]);
+    world.queue_as("operator", "net", auto_apply()).await;
+    let (_, body) = received.recv_timeout(crate::support::WAIT_TIMEOUT).unwrap();
+    assert!(String::from_utf8_lossy(&body).contains("staging-runs"));
+}

@@ -10,6 +10,7 @@ use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, Tr
 use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_otlp::{SpanExporter, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::resource::{EnvResourceDetector, ResourceDetector as _};
 use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
 use store::{Change, Digest, JournalEntry, Records, Run};
 use tokio::sync::broadcast::error::RecvError;
@@ -39,8 +40,9 @@ pub(super) async fn send(records: Records) {
             return;
         }
     };
-    // OTEL_SERVICE_NAME overrides the default service name.
-    let named = std::env::var_os("OTEL_SERVICE_NAME").is_some();
+    // OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override the default service name.
+    let named = std::env::var_os("OTEL_SERVICE_NAME").is_some()
+        || EnvResourceDetector::new().detect().get(&"service.name".into()).is_some();
     let resource = Resource::builder();
     let resource = if named { resource } else { resource.with_service_name("signalbox") };
     exporter.set_resource(
