@@ -62,9 +62,8 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
     // Deriving the run ID makes this idempotent.
     let digest = Digest::of(format!("triggered/{}/{}", by.id, target.id).as_bytes());
     let id = RunId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]));
-    match context.store.run(id).await {
-        Err(store::Error::NotFound(_)) => {}
-        found => return Ok(found.map(drop)?),
+    if context.run_exists(id).await? {
+        return Ok(());
     }
     if context.settings(target).await?.is_none() || has_waiting_run(context, by, target).await? {
         return Ok(());

@@ -236,7 +236,7 @@ impl Context {
         })
     }
 
-    async fn run_exists(&self, id: RunId) -> Result<bool, store::Error> {
+    pub(crate) async fn run_exists(&self, id: RunId) -> Result<bool, store::Error> {
         match self.store.workspace_of_run(id).await {
             Ok(_) => Ok(true),
             Err(store::Error::NotFound(_)) => Ok(false),

@@ -106,9 +106,8 @@ impl Engine {
             return Ok(());
         };
         let id: RunId = version.id.sibling();
-        match self.context.store.run(id).await {
-            Err(store::Error::NotFound(_)) => {}
-            found => return Ok(found.map(drop)?),
+        if self.context.run_exists(id).await? {
+            return Ok(());
         }
         let workspace = self.workspace_for(user, version.workspace, Action::QueueRun).await?;
         let permissions = self.access(user, &workspace);
