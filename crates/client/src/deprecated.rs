@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::{Client, PlanFingerprint, Run};
 
-/// Deprecated name of [`LogPosition`].
+/// Deprecated name of [`LogPosition`](crate::LogPosition).
 // A type alias would break `use LogPlace::At`.
 pub use crate::LogPosition as LogPlace;
 

@@ -24,14 +24,14 @@ impl BlobStore {
 }
 
 impl Blobs {
-    /// Reads a secret stored by [`Self::put_secret`].
+    /// Reads a secret stored by [`BlobStore::put_secret`].
     pub async fn read_secret(&self, digest: Digest) -> Result<String, Error> {
         let bytes = self.read(digest).await?;
         let text = bytes.get(SALT..).and_then(|bytes| std::str::from_utf8(bytes).ok());
         text.map(str::to_owned).ok_or_else(|| damaged(digest, "it is not text"))
     }
 
-    /// Reads a value stored by [`Self::put_secret_json`].
+    /// Reads a value stored by [`BlobStore::put_secret_json`].
     pub async fn read_secret_json<T: DeserializeOwned>(&self, digest: Digest) -> Result<T, Error> {
         // The parser's error could quote the secret.
         serde_json::from_str(&self.read_secret(digest).await?).map_err(|_| damaged(digest, "it is not JSON"))

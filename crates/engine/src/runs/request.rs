@@ -40,7 +40,7 @@ const FORCE_UNLOCK: &str = "/data/attributes/force-unlock";
 /// The maximum length of a message, comment or lock reason, in bytes. These appear in every listing.
 const MAX_TEXT: usize = 4096;
 
-/// Rejects text longer than [`MAX_TEXT`].
+/// Rejects text longer than `MAX_TEXT`.
 pub fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusal> {
     match text.len() {
         0..=MAX_TEXT => Ok(()),
