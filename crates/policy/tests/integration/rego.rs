@@ -268,6 +268,6 @@ fn unsupported_function_errors_only_when_called() {
 #[test]
 fn long_error_is_truncated() {
     let long = r#"long := concat("", ["0123456789abcdefghij" | some _ in numbers.range(1, 20000)])"#;
-    let error = error_of(verdict(&format!("{long}\ndeny contains \"x\" if units.parse(long) > 1")));
+    let error = error_of(verdict(&format!("{long}\ndeny contains \"x\" if {{long: n | some n in [1, 2]}}")));
     assert!(error.len() < 300_000 && error.ends_with("more bytes)"), "{error:.200}");
 }
