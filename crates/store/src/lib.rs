@@ -12,7 +12,7 @@
 //!
 //! [`Store`] is the read-write handle, and [`Records`] the read-only one. Reads use a connection pool. Writes go
 //! through one task (`writer.rs`), which batches them into transactions. Queries are in `sql/`, and `db/` runs them on
-//! SQLite or PostgreSQL. Pure functions (`transition.rs`, `state_file.rs`) and the [`lifecycle`] crate compute the
+//! SQLite or PostgreSQL. Pure functions (`transition.rs`, `succession.rs`) and the [`lifecycle`] crate compute the
 //! changes. Callers supply times and IDs.
 //!
 //! # Invariants
@@ -56,6 +56,7 @@ mod state_check;
 mod state_file;
 mod storage;
 mod store;
+mod succession;
 mod sweep_lock;
 mod sync;
 mod transition;

@@ -8,7 +8,7 @@ use lifecycle::queue;
 
 use super::{Change, Records, Store};
 use crate::record::{Lock, NewStateVersion, Page, PageRequest, StateUpload, StateVersion};
-use crate::state_file::{
+use crate::succession::{
     Succession, announced_succession, applied_succession, forced_succession, succession,
 };
 use crate::writer::Tx;
