@@ -11,8 +11,9 @@ fmt-check:
     .ci/ruff format --check
 
 lint:
-    cargo clippy --workspace --all-targets --test browser --features signalbox/otlp -- -D warnings
+    .ci/clippy
     .ci/ruff check
+    .ci/mypy
 
 doc:
     RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --workspace
