@@ -113,6 +113,7 @@ mod tests {
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
+                is_ordered: false,
             },
         }
     }

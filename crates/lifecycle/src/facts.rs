@@ -3,12 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use crate::access::{Action, WorkspacePermissionSet};
-use crate::{Consent, State, TaskStage, TaskStages};
+use crate::{Consent, RunCause, State, TaskStage, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
-#[serde(from = "Stored")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize)]
 pub struct Facts {
+    /// What queued the run.
+    pub cause: RunCause,
     /// A speculative run: never holds the queue, never applied.
     pub plan_only: bool,
     /// A destroy run, which workspace settings never auto-apply.
@@ -56,9 +57,11 @@ impl Priority {
     }
 }
 
-/// [`Facts`] in the database. Rows of formats 1 and 2 have two flags instead of `consent`.
-#[derive(Deserialize)]
-struct Stored {
+/// [`Facts`] in the database. Rows of formats 1 and 2 have two flags instead of `consent`, and rows up to format 4 have
+/// no cause.
+#[derive(Debug, Deserialize)]
+pub struct StoredFacts {
+    cause: Option<RunCause>,
     plan_only: bool,
     destroy: bool,
     queued_with_apply_right: bool,
@@ -82,16 +85,18 @@ struct Stored {
     priority: Priority,
 }
 
-impl From<Stored> for Facts {
-    fn from(stored: Stored) -> Self {
-        let Stored { plan_only, destroy, queued_with_apply_right, allow_empty_apply, .. } = stored;
-        let Stored { fetches, reuses_upload, save_plan, tasks, on_agent, priority, .. } = stored;
-        let consent = stored.consent.unwrap_or(match (stored.auto_apply, stored.auto_apply_asked) {
+impl StoredFacts {
+    /// Converts the row. `derive_cause` is called only if it has no cause.
+    pub fn into_facts(self, derive_cause: impl FnOnce(Priority) -> RunCause) -> Facts {
+        let Self { plan_only, destroy, queued_with_apply_right, allow_empty_apply, .. } = self;
+        let Self { fetches, reuses_upload, save_plan, tasks, on_agent, priority, .. } = self;
+        let consent = self.consent.unwrap_or(match (self.auto_apply, self.auto_apply_asked) {
             (false, _) => Consent::None,
             (true, true) => Consent::Creator,
             (true, false) => Consent::WorkspaceSetting,
         });
-        Self {
+        Facts {
+            cause: self.cause.unwrap_or_else(|| derive_cause(priority)),
             plan_only,
             destroy,
             consent,
@@ -113,6 +118,7 @@ impl Facts {
         let tasks = [TaskStages::NONE, TaskStages::ALL];
         tasks.into_iter().flat_map(|tasks| (0..=u8::MAX).map(move |bits| (tasks, bits))).map(
             |(tasks, bits)| Self {
+                cause: RunCause::User,
                 plan_only: bits & 1 != 0,
                 destroy: bits & 2 != 0,
                 consent: Consent::ALL[usize::from(bits >> 6)],

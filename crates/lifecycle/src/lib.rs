@@ -33,6 +33,7 @@
 pub mod access;
 mod backing;
 pub mod baseline;
+mod cause;
 pub mod cli_args;
 mod command_options;
 pub mod consent;
@@ -63,10 +64,11 @@ pub mod wire;
 
 pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};
 pub use backing::{Backing, BackingChange, BackingRefused, BackingUse, UnknownBacking};
+pub use cause::RunCause;
 pub use command_options::CommandOptions;
 pub use consent::Consent;
 pub use event::{ApplyOutcome, Event, PlanOutcome, PolicyOutcome};
-pub use facts::{Facts, Priority};
+pub use facts::{Facts, Priority, StoredFacts};
 pub use plan_options::{Contradiction, PlanOptions, RunVariable};
 pub use progress::Progress;
 pub use stage_error::StageError;

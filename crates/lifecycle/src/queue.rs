@@ -21,14 +21,11 @@ pub struct Entry {
     pub on_agent: bool,
     /// See [`Facts::priority`](crate::Facts::priority).
     pub priority: Priority,
+    /// Whether the run waits for upstream workspaces before it starts.
+    pub is_ordered: bool,
 }
 
 impl Entry {
-    /// Whether the run waits for upstream workspaces before it starts.
-    pub const fn is_ordered(&self) -> bool {
-        !self.bypasses_queue && !self.priority.is_interactive()
-    }
-
     /// The stage that stays queued until an agent starts it, if there is one.
     pub fn awaits_agent(&self) -> Option<Stage> {
         match self.state {
@@ -145,6 +142,7 @@ mod tests {
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
+            is_ordered: false,
         }
     }
 

@@ -428,6 +428,7 @@ mod tests {
             fetch: Fetch::None,
             on_agent: false,
             priority,
+            is_ordered: false,
         };
         let first = |entries: &[Entry]| demands(entries, &[run(1)])[0].urgency;
         let push = entry(1, false, Priority::Automatic);
@@ -569,6 +570,7 @@ mod tests {
                 fetch,
                 on_agent: false,
                 priority: Default::default(),
+                is_ordered: false,
             };
             let needed = demands(&[entry], &[]).first().map(|d| (d.pool, d.urgency, d.executing));
             assert_eq!(needed, expected, "{state:?} {fetch:?}");
@@ -580,6 +582,7 @@ mod tests {
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
+            is_ordered: false,
         };
         let demand = Demand { run: run(1), pool: Pool::Terraform, urgency: Plan, executing: false };
         assert_eq!(demands(&[pending], &[run(1)]), [demand]);

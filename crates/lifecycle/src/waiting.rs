@@ -171,6 +171,7 @@ mod tests {
             fetch: Fetch::None,
             on_agent: false,
             priority: Default::default(),
+            is_ordered: false,
         };
         let entries: Vec<_> = (1..).zip(states).map(entry).collect();
         waits_for(&entries, entries.last().unwrap().run, lock, slots, None).map(|waits| waits.to_string())
@@ -237,6 +238,7 @@ mod tests {
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
+                is_ordered: false,
             },
             Entry {
                 run: id(2),
@@ -245,6 +247,7 @@ mod tests {
                 fetch: Fetch::None,
                 on_agent: false,
                 priority: Default::default(),
+                is_ordered: false,
             },
         ];
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FREE, None), None);
@@ -264,6 +267,7 @@ mod tests {
                         fetch: Fetch::None,
                         on_agent: false,
                         priority: Default::default(),
+                        is_ordered: false,
                     },
                     Entry {
                         run: id(2),
@@ -272,6 +276,7 @@ mod tests {
                         fetch: Fetch::None,
                         on_agent: false,
                         priority: Default::default(),
+                        is_ordered: false,
                     },
                 ];
                 let may = startable(&entries, locked.is_some()).contains(&id(2));

@@ -87,7 +87,7 @@ pub use record::{
     Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, PlannedMerge, Policy,
     PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink,
     RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask,
-    RunTrigger, RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding,
+    RunTrigger, RunUpdate, SALT, SCHEDULE, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding,
     StateStorage, StateUpload, StateVersion, TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms,
     Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable,
     VariableCategory, VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiting,

@@ -30,7 +30,7 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
         State::NoChanges => false,
         // The run reached confirmation without a check.
         State::Discarded(stage) if stage != Stage::Pending => false,
-        _ => policies && !run.is_drift_check(),
+        _ => policies && !run.facts.cause.is_assessment(),
     }
 }
 

@@ -137,7 +137,7 @@ impl WorkspaceState {
         let stranded = self.stranded(&workspace, &entries).await?;
         let mut startable = queue::startable(&entries, workspace.lock.is_some());
         startable.retain(|run| !is_full && !stranded.contains(run));
-        if let Some(first) = entries.iter().find(|entry| entry.is_ordered() && startable.contains(&entry.run))
+        if let Some(first) = entries.iter().find(|entry| entry.is_ordered && startable.contains(&entry.run))
             && (entries.iter().all(|entry| !entry.priority.is_interactive())
                 && self.context.watched.is_recording_wide_push(self.workspace)
                 || Box::pin(self.context.hold_or_discard(self.workspace, first.run)).await?)

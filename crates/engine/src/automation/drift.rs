@@ -9,7 +9,7 @@ use jiff::SignedDuration;
 use lifecycle::baseline::Hazard;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::is_in_apply_phase;
-use lifecycle::{Stage, State};
+use lifecycle::{RunCause, Stage, State};
 use review::Findings;
 use store::{DRIFT_CHECK, JournalEntry, PageRequest, Run, RunFilter, RunOptions, Tracked as _, Workspace};
 
@@ -149,7 +149,12 @@ async fn start(
     let run = RunId::generate();
     let progress = vec![requested.removed(workspace.id), CheckRunning { run, basis }.saved(workspace.id)];
     context
-        .queue_with(workspace, settings, Submission { progress, ..Submission::by_daemon(run) }, &request)
+        .queue_with(
+            workspace,
+            settings,
+            Submission { progress, ..Submission::by_daemon(run, RunCause::DriftCheck) },
+            &request,
+        )
         .await?;
     Ok(true)
 }
@@ -167,7 +172,7 @@ pub(crate) async fn follow(
     workspace: &Workspace,
 ) -> Result<Option<Assessment>, store::Error> {
     let (store, id) = (&context.store, workspace.id);
-    let has_checked = run.is_drift_check() && entry.to.is_final();
+    let has_checked = run.facts.cause == RunCause::DriftCheck && entry.to.is_final();
     if !has_checked && (run.facts.plan_only || !applied::may_have_applied(entry.to)) {
         return Ok(None);
     }

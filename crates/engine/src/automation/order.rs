@@ -92,7 +92,7 @@ impl Engine {
 
     /// Describes the upstream run that blocks `run`, if any. The text completes "it waits for …".
     pub async fn upstream_wait(&self, run: &Run) -> Result<Option<String>, store::Error> {
-        if run.state != State::Pending || !run.entry().is_ordered() {
+        if run.state != State::Pending || !run.entry().is_ordered {
             return Ok(None);
         }
         let Some((id, blocker)) = self.context.upstream_blocker(run.workspace, run.id).await? else {

@@ -3,9 +3,9 @@
 use authz::Principal;
 use automation::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 use futures::StreamExt as _;
-use lifecycle::Priority;
 use lifecycle::access::DAEMON;
 use lifecycle::id::WorkspaceId;
+use lifecycle::{Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs::{GitName, Tip};
 
@@ -65,7 +65,11 @@ impl PullRequests<'_> {
                     record,
                     workspace,
                     merge,
-                    Submission { by: Principal::parse(by), priority, ..Submission::by_daemon(*run) },
+                    Submission {
+                        by: Principal::parse(by),
+                        priority,
+                        ..Submission::by_daemon(*run, RunCause::PullRequest)
+                    },
                 ))
                 .await
             }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use automation::{Cursor, Followed, Impact, Push, Pushed};
 use futures::StreamExt as _;
-use lifecycle::State;
 use lifecycle::id::RunId;
 use lifecycle::queue::is_in_apply_phase;
+use lifecycle::{RunCause, State};
 use store::{Cause, Operation, PageRequest, PinnedCommit, RunFilter, RunOptions, Tracked as _, TrackedWrite};
 use vcs::{Movement, Position, Refs, Tip};
 
@@ -301,7 +301,9 @@ async fn queue_push(
     let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
     let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
     let workspace = context.store.workspace(watch.workspace).await?;
-    context.queue(&workspace, Submission { progress, ..Submission::by_daemon(id) }, &request).await?;
+    context
+        .queue(&workspace, Submission { progress, ..Submission::by_daemon(id, RunCause::Push) }, &request)
+        .await?;
     if old.run.is_some()
         && let Ok(entries) = context.store.queue(workspace.id).await
     {

@@ -238,7 +238,7 @@ impl Engine {
                 .into_iter()
                 .find(|(_, assessment)| assessment.run == run));
         };
-        if !run.is_drift_check() || !run.state.is_final() {
+        if run.facts.cause != lifecycle::RunCause::DriftCheck || !run.state.is_final() {
             return Ok(None);
         }
         let findings = drift::findings(&self.context, &run).await?;

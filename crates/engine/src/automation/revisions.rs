@@ -4,7 +4,6 @@ use automation::Cursor;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::{Entry, is_in_apply_phase};
 use lifecycle::revision::{Candidate, Objection};
-use lifecycle::rollout::Initiator;
 use lifecycle::{Event, State};
 use store::{Actor, RecordError, Run, RunUpdate};
 
@@ -36,8 +35,7 @@ impl Context {
             sha: &sha,
             arrival: run.revision().map(|revision| revision.arrival),
             is_watched: watch.is_some(),
-            is_indirect: !run.facts.priority.is_interactive()
-                && matches!(run.ordered().initiator, Initiator::Trigger | Initiator::Other),
+            is_indirect: run.facts.cause.is_indirect(),
             lacks_review,
         };
         // A run without a revision was rejected under its commit.
@@ -88,7 +86,7 @@ impl Context {
     ) -> Result<(), store::Error> {
         let queued = || entries.iter().filter(|entry| !entry.bypasses_queue);
         let is_alone = queued().count() < 2 && !queued().any(|entry| entry.state.waits_for_person());
-        if is_alone || !queued().any(Entry::is_ordered) {
+        if is_alone || !queued().any(|entry| entry.is_ordered) {
             return Ok(());
         }
         let supersedes_plans =

@@ -8,8 +8,8 @@ use config::ScheduledRun;
 use config::schedule::{Due, Schedule};
 use futures::StreamExt as _;
 use jiff::Timestamp;
-use lifecycle::PlanOptions;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::{PlanOptions, RunCause};
 use store::{Digest, RunOptions, Tracked as _};
 
 use super::drift;
@@ -20,8 +20,6 @@ use super::watched::Registry;
 use crate::context::Context;
 use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
-
-const SOURCE: &str = "schedule";
 
 /// One schedule of a workspace.
 struct Job<'r> {
@@ -136,7 +134,7 @@ async fn queue(
             plan: PlanOptions { refresh_only: kind == ScheduledRun::RefreshOnly, ..PlanOptions::default() },
             ..RunOptions::default()
         },
-        source: SOURCE.to_owned(),
+        source: store::SCHEDULE.to_owned(),
         plan_only: kind == ScheduledRun::PlanOnly,
         destroy: kind == ScheduledRun::Destroy,
         ..RunRequest::default()
@@ -149,7 +147,7 @@ async fn queue(
         match queue_current(
             context,
             &workspace,
-            Submission { progress, ..Submission::by_daemon(run) },
+            Submission { progress, ..Submission::by_daemon(run, RunCause::Schedule) },
             &request,
         )
         .await

@@ -1,8 +1,8 @@
 //! Run triggers: an apply that changed something queues runs of other workspaces.
 
-use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::Initiator;
+use lifecycle::{RunCause, State};
 use store::{
     Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
 };
@@ -80,13 +80,13 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         ..RunRequest::default()
     };
     // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
-    queue_current(context, target, Submission::by_daemon(id), &request).await.map(drop)
+    queue_current(context, target, Submission::by_daemon(id, RunCause::Trigger), &request).await.map(drop)
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.
 async fn has_waiting_run(context: &Context, applied: &Run, target: &Workspace) -> Result<bool, store::Error> {
     let queue = context.store.queue(target.id).await?;
-    let ids: Vec<_> = queue.iter().filter(|entry| entry.is_ordered()).map(|entry| entry.run).collect();
+    let ids: Vec<_> = queue.iter().filter(|entry| entry.is_ordered).map(|entry| entry.run).collect();
     let runs = context.store.runs_with(&ids).await?;
     Ok(runs.values().any(|run| {
         run.state == State::Pending

@@ -7,7 +7,7 @@ use authz::Principal;
 use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Priority, WorkspacePermissionSet, step};
+use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
 use crate::automation::pinning::queue_current;
@@ -137,8 +137,11 @@ impl Engine {
             self.workspace_for(caller, workspace.id, Action::ForceUnlock).await?;
         }
         let mut submission = Submission::by_user(RunId::generate(), caller, self.access(caller, &workspace));
-        // A command's runs follow the dependencies, as a push's do. That order would be wrong for a destroy.
-        if request.options.change.is_some() && !request.destroy {
+        if request.options.change.is_some() {
+            submission.cause = RunCause::Command;
+        }
+        // Like the runs of a push, those that roll out in order yield to single runs.
+        if submission.cause.is_ordered(request.destroy) {
             submission.priority = Priority::Automatic;
         }
         if workspace.orphaned.is_some() {

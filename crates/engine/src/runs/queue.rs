@@ -5,11 +5,11 @@ use futures::future::BoxFuture;
 use lifecycle::access::Action;
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
-use lifecycle::{Consent, Facts, Priority, TaskStage, TaskStages, WorkspacePermissionSet};
+use lifecycle::{Consent, Facts, Priority, RunCause, TaskStage, TaskStages, WorkspacePermissionSet};
 use runner::RunDir;
 use store::{
-    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateStorage,
-    TrackedWrite, Workspace,
+    Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateStorage, TrackedWrite,
+    Workspace,
 };
 use versions::Engine;
 
@@ -19,10 +19,11 @@ use crate::runs::run_variables;
 use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
 
-/// A new run's ID, creator, permissions and priority.
+/// A new run's ID, cause, creator, permissions and priority.
 pub(crate) struct Submission<'a> {
     /// The new run's ID, which must not exist yet.
     pub(crate) id: RunId,
+    pub(crate) cause: RunCause,
     pub(crate) by: Principal<'a>,
     pub(crate) permissions: WorkspacePermissionSet,
     pub(crate) priority: Priority,
@@ -32,13 +33,21 @@ pub(crate) struct Submission<'a> {
 
 impl<'a> Submission<'a> {
     pub(crate) const fn by_user(id: RunId, by: Principal<'a>, permissions: WorkspacePermissionSet) -> Self {
-        Self { id, by, permissions, priority: Priority::Interactive, progress: Vec::new() }
+        Self {
+            id,
+            cause: RunCause::User,
+            by,
+            permissions,
+            priority: Priority::Interactive,
+            progress: Vec::new(),
+        }
     }
 
     /// For a run that the workspace's settings call for.
-    pub(crate) const fn by_daemon(id: RunId) -> Self {
+    pub(crate) const fn by_daemon(id: RunId, cause: RunCause) -> Self {
         Self {
             id,
+            cause,
             by: Principal::DAEMON,
             permissions: WorkspacePermissionSet::WRITE,
             priority: Priority::Automatic,
@@ -107,7 +116,7 @@ impl Context {
                 (None, None) => Some(self.current_configuration(workspace).await?),
                 (named, _) => named,
             };
-            let tasks = if request.source == DRIFT_CHECK {
+            let tasks = if asked.cause.is_assessment() {
                 TaskStages::NONE
             } else {
                 run_tasks::stages(self, workspace).await?
@@ -286,17 +295,23 @@ fn facts(
     tasks: TaskStages,
     on_agent: bool,
 ) -> Facts {
-    let requester = match submission.by {
-        Principal::DAEMON if request.options.triggered_by.is_some() => Requester::System,
-        _ => Requester::User { auto_apply: request.auto_apply },
+    let requester = match submission.cause {
+        RunCause::Trigger => Requester::System,
+        RunCause::User
+        | RunCause::Command
+        | RunCause::Push
+        | RunCause::PullRequest
+        | RunCause::Schedule
+        | RunCause::DriftCheck => Requester::User { auto_apply: request.auto_apply },
     };
-    let is_push = request.options.commit.as_ref().is_some_and(|commit| commit.is_push());
+    let is_push = submission.cause == RunCause::Push;
     let auto_apply = AutoApplySettings {
         user_runs: settings.auto_apply || (is_push && settings.auto_apply_reviewed),
         triggered_runs: settings.auto_apply_run_trigger,
     };
     let names_none = request.configuration_version.is_none();
     Facts {
+        cause: submission.cause,
         plan_only: request.plan_only,
         destroy: request.destroy,
         consent: if request.plan_only { Consent::None } else { Consent::of(requester, auto_apply) },

@@ -70,7 +70,7 @@ impl Engine {
             let queue = self.context.store.queue(run.workspace).await?;
             match queue.iter().find(|entry| !entry.bypasses_queue) {
                 Some(first) if first.run != id => blocked.push(first.run),
-                _ if !run.entry().is_ordered() => return Ok(false),
+                _ if !run.entry().is_ordered => return Ok(false),
                 _ => match Box::pin(self.context.upstream_blocker(run.workspace, id)).await? {
                     Some((_, Blocker::Unfinished(upstream))) => blocked.push(upstream),
                     Some((_, Blocker::Failed(_))) => {}

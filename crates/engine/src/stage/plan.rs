@@ -83,7 +83,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         && let Some(json) = plan.plan_json
     {
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
-        if !run.facts.plan_only || run.is_drift_check() {
+        if !run.facts.plan_only || run.facts.cause.is_assessment() {
             plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
         }
     }
@@ -91,7 +91,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         secrets::remember(context, run, plan.as_ref()).await?;
     }
     let update = RunUpdate { configuration_version, plan, error: why.clone(), ..RunUpdate::default() };
-    let policies = !run.is_drift_check() && context.authorizer().has_policies(workspace);
+    let policies = !run.facts.cause.is_assessment() && context.authorizer().has_policies(workspace);
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 

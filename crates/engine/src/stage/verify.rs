@@ -60,6 +60,7 @@ pub(super) async fn plan(
     // Later uploads use the Terraform workspace that the source implies.
     let is_implied = matches!(target, Target::Daemon(_))
         && terraform_workspace::is_from_source(run)
+        && run.facts.cause.may_name_workspace()
         && !stages.environment.contains_key(TERRAFORM_WORKSPACE)
         && !matches!(workspace.state_storage, Some(store::StateStorage::Backend(_)));
     target.clone().bind(&context.store, run, workspace, is_settled || is_implied).await?;

@@ -8,13 +8,23 @@ use std::path::Path;
 use source::{Dialect, Limits, TerraformWorkspace};
 use store::{PageRequest, Run, Settings, Source, Store, Workspace};
 
-use lifecycle::StageError;
+use lifecycle::id::ConfigurationVersionId;
+use lifecycle::{RunCause, StageError};
 
 /// Whether the run takes its configuration from the workspace's source, and not from an upload.
 pub(crate) fn is_from_source(run: &Run) -> bool {
-    // A run that an upload queued also shares its ID with its configuration.
-    run.source != crate::runs::upload::BY_UPLOAD
-        && run.configuration_version.is_none_or(|id| id == run.id.sibling())
+    // A run that an upload queued also shares its ID with its configuration. Pushes report the same `source` to clients.
+    let is_of_upload = run.facts.cause == RunCause::User && run.source == crate::runs::upload::BY_UPLOAD;
+    !is_of_upload && run.configuration_version.is_none_or(|id| id == run.id.sibling())
+}
+
+/// The configuration that an earlier run fetched from the workspace's source, if this run uses it again.
+pub(crate) async fn reused_source(
+    store: &Store,
+    run: &Run,
+) -> Result<Option<ConfigurationVersionId>, store::Error> {
+    let Some(id) = run.configuration_version.filter(|_| !is_from_source(run)) else { return Ok(None) };
+    Ok(store.configuration_version(id).await?.created_by.is_none().then_some(id))
 }
 
 /// Chooses the run's Terraform workspace. An earlier configuration may be unpacked into `scratch`.
@@ -38,10 +48,17 @@ pub(crate) async fn choose(
         _ if is_from_source(run) => return Ok(TerraformWorkspace::Undecided),
         (_, Some(Source::Directory { path })) => path.as_path(),
         (Some(last), _) => {
-            unpack(store, &last, scratch).await?;
+            unpack(store, last.id.sibling(), scratch).await?;
             scratch
         }
-        (None, _) => return Ok(named),
+        (None, None) => return Ok(named),
+        (None, Some(Source::Git { .. })) => match reused_source(store, run).await? {
+            Some(version) => {
+                unpack(store, version, scratch).await?;
+                scratch
+            }
+            None => return Ok(named),
+        },
     };
     let root = source.join(&settings.working_directory);
     let read = tokio::task::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
@@ -59,14 +76,14 @@ async fn last_apply(store: &Store, workspace: &Workspace) -> Result<Option<Run>,
     }
 }
 
-async fn unpack(store: &Store, run: &Run, into: &Path) -> Result<(), StageError> {
+async fn unpack(store: &Store, version: ConfigurationVersionId, into: &Path) -> Result<(), StageError> {
     let unknown = |why: &str| {
         StageError::Permanent(format!(
             "cannot tell which Terraform workspace the state belongs to ({why}); set `terraform_workspace`, or start a run \
              from the workspace's source first"
         ))
     };
-    let digest = store.configuration_version(run.id.sibling()).await?.digest();
+    let digest = store.configuration_version(version).await?.digest();
     let archive = store.blobs().open(digest.ok_or_else(|| unknown("its configuration was deleted"))?).await?;
     let into = into.to_owned();
     let unpacked = tokio::task::spawn_blocking(move || {

@@ -60,11 +60,11 @@ pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use reserved_tag_key::ReservedTagKey;
 pub use resources::Resources;
-pub(crate) use run::entry;
 pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,
-    RunEvent, RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
+    RunEvent, RunFilter, RunOptions, RunUpdate, SCHEDULE, TriggeredBy, Waiting,
 };
+pub(crate) use run::{derive_cause, entry};
 pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};
 pub use run_trigger::RunTrigger;
 pub use settings::{ExecutionMode, Settings, Source};

@@ -9,16 +9,20 @@ use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::waiting::Stall;
 use lifecycle::{
-    Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspacePermissionSet, queue,
+    Event, Facts, PlanOptions, PolicyOutcome, Priority, RunCause, RunVariable, Stage, State,
+    WorkspacePermissionSet, queue,
 };
 use serde::{Deserialize, Serialize};
 
-use super::vcs::{PinnedCommit, ReviewComparison};
+use super::vcs::{Cause, PinnedCommit, ReviewComparison};
 use super::{Actor, Visibility};
 use crate::Digest;
 
 /// The [`Run::source`] of a drift check.
 pub const DRIFT_CHECK: &str = "drift-check";
+
+/// The [`Run::source`] of a scheduled run.
+pub const SCHEDULE: &str = "schedule";
 
 /// A run.
 #[derive(Debug, Clone, PartialEq)]
@@ -83,6 +87,20 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
         fetch,
         on_agent: facts.on_agent,
         priority: facts.priority,
+        is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(facts.destroy),
+    }
+}
+
+/// The cause of a run that an earlier release stored without one.
+pub(crate) fn derive_cause(source: &str, priority: Priority, options: &RunOptions) -> RunCause {
+    match options.commit.as_ref().map(|commit| &commit.cause) {
+        _ if source == DRIFT_CHECK => RunCause::DriftCheck,
+        _ if source == SCHEDULE => RunCause::Schedule,
+        _ if options.triggered_by.is_some() => RunCause::Trigger,
+        Some(Cause::Push { .. }) => RunCause::Push,
+        Some(Cause::PullRequest(_)) => RunCause::PullRequest,
+        _ if options.change.is_some() && !priority.is_interactive() => RunCause::Command,
+        _ => RunCause::User,
     }
 }
 
@@ -92,14 +110,9 @@ impl Run {
         entry(self.id, self.state, self.facts, self.configuration_version.is_some())
     }
 
-    /// Whether it is a drift check.
-    pub fn is_drift_check(&self) -> bool {
-        self.source == DRIFT_CHECK
-    }
-
     /// Whether a push queued it.
     pub fn is_push(&self) -> bool {
-        self.options.commit.as_ref().is_some_and(|commit| commit.is_push())
+        self.facts.cause == RunCause::Push
     }
 
     /// The revision of its commit, if that is known.
@@ -109,11 +122,16 @@ impl Run {
 
     /// Returns the data used to order runs across dependent workspaces.
     pub fn ordered(&self) -> OrderedRun {
-        let initiator = match self.options.triggered_by {
-            Some(_) => Initiator::Trigger,
-            None if self.is_push() => Initiator::Push,
-            None if self.facts.priority.is_interactive() => Initiator::Other,
-            None => self.options.change.map_or(Initiator::Other, Initiator::Command),
+        let initiator = match self.facts.cause {
+            RunCause::Push => Initiator::Push,
+            RunCause::Trigger => Initiator::Trigger,
+            RunCause::Command => match self.options.change {
+                Some(change) if self.facts.cause.is_ordered(self.facts.destroy) => Initiator::Command(change),
+                _ => Initiator::Other,
+            },
+            RunCause::User | RunCause::PullRequest | RunCause::Schedule | RunCause::DriftCheck => {
+                Initiator::Other
+            }
         };
         OrderedRun { id: self.id, seq: self.seq, initiator, since: self.state_changed_at }
     }

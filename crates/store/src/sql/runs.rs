@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::waiting::Stall;
-use lifecycle::{Facts, PolicyOutcome, State, queue};
+use lifecycle::{Facts, PolicyOutcome, State, StoredFacts, queue};
 
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
@@ -12,7 +12,10 @@ use super::visibility::push_visible;
 use super::{all, push_in, readable};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry};
+use crate::record::{
+    Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, RunOptions, Slice, Waiting,
+    derive_cause, entry,
+};
 
 pub(super) fn read(row: &Row) -> Result<Run, Error> {
     let record = Record::new(row)?;
@@ -22,7 +25,7 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         seq: record.get("seq")?,
         version: record.get("version")?,
         state: record.parse("state")?,
-        facts: record.json("facts")?,
+        facts: read_facts(&record, || record.json("options").unwrap_or_default())?,
         options: record.json("options")?,
         source: record.get("source")?,
         created_by: record.get("created_by")?,
@@ -40,6 +43,12 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         damaged: record.get("damaged")?,
         stall: record.json_some("stall").unwrap_or_default(),
     })
+}
+
+/// Reads the `facts` and `source` columns. `options` is called only for a run of an earlier release.
+pub(super) fn read_facts(record: &Record<'_>, options: impl FnOnce() -> RunOptions) -> Result<Facts, Error> {
+    let (stored, source): (StoredFacts, &str) = (record.json("facts")?, record.get("source")?);
+    Ok(stored.into_facts(|priority| derive_cause(source, priority, &options())))
 }
 
 pub(super) fn read_policy(record: &Record<'_>) -> Result<Option<PolicyCheckRecord>, Error> {
@@ -64,7 +73,7 @@ const fn policy_outcome(outcome: PolicyOutcome) -> &'static str {
 
 fn read_entry(row: &Row) -> Result<queue::Entry, Error> {
     let record = Record::new(row)?;
-    let facts: Facts = record.json("facts")?;
+    let facts = read_facts(&record, || record.json("options").unwrap_or_default())?;
     let fetched = record.get::<Option<&str>>("configuration_version")?.is_some();
     Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched))
 }
@@ -76,7 +85,7 @@ pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
 
 pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
     let rows =
-        query("SELECT id, state, facts, configuration_version FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq")
+        query("SELECT id, state, facts, source, options, configuration_version FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq")
             .bind(workspace.to_string())
             .fetch_all(db)
             .await?;
@@ -101,7 +110,7 @@ pub(crate) async fn non_final(db: &mut Db) -> Result<Vec<Run>, Error> {
 /// Returns the queue entries of all unfinished runs.
 pub(crate) async fn waiting(db: &mut Db) -> Result<Vec<Waiting>, Error> {
     let rows =
-        query("SELECT seq, id, workspace, state, facts, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
+        query("SELECT seq, id, workspace, state, facts, source, options, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
             .fetch_all(db)
             .await?;
     Ok(readable(&rows, |row| {

@@ -53,7 +53,7 @@ impl World {
             workspace,
             source: "git".into(),
             purpose: ConfigurationPurpose::default(),
-            created_by: None,
+            created_by: Some("operator".into()),
             created_at: now,
         };
         let url = "https://git.example/infra.git".into();
@@ -101,7 +101,11 @@ impl World {
             configuration_version: Some(version.id),
             ..RunUpdate::default()
         };
-        let facts = lifecycle::Facts { plan_only: true, ..lifecycle::Facts::default() };
+        let facts = lifecycle::Facts {
+            cause: lifecycle::RunCause::DriftCheck,
+            plan_only: true,
+            ..lifecycle::Facts::default()
+        };
         let check = Seed {
             update: update.clone(),
             facts,

@@ -1,0 +1,63 @@
+//! Why a run was queued, and the rules that depend on that.
+
+use serde::{Deserialize, Serialize};
+
+/// What queued a run. Stored as JSON, so later releases must be able to read it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RunCause {
+    /// A user or an API client, for one workspace. This includes uploads and retries.
+    #[default]
+    User,
+    /// A user's command for several workspaces.
+    Command,
+    /// A push to the workspace's branch, or a new tag.
+    Push,
+    /// A pull request.
+    PullRequest,
+    /// An apply in another workspace.
+    Trigger,
+    /// A schedule.
+    Schedule,
+    /// Drift detection.
+    DriftCheck,
+}
+
+impl RunCause {
+    /// Whether the run waits for its upstream workspaces.
+    pub const fn is_ordered(self, is_destroy: bool) -> bool {
+        match self {
+            Self::Push | Self::Trigger | Self::Schedule => true,
+            // Dependencies have to be destroyed last.
+            Self::Command => !is_destroy,
+            Self::User | Self::PullRequest | Self::DriftCheck => false,
+        }
+    }
+
+    /// Whether the run takes whatever code is current, so that no user chose it.
+    pub const fn is_indirect(self) -> bool {
+        match self {
+            Self::Trigger | Self::Schedule | Self::DriftCheck => true,
+            Self::User | Self::Command | Self::Push | Self::PullRequest => false,
+        }
+    }
+
+    /// Whether the run only observes the infrastructure. It then skips policies and run tasks, never uses mock outputs, and
+    /// is retained separately, so that it displaces no other run.
+    pub const fn is_assessment(self) -> bool {
+        match self {
+            Self::DriftCheck => true,
+            Self::User | Self::Command | Self::Push | Self::PullRequest | Self::Trigger | Self::Schedule => {
+                false
+            }
+        }
+    }
+
+    /// Whether the run's code may establish the workspace's `terraform.workspace`. Unmerged code may not.
+    pub const fn may_name_workspace(self) -> bool {
+        match self {
+            Self::User | Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
+            Self::PullRequest | Self::DriftCheck => false,
+        }
+    }
+}
