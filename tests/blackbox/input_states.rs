@@ -96,8 +96,11 @@ async fn state_validation_matches_terraform() {
     {
         assert!(String::from_utf8_lossy(&push(&world, &content).stderr).contains(cause), "{cause}");
     }
-    // The current state has `"resources": null`.
-    world.auto_applies("net", "Applied").await;
+    // The current state has `"resources": null`, so it has lost those of the first.
+    let run =
+        crate::apply_gate::waits_for_review(&world, crate::support::auto_apply(), "removed resources").await;
+    world.confirm(&run).await;
+    world.reaches(&run, "Applied").await;
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::RunId;
+use crate::id::{RunId, StateVersionId};
 use crate::revision::Verdicts;
 use crate::rollout::Rollout;
 
@@ -55,6 +55,8 @@ pub enum Hazard {
     IncompleteApply(RunId),
     #[error("{0} applied only part of a change of the workspace's source or state")]
     PartialChange(RunId),
+    #[error("{0} rolled the state back or removed resources from it, so resources may exist that it lacks")]
+    StateReplaced(StateVersionId),
     #[error("the workspace's source, working directory or variable files have changed")]
     SourceChanged,
     #[error("the workspace's backend or Terraform workspace has changed")]
@@ -86,7 +88,7 @@ pub struct Baseline {
     pub fingerprints: Fingerprints,
     /// The last known state.
     pub state: StateIdentity,
-    /// A hazard left by an apply, cleared when a later plan is accepted.
+    /// A hazard left by an apply or a state upload, cleared when a later plan is accepted.
     pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
@@ -158,6 +160,11 @@ impl Baseline {
     pub fn record_partial(&mut self, run: RunId, basis: Option<&Basis>) {
         self.open_hazard =
             self.open_hazard.or_else(|| self.hazard(basis).map(|_| Hazard::PartialChange(run)));
+    }
+
+    /// Records that a user's state may have forgotten resources.
+    pub fn record_replaced_state(&mut self, version: StateVersionId) {
+        self.open_hazard.get_or_insert(Hazard::StateReplaced(version));
     }
 
     /// Records an executed apply. `started_runs` are the workspace's other runs that have left Pending.

@@ -1,6 +1,6 @@
 //! Adds and reads state versions.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use jiff::SignedDuration;
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
@@ -12,7 +12,9 @@ use crate::succession::{
     Succession, announced_succession, applied_succession, forced_succession, succession,
 };
 use crate::writer::Tx;
-use crate::{AddStateError, Digest, Error, LockError, PushStateError, StateConflict, StateMeta, sql};
+use crate::{
+    AddStateError, Digest, Error, LockError, PushStateError, ReadStateError, StateConflict, StateMeta, sql,
+};
 
 impl Store {
     /// Makes a state current if it succeeds the current one. Adding the current state again returns the existing
@@ -61,7 +63,25 @@ impl Store {
         new: NewStateVersion,
         force: bool,
     ) -> Result<StateVersion, PushStateError> {
-        self.write(move |tx| Box::pin(async move { push(tx, &new, force).await })).await
+        let preserved = self.state_preserved_by(&new).await?;
+        self.write(move |tx| Box::pin(async move { push(tx, &new, force, preserved).await })).await
+    }
+
+    /// The current state version, if `new` is known to have all of its resources.
+    async fn state_preserved_by(&self, new: &NewStateVersion) -> Result<Option<StateVersionId>, Error> {
+        let current = self.current_state(new.workspace).await?;
+        let Some(current) = current.filter(|current| !current.meta.is_encrypted()) else { return Ok(None) };
+        let addresses = async |digest| match self.blobs().state_resources(digest).await {
+            Ok(resources) => {
+                let managed = resources.into_iter().filter(|resource| resource.mode == "managed");
+                Ok(Some(managed.map(|resource| resource.address).collect::<HashSet<_>>()))
+            }
+            Err(ReadStateError::Store(error)) if error.is_transient() => Err(error),
+            // A lost or damaged state must stay replaceable.
+            Err(_) => Ok(None),
+        };
+        let both = addresses(current.digest).await?.zip(addresses(new.digest).await?);
+        Ok(both.is_some_and(|(before, after)| before.is_subset(&after)).then_some(current.id))
     }
 
     /// Creates a pending state upload.
@@ -93,11 +113,12 @@ impl Store {
         &self,
         mut new: NewStateVersion,
     ) -> Result<StateVersion, PushStateError> {
+        let preserved = self.state_preserved_by(&new).await?;
         self.write(move |tx| {
             Box::pin(async move {
                 let upload = sql::state_uploads::by_id(tx.sql(), new.id).await?;
                 new.json = upload.json;
-                let mut version = push(tx, &new, upload.force).await?;
+                let mut version = push(tx, &new, upload.force, preserved).await?;
                 if version.id != new.id {
                     // The content is unchanged, but the client will look up the new ID.
                     sql::states::insert(tx.sql(), &new).await?;
@@ -139,9 +160,23 @@ async fn check_push_lock(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Resul
     }
 }
 
-async fn push(tx: &mut Tx, new: &NewStateVersion, force: bool) -> Result<StateVersion, PushStateError> {
+/// For `preserved`, see [`Store::state_preserved_by`].
+async fn push(
+    tx: &mut Tx,
+    new: &NewStateVersion,
+    force: bool,
+    preserved: Option<StateVersionId>,
+) -> Result<StateVersion, PushStateError> {
     check_push_lock(tx, new.workspace, &new.created_by).await?;
-    add(tx, new, if force { forced_succession } else { succession }).await
+    let before = sql::states::current(tx.sql(), new.workspace).await?.map(|state| state.id);
+    let version = add::<PushStateError>(tx, new, if force { forced_succession } else { succession }).await?;
+    // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
+    if before.is_some_and(|before| before != version.id) && (force || before != preserved) {
+        let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
+        baseline.record_replaced_state(version.id);
+        sql::baselines::set(tx.sql(), new.workspace, &baseline).await?;
+    }
+    Ok(version)
 }
 
 impl Records {
