@@ -4,7 +4,7 @@ use lifecycle::id::RunId;
 use lifecycle::revision::{Arrival, Revision};
 use serde::{Deserialize, Serialize};
 use store::Tracked;
-use vcs::{Position, Tip};
+use vcs::{GitName, Position, Tip};
 
 /// A workspace's last processed position in its repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +60,19 @@ impl Cursor {
     pub fn new(target: String, url: String, position: Position) -> Self {
         let decision = "no run: nothing was pushed since the workspace started watching".to_owned();
         Self { target, url, position, decision, run: None, revision: None, replaced: None }
+    }
+
+    /// Whether the cursor follows the same branch or tags as `target`, however that spells its ref. `resolved` is the
+    /// branch or tag that the target's ref names now.
+    pub fn follows(&self, target: &str, resolved: Option<&GitName>) -> bool {
+        let [own, other] = [self.target.as_str(), target].map(|target| {
+            let mut parts = target.splitn(3, ' ').skip(1);
+            (parts.next(), parts.next().unwrap_or_default())
+        });
+        let is_same_ref =
+            own.0 == other.0 || self.position.tip.as_ref().is_some_and(|tip| Some(&tip.name) == resolved);
+        // With tag patterns, the position does not depend on the ref.
+        own.1 == other.1 && (is_same_ref || !own.1.is_empty())
     }
 
     /// The workspace's current revision.

@@ -13,6 +13,7 @@ use crate::context::{Context, Parts};
 use crate::engine::{Engine, prefetch_versions};
 use crate::runs::{run_variables, shared_files};
 use crate::stage;
+use crate::workspaces::source_changes::complete_baselines;
 use crate::workspaces::sync::{SyncError, sync};
 
 /// The engine stopped unexpectedly. The daemon must exit so that it can be restarted.
@@ -52,6 +53,7 @@ impl Engine {
         context.store.finish_recovery().await?;
         shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;
+        complete_baselines(&context).await?;
         prefetch_versions(&context);
         stage::recover_tokens(&context).await?;
         crate::identity::load_signer(&context).await?;

@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::fingerprints::describe_changes;
+pub use crate::fingerprints::{Fingerprints, Values};
 use crate::id::{RunId, StateVersionId};
 use crate::revision::Verdicts;
 use crate::rollout::Rollout;
@@ -20,24 +22,15 @@ pub struct StateIdentity {
     pub has_resources: bool,
 }
 
-/// Fingerprints of a workspace's source and state location. `None` means unknown, and matches anything.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Fingerprints {
-    /// The source and the working directory.
-    pub source: Option<String>,
-    /// The names of the variable files.
-    pub var_files: Option<String>,
-    /// The backend and the Terraform workspace.
-    pub location: Option<String>,
-}
-
 /// The source and state that a plan was based on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Basis {
     /// The configuration and state location.
     pub fingerprints: Fingerprints,
+    /// The baseline's fingerprints that differ from this plan's only in spelling.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub respelled: Vec<String>,
     /// The state that the plan read.
     pub state: StateIdentity,
     /// The run's creator both allowed a new state and confirmed the run in advance.
@@ -103,22 +96,46 @@ fn differ(known: &Option<String>, found: &Option<String>) -> bool {
 }
 
 impl Baseline {
-    /// Why this plan needs a confirmation, if it does. Plans of earlier releases have no basis.
+    /// The first of [`Self::hazards`].
     pub fn hazard(&self, basis: Option<&Basis>) -> Option<Hazard> {
-        if self.open_hazard.is_some() {
-            return self.open_hazard;
-        }
-        let basis = basis?;
+        self.hazards(basis).next()
+    }
+
+    /// Why this plan needs a confirmation. Plans of earlier releases have no basis.
+    pub fn hazards(&self, basis: Option<&Basis>) -> impl Iterator<Item = Hazard> + use<> {
+        let has_changed = |hazard, basis| self.changed(hazard, basis).next().map(|_| hazard);
+        let source = basis.and_then(|basis| has_changed(Hazard::SourceChanged, basis));
+        // Another location explains another state.
+        let state = basis.filter(|basis| !basis.accepts_new_state).and_then(|basis| {
+            has_changed(Hazard::LocationChanged, basis).or_else(|| self.state_hazard(&basis.state))
+        });
+        [self.open_hazard, source, state].into_iter().flatten()
+    }
+
+    /// The old and new values of the settings that cause a hazard.
+    pub fn changes(&self, hazard: Hazard, basis: &Basis) -> Vec<String> {
+        let described = self.changed(hazard, basis).filter_map(|(old, new)| {
+            Some(describe_changes(self.fingerprints.values.get(old), basis.fingerprints.values.get(new)?))
+        });
+        described.flatten().collect()
+    }
+
+    /// The pairs of a known fingerprint and the plan's that cause a hazard.
+    fn changed<'a>(
+        &'a self,
+        hazard: Hazard,
+        basis: &'a Basis,
+    ) -> impl Iterator<Item = (&'a String, &'a String)> {
         let (known, found) = (&self.fingerprints, &basis.fingerprints);
-        if differ(&known.source, &found.source) || differ(&known.var_files, &found.var_files) {
-            Some(Hazard::SourceChanged)
-        } else if basis.accepts_new_state {
-            None
-        } else if differ(&known.location, &found.location) {
-            Some(Hazard::LocationChanged)
-        } else {
-            self.state_hazard(&basis.state)
-        }
+        [
+            (Hazard::SourceChanged, &known.source, &found.source),
+            (Hazard::SourceChanged, &known.var_files, &found.var_files),
+            (Hazard::LocationChanged, &known.location, &found.location),
+        ]
+        .into_iter()
+        .filter(move |(of, ..)| *of == hazard)
+        .filter_map(|(_, old, new)| old.as_ref().zip(new.as_ref()))
+        .filter(|(old, new)| old != new && !basis.respelled.contains(old))
     }
 
     fn state_hazard(&self, found: &StateIdentity) -> Option<Hazard> {
@@ -140,7 +157,7 @@ impl Baseline {
     pub fn accept(&mut self, basis: Option<&Basis>) {
         self.open_hazard = None;
         let Some(basis) = basis else { return };
-        self.fingerprints = basis.fingerprints.clone().or(&self.fingerprints);
+        self.fingerprints = basis.fingerprints.or(&self.fingerprints);
         // Only an apply shows that the resources are gone.
         if basis.state.has_resources {
             self.state = basis.state.clone();
@@ -149,7 +166,7 @@ impl Baseline {
 
     /// Fills in unknown fields from a plan that has or creates resources, so that later changes are detected.
     pub fn initialize(&mut self, basis: &Basis) {
-        self.fingerprints = self.fingerprints.clone().or(&basis.fingerprints);
+        self.fingerprints = self.fingerprints.or(&basis.fingerprints);
         if !self.state.has_resources && basis.state.has_resources {
             self.state = basis.state.clone();
         }
@@ -195,17 +212,6 @@ impl Baseline {
     }
 }
 
-impl Fingerprints {
-    fn or(self, other: &Self) -> Self {
-        let other = other.clone();
-        Self {
-            source: self.source.or(other.source),
-            var_files: self.var_files.or(other.var_files),
-            location: self.location.or(other.location),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -216,6 +222,7 @@ mod tests {
                 source: Some(source.into()),
                 var_files: None,
                 location: Some(location.into()),
+                ..Fingerprints::default()
             },
             state: StateIdentity {
                 lineage: lineage.map(Into::into),
@@ -249,6 +256,24 @@ mod tests {
                 expected.filter(|hazard| *hazard == Hazard::SourceChanged)
             );
         }
+    }
+
+    #[test]
+    fn changed_source_names_old_and_new_values() {
+        let plan = |digest: &str, reference: &str| {
+            let mut basis = basis(digest, "s3", None, 0, true);
+            let values =
+                [("url", "infra"), ("ref", reference)].map(|(name, value)| (name.into(), value.into()));
+            basis.fingerprints.values.insert(digest.into(), values.into());
+            basis
+        };
+        let (mut baseline, changed) = (Baseline::default(), plan("b", "dev"));
+        baseline.accept(Some(&basis("a", "s3", None, 0, true)));
+        assert_eq!(baseline.changes(Hazard::SourceChanged, &changed), ["ref is dev", "url is infra"]);
+        baseline.initialize(&plan("a", "main"));
+        baseline.initialize(&changed);
+        assert_eq!(baseline.changes(Hazard::SourceChanged, &changed), ["ref was main and is now dev"]);
+        assert_eq!(baseline.hazard(Some(&Basis { respelled: vec!["a".into()], ..changed })), None);
     }
 
     #[test]

@@ -39,6 +39,7 @@ mod command_options;
 pub mod consent;
 mod event;
 mod facts;
+mod fingerprints;
 pub mod gate;
 pub mod history;
 pub mod hook;

@@ -107,6 +107,8 @@ pub enum WorkspaceEffectKind {
     Restore,
     /// A conflict puts the workspace's runs on hold.
     Hold,
+    /// The workspace's next plan with changes needs confirmation.
+    Confirm,
     /// An action that this release does not know.
     #[serde(other)]
     #[schemars(skip)]

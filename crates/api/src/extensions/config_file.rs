@@ -50,6 +50,11 @@ pub(super) async fn diff(
     };
     let mut preview = ConfigPreview::default();
     preview.workspaces = effects(&synced);
+    for (name, changes) in Box::pin(engine.preview_confirmations(&new, &synced)).await? {
+        let message =
+            format!("the next plan of {name} will need confirmation if it has changes, because {changes}");
+        preview.workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));
+    }
     let changes = tokio::task::spawn_blocking(move || match candidate {
         None if synced.renamed.is_empty() => running.changes(&new),
         _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),

@@ -4,25 +4,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use indexmap::IndexMap;
+use lifecycle::CommandOptions;
 use lifecycle::integration::{Destination, TaskTerms};
-use lifecycle::retention::Retention;
 use serde::de::DeserializeOwned;
 
 use super::{Settings, Snapshot};
-use crate::model::{Config, WorkspaceConfig};
+use crate::model::{Config, GitSource, Source, WorkspaceConfig};
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
 use crate::source::{DefinedAt, Location};
 
 impl Snapshot {
-    /// `running`, with the names, tags and attachments of this snapshot's workspaces and objects. Their other settings are
-    /// blank, so the result is only suitable for a dry run of a reload.
+    /// `running`, with the names, sources, tags and attachments of this snapshot's workspaces and objects. Their other
+    /// settings are blank, so the result is only suitable for a dry run of a reload.
     pub fn outline(&self, running: &Config) -> Config {
         Config {
             projects: self.blocks("project.", Block::project),
             variable_sets: self.blocks("variable_set.", Block::variable_set),
             run_tasks: self.blocks("run_task.", Block::run_task),
-            workspaces: self.blocks("workspace.", |block| block.workspace(running.server.retention)),
+            workspaces: self.blocks("workspace.", |block| block.workspace(running)),
             ..running.clone()
         }
     }
@@ -119,7 +119,22 @@ impl Block<'_> {
         }
     }
 
-    fn workspace(&self, retention: Retention) -> WorkspaceConfig {
+    fn source(&self, running: &Config) -> Option<Source> {
+        if let Some(path) = self.value::<Option<String>>("source.path") {
+            return Some(Source::Directory { path: path.into() });
+        }
+        // A snapshot hides a URL that may have credentials, so assume that it names the same repository.
+        let url = self.value::<Option<String>>("source.url").or_else(|| {
+            match &running.workspaces.get(self.name)?.source {
+                Some(Source::Git(git)) => Some(git.url.clone()),
+                _ => None,
+            }
+        });
+        let reference = self.value::<Option<String>>("source.ref")?;
+        Some(Source::Git(GitSource { url: url.unwrap_or_default(), reference, forge: None }))
+    }
+
+    fn workspace(&self, running: &Config) -> WorkspaceConfig {
         let attached =
             |task| AttachedTask { task, terms: TaskTerms::default(), defined_at: self.defined_at() };
         WorkspaceConfig {
@@ -136,16 +151,21 @@ impl Block<'_> {
             variable_sets: self.value("variable_sets"),
             notifications: self.notifications(),
             run_tasks: self.keys("run_task.", ".enforcement_level").map(attached).collect(),
-            retention,
+            retention: running.server.retention,
             description: None,
-            source: None,
-            working_directory: String::new(),
+            source: self.source(running),
+            working_directory: self.value("working_directory"),
             engine: Default::default(),
             agent_pool: None,
             auto_apply: false,
             sensitive_variables: IndexMap::new(),
             sensitive_environment: IndexMap::new(),
-            command_options: Default::default(),
+            command_options: CommandOptions {
+                var_files: self.value("var_files"),
+                terraform_workspace: self.value("terraform_workspace"),
+                terragrunt: self.value("terragrunt"),
+                ..CommandOptions::default()
+            },
             sensitive_backend_config: IndexMap::new(),
             access: IndexMap::new(),
             depends_on: Vec::new(),

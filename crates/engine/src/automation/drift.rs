@@ -19,6 +19,7 @@ use super::records::{Assessment, Basis, CheckRequested, CheckRunning, Gap};
 use super::watched::Registry;
 use crate::context::Context;
 use crate::runs::queue::Submission;
+use crate::workspaces::fingerprints::Selection;
 use crate::{Refusal, RunRequest};
 
 /// How long a clean result remains valid while the next check waits for other runs or an agent.
@@ -128,7 +129,9 @@ async fn start(
         Applied::Partly(why) => return Err(Refusal::Conflict(why)),
     };
     let mut settings = context.settings_to_queue(workspace).await?;
-    if applied::has_source_changed(&applied, &settings) {
+    let refs = context.watched.refs_of(workspace.id);
+    let selection = Selection { settings: &settings, refs: refs.as_deref() };
+    if applied.basis().is_some_and(|basis| !selection.matches(&basis.fingerprints)) {
         return Err(Refusal::Conflict(needs_apply(Hazard::SourceChanged)));
     }
     let variables = match applied.plan.as_ref().and_then(|plan| plan.plan_json) {

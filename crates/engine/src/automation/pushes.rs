@@ -139,9 +139,8 @@ impl Observer<'_> {
     /// The stored cursor if it follows the same ref of the same history, however the repository is reached. Otherwise a new one.
     async fn cursor(&self, watch: &Watch, stored: Option<Cursor>, refs: &Refs) -> Result<Cursor, Error> {
         let target = self.repository.target(watch);
-        if let Some(mut cursor) =
-            stored.filter(|stored| stored.target.split(' ').skip(1).eq(target.split(' ').skip(1)))
-        {
+        let reference = refs.resolve(&watch.reference).map(|tip| tip.name);
+        if let Some(mut cursor) = stored.filter(|stored| stored.follows(&target, reference.as_ref())) {
             let is_same = match &cursor.position.tip {
                 _ if cursor.target == target || cursor.url == watch.url => true,
                 Some(tip) => self.repository.live.mirror.has_commit(&tip.sha).await?,

@@ -47,6 +47,11 @@ impl Watched {
             .is_some_and(|(repository, _)| repository.live.cursors.try_lock().is_err())
     }
 
+    /// The refs of the workspace's repository, if it is watched and has been fetched.
+    pub(crate) fn refs_of(&self, workspace: WorkspaceId) -> Option<Arc<Refs>> {
+        self.latest().watch_of(workspace)?.0.live.refs()
+    }
+
     pub(super) fn latest(&self) -> Arc<Registry> {
         self.current.borrow().clone()
     }

@@ -3,7 +3,7 @@
 use std::io::BufReader;
 use std::path::Path;
 
-use lifecycle::baseline::{Basis, Fingerprints};
+use lifecycle::baseline::{Basis, Fingerprints, Values};
 use lifecycle::{Consent, StageError};
 use runner::run_files::{blocking, open_optional};
 use store::{PlanSummary, Run, StateMeta};
@@ -12,8 +12,8 @@ use super::job::settings_of;
 use super::verify::identity;
 use crate::context::Context;
 use crate::state::binding::Target;
-use crate::state::terraform_workspace::is_from_source;
-use crate::workspaces::fingerprints;
+use crate::state::terraform_workspace::{is_from_source, reused_source};
+use crate::workspaces::fingerprints::{self, Selection};
 
 /// Builds a plan's basis. `target` identifies the state that the plan read.
 pub(super) async fn of_plan(
@@ -24,8 +24,9 @@ pub(super) async fn of_plan(
     has_resources: bool,
 ) -> Result<Basis, StageError> {
     let settings = settings_of(context, run)?;
-    // An upload says nothing about the source that it replaces.
-    let uses_source = settings.source.is_none() || is_from_source(run);
+    let refs = context.watched.refs_of(run.workspace);
+    let selection = Selection { settings: &settings, refs: refs.as_deref() };
+    let baseline = context.store.baseline(run.workspace).await?;
     let meta = match (&target, plan.state) {
         (Some(Target::Daemon(_)), None) => None,
         (Some(Target::Daemon(_)), Some(id)) => {
@@ -36,20 +37,59 @@ pub(super) async fn of_plan(
             blocking(move || state_in_plan(&path)).await?
         }
     };
-    let basis = Basis {
-        fingerprints: Fingerprints {
-            source: uses_source.then(|| fingerprints::of_source(&settings)),
-            var_files: Some(fingerprints::of_var_files(&settings)),
-            location: target.map(|target| match target {
-                Target::Daemon(terraform_workspace) => fingerprints::of(&terraform_workspace),
-                Target::Backend(location) => location.fingerprint.to_string(),
-            }),
-        },
+    let mut basis = Basis {
         state: identity(meta, has_resources),
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
-        hazard: None,
+        ..selection.basis(&baseline.fingerprints)
     };
-    Ok(Basis { hazard: context.store.baseline(run.workspace).await?.hazard(Some(&basis)), ..basis })
+    if settings.source.is_some() && !is_from_source(run) {
+        describe_reused_configuration(context, run, &selection, &mut basis).await?;
+    }
+    if let Some((digest, values)) = target.map(location) {
+        basis.fingerprints.values.insert(digest.clone(), values);
+        basis.fingerprints.location = Some(digest);
+    }
+    Ok(Basis { hazard: baseline.hazard(Some(&basis)), ..basis })
+}
+
+fn location(target: Target) -> (String, Values) {
+    match target {
+        Target::Daemon(name) => fingerprints::of_terraform_workspace(&name),
+        Target::Backend(location) => {
+            let values = fingerprints::named([("the backend", format!("({})", location.description))]);
+            (location.fingerprint.to_string(), values)
+        }
+    }
+}
+
+/// Corrects the source fingerprint of a run that was given its configuration, such as a retry.
+async fn describe_reused_configuration(
+    context: &Context,
+    run: &Run,
+    selection: &Selection<'_>,
+    basis: &mut Basis,
+) -> Result<(), store::Error> {
+    let store = &context.store;
+    // An upload says nothing about the source that it replaces, and a removed workspace has none.
+    let is_removed = store.workspace(run.workspace).await?.removed_at.is_some();
+    let Some(version) = reused_source(store, run).await?.filter(|_| !is_removed) else {
+        basis.fingerprints.source = None;
+        return Ok(());
+    };
+    let id = version.sibling();
+    let original = store.runs_with(&[id]).await?.remove(&id);
+    let fetched_from = original.as_ref().and_then(|original| original.basis()?.fingerprints.source.as_ref());
+    // Files of another source, planned with today's settings, match neither the old nor the new source.
+    if let Some(fetched_from) = fetched_from.filter(|digest| !selection.means(digest)) {
+        let Fingerprints { source, values, .. } = &mut basis.fingerprints;
+        let mut described = source.as_ref().and_then(|own| values.remove(own)).unwrap_or_default();
+        described.insert("the configuration".to_owned(), format!("that of {id}, from another source"));
+        let mixed = fingerprints::of(&(fetched_from, &*source));
+        values.insert(mixed.clone(), described);
+        *source = Some(mixed);
+        basis.respelled.clear();
+    }
+    Ok(())
 }
 
 /// A plan file is a zip archive that contains its prior state. `None` if there was no state, or OpenTofu encrypted the plan.

@@ -1,28 +1,232 @@
 //! Fingerprints of the configuration that a workspace's settings select.
 
+use std::path::{Component, Path, PathBuf};
+
+use lifecycle::baseline::{Basis, Fingerprints, Values};
 use serde::Serialize;
 use store::{Digest, Settings, Source};
+use vcs::Refs;
 
-/// Fingerprints the source and the working directory.
-pub(crate) fn of_source(settings: &Settings) -> String {
-    let source = settings.source.clone().map(|source| match source {
-        // A rotated token is no change.
-        Source::Git { url, reference } if url.starts_with("http") => {
-            Source::Git { url: source::without_credentials(&url), reference }
-        }
-        other => other,
-    });
-    if settings.command_options.terragrunt {
-        return of(&(source, &settings.working_directory, "terragrunt"));
-    }
-    of(&(source, &settings.working_directory))
+/// The files that a workspace's settings select.
+pub(crate) struct Selection<'a> {
+    pub(crate) settings: &'a Settings,
+    /// The repository's refs, if it is watched and has been fetched.
+    pub(crate) refs: Option<&'a Refs>,
 }
 
-pub(crate) fn of_var_files(settings: &Settings) -> String {
-    of(&settings.command_options.var_files)
+impl Selection<'_> {
+    /// A basis with these fingerprints, which notes those of `known` that mean the same.
+    pub(crate) fn basis(&self, known: &Fingerprints) -> Basis {
+        let fingerprints = self.fingerprints();
+        let pairs = [(&known.source, &fingerprints.source), (&known.var_files, &fingerprints.var_files)];
+        let different =
+            pairs.into_iter().filter(|(known, own)| known != own).filter_map(|(known, _)| known.clone());
+        let respelled = different.filter(|known| self.means(known)).collect();
+        Basis { fingerprints, respelled, ..Basis::default() }
+    }
+
+    /// Whether the settings select the same files as those that `known` was made of.
+    pub(crate) fn matches(&self, known: &Fingerprints) -> bool {
+        known.source.iter().chain(&known.var_files).all(|digest| self.means(digest))
+    }
+
+    /// Whether a fingerprint belongs to some spelling of these settings. Digests cannot be normalized afterwards, so
+    /// each spelling is tried.
+    pub(crate) fn means(&self, digest: &str) -> bool {
+        let files = &self.settings.command_options.var_files;
+        let plain = self.var_files();
+        let dotted: Vec<_> = plain.iter().map(|file| format!("./{file}")).collect();
+        [files, &plain, &dotted].into_iter().any(|files| of(files) == digest)
+            || self.spellings().iter().any(|(source, directory)| self.of_source(source, directory) == digest)
+    }
+
+    pub(crate) fn fingerprints(&self) -> Fingerprints {
+        let (source, directory) = (self.source(), &self.settings.working_directory);
+        let mut values = match &source {
+            Some(Source::Git { url, reference }) => vec![("url", quoted(url)), ("ref", quoted(reference))],
+            Some(Source::Directory { path }) => vec![("path", quoted(&path.to_string_lossy()))],
+            None => vec![("the source", "an upload".to_owned())],
+        };
+        values.push(("working_directory", quoted(directory)));
+        values.extend(self.settings.command_options.terragrunt.then(|| ("terragrunt", "true".to_owned())));
+        let files = self.var_files();
+        let (source, var_files) = (self.of_source(&source, directory), of(&files));
+        let values = [
+            (source.clone(), named(values)),
+            (var_files.clone(), named([("var_files", format!("{files:?}"))])),
+        ];
+        Fingerprints {
+            source: Some(source),
+            var_files: Some(var_files),
+            location: None,
+            values: values.into(),
+        }
+    }
+
+    /// The source without credentials, because a rotated token is no change.
+    fn source(&self) -> Option<Source> {
+        self.settings.source.as_ref().map(|source| match source {
+            Source::Git { url, reference } => {
+                Source::Git { url: public_url(url), reference: reference.clone() }
+            }
+            Source::Directory { path } => Source::Directory { path: path.components().collect() },
+        })
+    }
+
+    fn var_files(&self) -> Vec<String> {
+        let plain = |file: &String| {
+            let parts = Path::new(file).components().filter(|part| *part != Component::CurDir);
+            parts.collect::<PathBuf>().to_string_lossy().into_owned()
+        };
+        self.settings.command_options.var_files.iter().map(plain).collect()
+    }
+
+    /// Each source and working directory that select the same root module.
+    fn spellings(&self) -> Vec<(Option<Source>, String)> {
+        let directory = &self.settings.working_directory;
+        let mut all =
+            vec![(self.settings.source.clone(), directory.clone()), (self.source(), directory.clone())];
+        match &self.settings.source {
+            Some(Source::Git { url, reference }) => {
+                let references = references(reference, self.refs);
+                for url in urls(url) {
+                    let source =
+                        |reference: &String| Source::Git { url: url.clone(), reference: reference.clone() };
+                    all.extend(
+                        references.iter().map(|reference| (Some(source(reference)), directory.clone())),
+                    );
+                }
+            }
+            Some(Source::Directory { path }) => {
+                let root: PathBuf = path.join(directory).components().collect();
+                for path in root.ancestors() {
+                    let rest = root.strip_prefix(path).unwrap_or(&root).to_string_lossy().into_owned();
+                    let paths = [path.to_owned(), path.join("")];
+                    all.extend(paths.map(|path| (Some(Source::Directory { path }), rest.clone())));
+                }
+            }
+            None => {}
+        }
+        all
+    }
+
+    fn of_source(&self, source: &Option<Source>, directory: &str) -> String {
+        if self.settings.command_options.terragrunt {
+            of(&(source, directory, "terragrunt"))
+        } else {
+            of(&(source, directory))
+        }
+    }
+}
+
+/// A clone URL without its user, password and query.
+pub(crate) fn public_url(url: &str) -> String {
+    source::without_credentials(url.split('?').next().unwrap_or_default())
+}
+
+/// The URLs of the same repository. Earlier releases removed only the credentials of HTTP URLs.
+fn urls(url: &str) -> Vec<String> {
+    let given = [url.to_owned(), source::without_credentials(url), public_url(url)];
+    // On a file system, `infra` and `infra.git` can be two repositories.
+    if url.starts_with('/') || url.starts_with("file:") {
+        return given.into();
+    }
+    let respelled = given.iter().flat_map(|url| {
+        let base = url.trim_end_matches('/');
+        let base = base.strip_suffix(".git").unwrap_or(base);
+        ["", "/", ".git", ".git/"].map(|end| format!("{base}{end}"))
+    });
+    respelled.collect()
+}
+
+/// The names of the same branch or tag.
+fn references(reference: &str, refs: Option<&Refs>) -> Vec<String> {
+    let qualified = |name: &str| ["", "refs/heads/", "refs/tags/"].map(|prefix| format!("{prefix}{name}"));
+    if let Some((refs, tip)) = refs.and_then(|refs| Some((refs, refs.resolve(reference)?))) {
+        let names = qualified(tip.name.as_str()).into_iter().chain(["HEAD".to_owned()]);
+        return names.filter(|name| refs.resolve(name).is_some_and(|other| other.name == tip.name)).collect();
+    }
+    match reference.strip_prefix("refs/heads/").or(reference.strip_prefix("refs/tags/")) {
+        Some(name) => vec![reference.to_owned(), name.to_owned()],
+        None => qualified(reference).into(),
+    }
+}
+
+/// The fingerprint and values of a state that the daemon stores.
+pub(crate) fn of_terraform_workspace(name: &str) -> (String, Values) {
+    (of(&name), named([("the Terraform workspace", quoted(name))]))
+}
+
+pub(crate) fn named(values: impl IntoIterator<Item = (&'static str, String)>) -> Values {
+    values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+fn quoted(text: &str) -> String {
+    format!("{text:?}")
 }
 
 /// Fingerprints are stored, so a change to this function or its input makes every workspace look changed.
 pub(crate) fn of(value: &impl Serialize) -> String {
     Digest::of(&serde_json::to_vec(value).unwrap_or_default()).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn git(url: &str, reference: &str) -> Settings {
+        Settings {
+            source: Some(Source::Git { url: url.into(), reference: reference.into() }),
+            ..Settings::default()
+        }
+    }
+
+    fn directory(path: &str, working_directory: &str) -> Settings {
+        let source = Some(Source::Directory { path: path.into() });
+        Settings { source, working_directory: working_directory.into(), ..Settings::default() }
+    }
+
+    fn with_files(files: &[&str]) -> Settings {
+        let mut settings = Settings::default();
+        settings.command_options.var_files = files.iter().map(ToString::to_string).collect();
+        settings
+    }
+
+    #[test]
+    fn only_another_meaning_is_a_change() {
+        const URL: &str = "https://git.example/infra";
+        let branches = ["main", "dev"].map(|name| (name.to_owned(), "1".repeat(40)));
+        let refs = Refs { default_branch: Some("main".into()), branches: branches.into(), ..Refs::default() };
+        for (old, new, refs, is_same) in [
+            (git(URL, "main"), git(URL, "refs/heads/main"), None, true),
+            (git(URL, "v1"), git(URL, "refs/tags/v1"), None, true),
+            (git(URL, "main"), git(URL, "HEAD"), Some(&refs), true),
+            (git(URL, "main"), git("https://a:b@git.example/infra.git/", "main"), None, true),
+            (git(URL, "dev"), git(URL, "HEAD"), Some(&refs), false),
+            (git(URL, "main"), git(URL, "dev"), Some(&refs), false),
+            (git(URL, "refs/heads/v1"), git(URL, "refs/tags/v1"), None, false),
+            (git("/srv/infra", "main"), git("/srv/infra.git", "main"), None, false),
+            (directory("/srv/infra/net/", ""), directory("/srv/./infra", "net"), None, true),
+            (directory("/srv/infra", "net"), directory("/srv/infra", "app"), None, false),
+            (with_files(&["./a.tfvars", "b.tfvars"]), with_files(&["a.tfvars", "./b.tfvars"]), None, true),
+            (with_files(&["a.tfvars", "b.tfvars"]), with_files(&["b.tfvars", "a.tfvars"]), None, false),
+        ] {
+            let (old, new) = (Selection { settings: &old, refs }, Selection { settings: &new, refs });
+            assert_eq!(new.matches(&old.fingerprints()), is_same, "{:?}", new.fingerprints());
+            assert_eq!(old.matches(&new.fingerprints()), is_same, "{:?}", old.fingerprints());
+        }
+    }
+
+    #[test]
+    fn fingerprints_of_earlier_releases_match() {
+        for url in
+            ["ssh://git@git.example/infra.git", "git@git.example:infra", "https://git.example/infra?x=1"]
+        {
+            let settings = git(url, "main");
+            assert!(
+                Selection { settings: &settings, refs: None }.means(&of(&(&settings.source, ""))),
+                "{url}"
+            );
+        }
+    }
 }

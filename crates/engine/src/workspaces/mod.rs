@@ -6,4 +6,5 @@ pub(crate) mod fingerprints;
 pub(crate) mod layers;
 mod removed;
 pub(crate) mod settings;
+pub(crate) mod source_changes;
 pub(crate) mod sync;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use store::{AppliedSet, Origin, Settings, Source, VariableSetScope, Workspace};
 
 use super::declare::variable_names;
+use super::fingerprints::public_url;
 use super::layers::layers;
 use crate::context::Context;
 use crate::{Refusal, RunRequest};
@@ -38,7 +39,7 @@ impl LastSettings {
         let names = variables.chain(environment).chain(backend);
         let secrets = names.map(|name| (name.clone(), suppliers.remove(&name))).collect();
         if let Some(Source::Git { url, .. }) = &mut settings.source {
-            *url = source::without_credentials(url.split('?').next().unwrap_or_default());
+            *url = public_url(url);
         }
         Self { settings: Settings { auto_apply: false, ssh_private_key: None, ..settings }, secrets }
     }
@@ -85,6 +86,15 @@ impl Context {
             return Ok(());
         }
         self.store.set_last_settings(workspace.id, self.store.blobs().put_secret_json(&last).await?).await
+    }
+
+    /// The settings of the last run that could apply, without secrets, in a workspace of the config file.
+    pub(super) async fn last_settings(
+        &self,
+        workspace: &Workspace,
+    ) -> Result<Option<Settings>, store::Error> {
+        let Some(blob) = self.store.last_settings(workspace.id).await? else { return Ok(None) };
+        Ok(Some(self.store.blobs().read_secret_json::<LastSettings>(blob).await?.settings))
     }
 
     /// The settings and the request for a destroy run in a removed workspace. It uses the configuration that was applied last,

@@ -367,7 +367,7 @@ fn from_config(config: &Config, name: &str) -> Option<Settings> {
 }
 
 /// Builds the settings without variables and environment, which listings do not need.
-fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
+pub(super) fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
     Settings {
         description: workspace.description.clone(),
         source: workspace.source.as_ref().map(|source| match source {

@@ -1,8 +1,10 @@
 //! Supplies [`lifecycle::gate`] with stored facts, and maintains the baseline that it reads.
 
-use lifecycle::baseline::{ApplyEffect, Baseline};
+use std::collections::HashMap;
+
+use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
 use lifecycle::gate::{self, Approval, Denied, Permit};
-use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::{Event, Rule, State, WorkspacePermissionSet};
 
 use super::{Change, Records, Store};
@@ -19,6 +21,19 @@ impl Records {
         sql::baselines::of(&mut self.reader().await?, workspace).await
     }
 
+    /// Returns the current state version and the baseline of each workspace, omitting unknown IDs.
+    pub async fn baselines(
+        &self,
+        workspaces: &[WorkspaceId],
+    ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Baseline)>, Error> {
+        let mut found = HashMap::new();
+        for batch in workspaces.chunks(500) {
+            let rows = sql::baselines::with_states(&mut self.reader().await?, batch).await?;
+            found.extend(rows.into_iter().map(|(id, state, baseline)| (id, (state, baseline))));
+        }
+        Ok(found)
+    }
+
     /// Why the run's plan could not be applied now, even with a confirmation.
     pub async fn apply_denied(&self, run: &Run) -> Result<Option<Denied>, Error> {
         Ok(check(&mut self.snapshot().await?, run, Approval::Confirmed).await?.err())
@@ -26,6 +41,22 @@ impl Records {
 }
 
 impl Store {
+    /// Fills in what the workspace's baseline does not know yet.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`] if the workspace does not exist.
+    pub async fn initialize_baseline(&self, workspace: WorkspaceId, basis: Basis) -> Result<(), Error> {
+        self.write(move |tx| {
+            tx.invalidate_only(workspace);
+            Box::pin(async move {
+                let mut baseline = sql::baselines::of(tx.sql(), workspace).await?;
+                baseline.initialize(&basis);
+                sql::baselines::set(tx.sql(), workspace, &baseline).await
+            })
+        })
+        .await
+    }
+
     /// Records that an apply's result arrived after its run had ended. This outdates every existing plan of the workspace, and
     /// locks it unless a user has.
     ///

@@ -22,12 +22,8 @@ impl Records {
         &self,
         workspaces: &[WorkspaceId],
     ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Rollout)>, Error> {
-        let mut found = HashMap::new();
-        for batch in workspaces.chunks(500) {
-            let rows = sql::baselines::with_states(&mut self.reader().await?, batch).await?;
-            found.extend(rows.into_iter().map(|(id, state, baseline)| (id, (state, baseline.rollout))));
-        }
-        Ok(found)
+        let baselines = self.baselines(workspaces).await?.into_iter();
+        Ok(baselines.map(|(id, (state, baseline))| (id, (state, baseline.rollout))).collect())
     }
 }
 

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 
 use lifecycle::id::WorkspaceId;
 use lifecycle::{Stage, State};
-use store::{Operation, PageRequest, Run, RunFilter, Settings};
+use store::{Operation, PageRequest, Run, RunFilter};
 
 use crate::context::Context;
-use crate::workspaces::fingerprints;
 
 /// How many applies are searched for a complete one.
 const SEARCHED: u32 = 20;
@@ -70,15 +69,6 @@ pub(super) const fn may_have_applied(state: State) -> bool {
 
 pub(super) fn is_complete(run: &Run) -> bool {
     matches!(run.state, State::Applied | State::NoChanges) && !run.is_partial()
-}
-
-/// Whether the settings select other files than they did for this run.
-pub(super) fn has_source_changed(run: &Run, settings: &Settings) -> bool {
-    let differs = |applied: Option<&str>, current: String| applied.is_some_and(|applied| applied != current);
-    run.basis().is_some_and(|basis| {
-        differs(basis.fingerprints.source.as_deref(), fingerprints::of_source(settings))
-            || differs(basis.fingerprints.var_files.as_deref(), fingerprints::of_var_files(settings))
-    })
 }
 
 /// A failed or targeted repair leaves the intended infrastructure as it was.
