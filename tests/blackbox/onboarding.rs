@@ -214,7 +214,7 @@ fn init_validates_and_configures_git_source() {
     for line in [
         "url = \"git@git.example.com:acme/infra.git\"",
         "ref = \"main\"",
-        "working_directory = \"live/prod\"",
+        "working_directory  = \"live/prod\"",
     ] {
         assert!(text.contains(line), "{line} is not in:\n{text}");
     }

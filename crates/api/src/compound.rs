@@ -6,10 +6,9 @@ use std::sync::Arc;
 use engine::PublicSettings;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::access::Action;
-use lifecycle::consent::Withheld;
 use lifecycle::id::{ConfigurationVersionId, RunEventId, RunId, StateVersionId, WorkspaceId};
-use lifecycle::waiting::{LockFacts, WaitsFor, waits_for};
-use lifecycle::{Stage, TaskStages};
+use lifecycle::readiness::Readiness;
+use lifecycle::{Stage, State, TaskStages, Work};
 use store::{ConfigurationVersion, Extent, ObjectFilter, Origin, PageRequest, Run, RunFilter, Workspace};
 use wire::{
     EffectiveTagBindingAttributes, Identifier, Included, One, Relationship, RunAttributes,
@@ -257,24 +256,19 @@ impl Reader {
         Ok((resources.collect(), included))
     }
 
-    /// Describes why the run is waiting.
-    pub(crate) async fn wait_reason(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>> {
-        let queue = self.queue_of(&[run]).await?;
-        Ok(self.run_view(run, workspace, &queue, self.workflow(run).await?).waits_for)
-    }
-
-    async fn workflow(&self, run: &Run) -> Result<run::Workflow> {
-        let engine = self.api.engine();
-        Ok(run::Workflow {
-            upstream_wait: engine.upstream_wait(run).await?,
-            newer_commit: engine.newer_commit(run).await?,
-            is_overridable: engine.pull_request_override(run).await?
-                == Some(engine::PullRequestOverride::Possible),
-        })
+    /// What the run waits for.
+    pub(crate) async fn readiness(&self, run: &Run, workspace: &Workspace) -> Result<Readiness> {
+        Ok(self.api.engine().readiness(&[(run, workspace)]).await?.pop().unwrap_or_default())
     }
 
     pub(crate) fn plan_resource(&self, run: &Run, workspace: &Workspace) -> wire::Plan {
-        stage::plan(run, self.user.access(workspace), self.api.log_read_url(run.id, Stage::Plan))
+        let mut plan =
+            stage::plan(run, self.user.access(workspace), self.api.log_read_url(run.id, Stage::Plan));
+        // Between its fetch and its plan, a run can wait for a slot without changing its state.
+        if matches!(run.state, State::Planning(_)) && self.api.engine().slot_facts(run.id).waits {
+            plan.attributes.status = lifecycle::wire::plan_status(State::Planning(Work::Queued)).into();
+        }
+        plan
     }
 
     pub(crate) async fn apply_resource(&self, run: &Run) -> Result<wire::Apply> {
@@ -306,8 +300,10 @@ impl Reader {
                 Err(error) => tracing::error!(%error, run = %run.id, "cannot read the run's variables"),
             }
         }
-        for run in &all {
-            context.workflows.insert(run.id, self.workflow(run).await?);
+        for (run, readiness) in all.iter().zip(self.api.engine().readiness(runs).await?) {
+            let override_status = self.api.engine().pull_request_override(run).await?;
+            let is_overridable = override_status == Some(engine::PullRequestOverride::Possible);
+            context.workflows.insert(run.id, run::Workflow { readiness, is_overridable });
         }
         if wanted.has("apply") {
             context.states = store.state_version_ids(&ids).await?;
@@ -351,67 +347,21 @@ impl Reader {
     }
 
     fn run_with(&self, run: &Run, workspace: &Workspace, context: &RunContext) -> wire::Run {
-        let events = context.events.get(&run.id).map(Vec::as_slice);
-        let plain_variables = context.variables.get(&run.id).map_or(&[][..], Vec::as_slice);
-        let workflow = context.workflows.get(&run.id).cloned().unwrap_or_default();
-        run::resource(
-            run,
-            &run::View { events, plain_variables, ..self.run_view(run, workspace, &context.queue, workflow) },
-        )
-    }
-
-    fn run_view<'v>(
-        &'v self,
-        run: &'v Run,
-        workspace: &'v Workspace,
-        queue: &OrgQueue,
-        workflow: run::Workflow,
-    ) -> run::View<'v> {
-        let waits = run::waits(run.state);
-        let hold = workspace.hold_reason().filter(|_| waits || run.state.waits_for_person());
-        let hold = hold.map(|reason| format!("a config file conflict to be resolved: {reason}"));
-        run::View {
+        let view = run::View {
             access: self.user.access(workspace),
             reader: &self.user.name,
+            workspace: &workspace.name,
             configured: (workspace.origin == Origin::ConfigFile)
                 .then(|| self.user.authorizer.config.workspaces.get(&workspace.name))
                 .flatten(),
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
-            position: if waits { queue.position(run.id) } else { 0 },
-            waits_for: hold
-                .or_else(|| workflow.upstream_wait.clone())
-                .or_else(|| self.api.engine().job_note(run))
-                .or_else(|| self.waits_for(run, workspace, queue).map(|what| what.to_string())),
-            workflow,
-            events: None,
-            plain_variables: &[],
-        }
-    }
-
-    fn waits_for<'w>(
-        &self,
-        run: &'w Run,
-        workspace: &'w Workspace,
-        queue: &OrgQueue,
-    ) -> Option<WaitsFor<'w>> {
-        if let Some(stall) = &run.stall {
-            return Some(WaitsFor::Recovery(stall));
-        }
-        if run.state.waits_for_person() {
-            let hazard = run.basis().and_then(|basis| basis.hazard).map(Withheld::Hazard);
-            return hazard.or(workspace.restored_at.map(|_| Withheld::Restored)).map(WaitsFor::Review);
-        }
-        if !run::waits(run.state) {
-            return None;
-        }
-        if let Some((stage, pool)) = run.entry().awaits_agent().zip(run.options.agent_pool.as_ref()) {
-            return Some(WaitsFor::Agent { pool: &pool.name, stage });
-        }
-        let lock = workspace.lock.as_ref();
-        let lock = lock.map(|lock| LockFacts { by: &lock.by, since: lock.at, reason: &lock.reason });
-        let slots = self.api.engine().slot_facts(run.id);
-        waits_for(queue.of_workspace(run.workspace), run.id, lock, slots, self.api.engine().low_space())
+            position: if run::waits(run.state) { context.queue.position(run.id) } else { 0 },
+            workflow: context.workflows.get(&run.id).cloned().unwrap_or_default(),
+            events: context.events.get(&run.id).map(Vec::as_slice),
+            plain_variables: context.variables.get(&run.id).map_or(&[][..], Vec::as_slice),
+        };
+        run::resource(run, &view)
     }
 
     fn include_run(

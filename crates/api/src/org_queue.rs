@@ -51,11 +51,6 @@ impl OrgQueue {
         Self { by_workspace, order, positions, working }
     }
 
-    /// Returns a workspace's unfinished runs, oldest first.
-    pub(crate) fn of_workspace(&self, workspace: WorkspaceId) -> &[Entry] {
-        self.by_workspace.get(&workspace).map_or(&[], Vec::as_slice)
-    }
-
     /// Returns each run and its workspace, running runs first.
     pub(crate) fn order(&self) -> &[(RunId, WorkspaceId)] {
         &self.order

@@ -1,6 +1,8 @@
 //! How runs and held plans are described on a forge.
 
+use lifecycle::catalog::{ClearedBy, ReasonKind};
 use lifecycle::id::RunId;
+use lifecycle::readiness::Readiness;
 use lifecycle::{Stage, State};
 use review::Counts;
 use store::{PlanSummary, Run};
@@ -30,9 +32,12 @@ impl Followed {
     }
 
     /// Updates the status from `run`, which is `None` if the run has been deleted.
-    pub fn update(&mut self, run: Option<&Run>) {
+    pub fn update(&mut self, run: Option<&Run>, readiness: Option<&Readiness>) {
         self.ended = run.is_none_or(|run| run.state.is_final());
-        self.outcome = run.map_or_else(|| Outcome::new(Canceled, "The run has been deleted"), of_run);
+        self.outcome = run.map_or_else(
+            || Outcome::new(Canceled, "The run has been deleted"),
+            |run| with_wait(of_run(run), readiness),
+        );
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
         self.failure = run.and_then(|run| match run.state {
@@ -112,6 +117,24 @@ impl Progress {
             Self::Held(Hold::Draft | Hold::Dormant | Hold::Refused) => Some("plan"),
             _ => None,
         }
+    }
+}
+
+/// Adds what an unfinished run waits for. Statuses can be public, so only the catalog's summaries appear. Waits that end
+/// without any action are left out, which saves forge requests.
+fn with_wait(outcome: Outcome, readiness: Option<&Readiness>) -> Outcome {
+    let Some(readiness) = readiness else { return outcome };
+    let mut blockers = readiness.blockers.iter().map(|blocker| blocker.kind().description());
+    if let Some(blocker) = blockers.find(|blocker| blocker.cleared_by != ClearedBy::Daemon) {
+        return Outcome::new(Pending, format!("Waiting: {}", blocker.summary));
+    }
+    // The counts already say that the plan differs from the reviewed one.
+    let mut reasons = readiness.warnings().map(|reason| reason.kind());
+    match reasons.find(|kind| !matches!(kind, ReasonKind::NotReviewed | ReasonKind::DiffersFromReview)) {
+        Some(kind) => {
+            Outcome::new(Pending, format!("{}; {}", outcome.description, kind.description().summary))
+        }
+        None => outcome,
     }
 }
 

@@ -72,9 +72,14 @@ impl Run {
         self.signalbox.error.as_deref()
     }
 
-    /// The run's blocker, phrased to follow "waiting for". `None` if the run is not queued or can start now.
+    /// The run's first blocker or unexpected reason for confirmation, phrased to follow "waiting for".
     pub fn waits_for(&self) -> Option<&str> {
         self.signalbox.waits_for.as_deref()
+    }
+
+    /// Every reason why the run waits, each with its remedy. Empty if it only awaits the usual confirmation.
+    pub fn wait_reasons(&self) -> &[wire::WaitReason] {
+        if self.waits_for().is_some() { &self.signalbox.wait_reasons } else { &[] }
     }
 
     /// A warning for approvers, if a newer commit has changed the workspace's code.

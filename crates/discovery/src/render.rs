@@ -87,6 +87,7 @@ impl Proposal {
             ("sensitive_backend_config", Never, map(&options.backend_config, is_secret)),
             ("parallelism", IfMajority, options.parallelism.map(|number| number.to_string())),
             ("lock_timeout", IfMajority, options.lock_timeout.map(|limit| quoted(&duration_text(limit)))),
+            ("confirm_first_plan", IfUnanimous, Some("true".into())),
             ("depends_on", Never, list(&workspace.depends_on)),
             ("remote_state_consumers", Never, list(&workspace.remote_state_consumers)),
         ];

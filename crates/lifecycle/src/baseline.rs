@@ -33,6 +33,9 @@ pub struct Basis {
     pub respelled: Vec<String>,
     /// The state that the plan read.
     pub state: StateIdentity,
+    /// Whether the configuration's own backend stores that state.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_external: bool,
     /// The run's creator both allowed a new state and confirmed the run in advance.
     pub accepts_new_state: bool,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
@@ -79,6 +82,8 @@ pub struct ApplyEffect {
 pub struct Baseline {
     /// The fingerprints of the last accepted plan.
     pub fingerprints: Fingerprints,
+    /// Whether a plan of the whole configuration was applied or had no changes. Earlier releases did not record this.
+    pub has_accepted_plan: bool,
     /// The last known state.
     pub state: StateIdentity,
     /// A hazard left by an apply or a state upload, cleared when a later plan is accepted.
@@ -155,7 +160,7 @@ impl Baseline {
 
     /// Records a plan of the whole configuration that was applied, or that had no changes.
     pub fn accept(&mut self, basis: Option<&Basis>) {
-        self.open_hazard = None;
+        (self.open_hazard, self.has_accepted_plan) = (None, true);
         let Some(basis) = basis else { return };
         self.fingerprints = basis.fingerprints.or(&self.fingerprints);
         // Only an apply shows that the resources are gone.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Action, WorkspacePermissionSet};
+use crate::consent::Decision;
 use crate::{Consent, RunCause, State, TaskStage, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
@@ -17,7 +17,7 @@ pub struct Facts {
     /// The authorization to apply without confirmation.
     pub consent: Consent,
     /// Whether the creator had permission to apply when queueing the run. It is checked again before applying: see
-    /// [`Facts::with_creator_permissions`].
+    /// [`Facts::under`].
     pub queued_with_apply_right: bool,
     /// Whether a plan without changes may be applied, for example to upgrade the state format.
     pub allow_empty_apply: bool,
@@ -154,11 +154,13 @@ impl Facts {
         matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
     }
 
-    /// Re-evaluates the permission to apply against the creator's current permissions.
+    /// The facts for a transition now: a run whose auto-apply is withheld takes the path of one without consent.
     #[must_use]
-    pub fn with_creator_permissions(self, permissions: WorkspacePermissionSet) -> Self {
-        let queued_with_apply_right = self.queued_with_apply_right && permissions.allows(Action::Apply);
-        Self { queued_with_apply_right, ..self }
+    pub const fn under(self, decision: &Decision) -> Self {
+        match decision {
+            Decision::Allowed => self,
+            Decision::Withheld(_) => Self { consent: Consent::None, ..self },
+        }
     }
 }
 
@@ -187,25 +189,19 @@ mod tests {
     }
 
     #[test]
-    fn auto_apply_rechecks_creator_permissions() {
+    fn auto_apply_needs_permission_when_queued_and_decision_now() {
         let queued = |then| Facts {
             consent: Consent::WorkspaceSetting,
             queued_with_apply_right: then,
             ..Facts::default()
         };
         let table = [
-            (true, WorkspacePermissionSet::WRITE, true),
-            (true, WorkspacePermissionSet::OWNER, true),
-            (true, WorkspacePermissionSet::PLAN, false),
-            (true, WorkspacePermissionSet::NONE, false),
-            (false, WorkspacePermissionSet::OWNER, false),
+            (true, Decision::Allowed, true),
+            (true, Decision::OFF, false),
+            (false, Decision::Allowed, false),
         ];
         for (then, now, applied) in table {
-            assert_eq!(
-                queued(then).with_creator_permissions(now).can_be_auto_applied(),
-                applied,
-                "{then} {now:?}"
-            );
+            assert_eq!(queued(then).under(&now).can_be_auto_applied(), applied, "{then} {now:?}");
         }
     }
 

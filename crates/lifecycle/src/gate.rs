@@ -4,18 +4,17 @@
 //! launch without the [`Permit`].
 
 use crate::baseline::{Baseline, Basis};
-use crate::consent::Withheld;
+use crate::confirmation::Reason;
+use crate::consent::Decision;
 use crate::id::{RunId, StateVersionId};
 
 /// The authorization for an apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Approval {
+pub enum Approval<'a> {
     /// A user confirmed this plan.
     Confirmed,
-    /// The run's [`Consent`](crate::Consent) still covers the plan.
-    Automatic,
-    /// The run's consent no longer covers the plan.
-    Withdrawn,
+    /// No user confirmed it, so the run's [`Consent`](crate::Consent) decides.
+    Automatic(&'a Decision),
 }
 
 /// The plan to apply.
@@ -28,7 +27,7 @@ pub struct Plan<'a> {
     /// `None` for a plan of an earlier release.
     pub basis: Option<&'a Basis>,
     /// The authorization.
-    pub approval: Approval,
+    pub approval: Approval<'a>,
 }
 
 /// The workspace, as of the transaction.
@@ -67,10 +66,18 @@ pub enum Denied {
     Outdated,
     #[error("the workspace is locked: {0}")]
     Locked(String),
-    #[error("auto-apply or the permission to apply was withdrawn before the apply started; plan again")]
-    ConsentWithdrawn,
     #[error("no user confirmed it, and {0}; plan again")]
-    Unconfirmed(Withheld),
+    Unconfirmed(Reason),
+}
+
+/// Whether the state has changed, or another apply's result has arrived, since the run was planned on `planned_on`.
+pub fn is_outdated(
+    run: RunId,
+    planned_on: Option<StateVersionId>,
+    current: Option<StateVersionId>,
+    baseline: &Baseline,
+) -> bool {
+    planned_on != current || baseline.outdated_runs.contains(&run)
 }
 
 /// Whether the plan may be applied now.
@@ -78,20 +85,38 @@ pub enum Denied {
 /// # Errors
 /// The first rule that it breaks.
 pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied> {
-    if plan.state != workspace.state || workspace.baseline.outdated_runs.contains(&plan.run) {
+    if is_outdated(plan.run, plan.state, workspace.state, workspace.baseline) {
         return Err(Denied::Outdated);
     }
     if let Some(reason) = workspace.lock {
         return Err(Denied::Locked(reason.to_owned()));
     }
-    let hazard = workspace.baseline.hazard(plan.basis);
-    match (plan.approval, hazard) {
-        (Approval::Confirmed, _) => Ok(Permit(plan.run)),
-        (_, Some(hazard)) => Err(Denied::Unconfirmed(Withheld::Hazard(hazard))),
-        _ if workspace.is_restored => Err(Denied::Unconfirmed(Withheld::Restored)),
-        (Approval::Withdrawn, None) => Err(Denied::ConsentWithdrawn),
-        (Approval::Automatic, None) => Ok(Permit(plan.run)),
+    let Approval::Automatic(decision) = plan.approval else { return Ok(Permit(plan.run)) };
+    // The decision was made before this transaction, so the stored conditions are checked again.
+    let withheld = match decision {
+        Decision::Allowed => None,
+        Decision::Withheld(reason) => Some(reason.clone()),
+    };
+    match stored_reasons(workspace.is_restored, workspace.baseline, plan.basis).next().or(withheld) {
+        Some(reason) => Err(Denied::Unconfirmed(reason)),
+        None => Ok(Permit(plan.run)),
     }
+}
+
+/// The reasons for confirmation that follow from the workspace's stored record alone.
+pub(crate) fn stored_reasons<'a>(
+    is_restored: bool,
+    baseline: &'a Baseline,
+    basis: Option<&'a Basis>,
+) -> impl Iterator<Item = Reason> + 'a {
+    let mut hazards: Vec<_> = baseline.hazards(basis).collect();
+    // The plan was made under this hazard, even if a later run has cleared it.
+    let cleared = basis.and_then(|basis| basis.hazard).filter(|hazard| !hazards.contains(hazard));
+    hazards.extend(cleared);
+    let described = hazards.into_iter().map(move |hazard| {
+        Reason::Hazard(hazard, basis.map(|basis| baseline.changes(hazard, basis)).unwrap_or_default())
+    });
+    is_restored.then_some(Reason::Restored).into_iter().chain(described)
 }
 
 #[cfg(test)]
@@ -107,6 +132,7 @@ mod tests {
             ..Baseline::default()
         };
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
+        let off = Decision::OFF;
         for (workspace, expected) in [
             (clean, [true, true, false]),
             (Workspace { is_restored: true, ..clean }, [true, false, false]),
@@ -118,7 +144,8 @@ mod tests {
             let passes =
                 |approval| check(Plan { run, state: None, basis: None, approval }, workspace).is_ok();
             assert_eq!(
-                [Approval::Confirmed, Approval::Automatic, Approval::Withdrawn].map(passes),
+                [Approval::Confirmed, Approval::Automatic(&Decision::Allowed), Approval::Automatic(&off)]
+                    .map(passes),
                 expected,
                 "{workspace:?}"
             );

@@ -17,8 +17,8 @@
 //!   [`Rule`].
 //! * [`due`] returns the work that a state requires. It does not depend on history, so a restarted daemon resumes
 //!   through the same code path.
-//! * [`queue`] decides which runs of a workspace may start, [`slots`] limits concurrent executions, and [`waiting`]
-//!   explains why a run is blocked.
+//! * [`readiness`] returns everything that a run waits for, as listed in the [`catalog`]. It builds on [`queue`], which
+//!   orders the runs of a workspace, and [`slots`], which limits concurrent executions.
 //! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`].
 //! * [`access`] defines permissions.
 //! * [`PlanOptions`] defines a run's `terraform plan` modes.
@@ -33,9 +33,11 @@
 pub mod access;
 mod backing;
 pub mod baseline;
+pub mod catalog;
 mod cause;
 pub mod cli_args;
 mod command_options;
+pub mod confirmation;
 pub mod consent;
 mod event;
 mod facts;
@@ -52,6 +54,7 @@ mod option_table;
 mod plan_options;
 mod progress;
 pub mod queue;
+pub mod readiness;
 pub mod retention;
 pub mod revision;
 pub mod rollout;
@@ -60,7 +63,6 @@ mod stage_error;
 mod state;
 mod step;
 mod task_stage;
-pub mod waiting;
 pub mod wire;
 
 pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};

@@ -68,6 +68,24 @@ impl Kind for WorkspaceName {
     }
 }
 
+/// A boolean that is false by default.
+pub struct Flag;
+
+impl Kind for Flag {
+    const NAME: &str = "bool";
+    type Value = bool;
+    type Input = bool;
+    type Output = bool;
+
+    fn parse(input: bool) -> Result<bool, String> {
+        Ok(input)
+    }
+
+    fn render(value: bool) -> bool {
+        value
+    }
+}
+
 /// A number in [`PARALLELISM`].
 pub struct Parallelism;
 

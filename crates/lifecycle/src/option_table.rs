@@ -23,6 +23,8 @@ macro_rules! workspace_options {
             parallelism: Parallelism { example: "10", default: "the engine's" }
             /// `-lock-timeout` for plan and apply, such as `30s`.
             lock_timeout: Timeout { example: "\"30s\"", default: "the engine's" }
+            /// Whether nothing is auto-applied until one plan was empty or confirmed.
+            confirm_first_plan: Flag { example: "true", default: "`false`" }
         }
     };
 }

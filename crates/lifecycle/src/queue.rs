@@ -99,7 +99,7 @@ pub enum ForceExecuteError {
     #[error("only a pending run can be force-executed")]
     NotPending,
     /// The run is already first in the queue.
-    #[error("no run is ahead of this one; it is waiting for a lock or a free slot, and starts automatically")]
+    #[error("no run is ahead of this one; it starts automatically")]
     AlreadyFirst,
     /// An earlier run is applying, or has been approved.
     #[error("{0} is being applied, and is not stopped for another run; this one starts when it has finished")]

@@ -62,6 +62,28 @@ pub enum Blocker {
     Abandoned(RunId),
 }
 
+/// An upstream workspace, as of one read.
+#[derive(Debug, Clone, Default)]
+pub struct Upstream {
+    /// The workspace's name.
+    pub name: String,
+    /// The runs in its queue, oldest first.
+    pub unfinished: Vec<OrderedRun>,
+    /// The outcomes of its finished runs.
+    pub rollout: Rollout,
+    /// Whether the run triggers of its last apply have yet to fire.
+    pub awaits_triggers: bool,
+}
+
+impl Upstream {
+    /// Returns the run that blocks a pending downstream run.
+    pub fn blocker(&self, waiting: OrderedRun) -> Option<Blocker> {
+        // An apply counts as unfinished until its run triggers have fired, because their runs come first too.
+        let triggering = self.rollout.last_apply.filter(|_| self.awaits_triggers);
+        self.rollout.blocker(&self.unfinished, waiting).or(triggering.map(Blocker::Unfinished))
+    }
+}
+
 impl Rollout {
     /// Records a run that failed, or was discarded or canceled.
     pub fn record_failure(&mut self, run: OrderedRun) {

@@ -102,9 +102,9 @@ pub struct Demand {
     pub executing: bool,
 }
 
-/// The slots that a workspace's runs need now. `startable` are those that may leave Pending
-/// ([`queue::startable`](crate::queue::startable)).
-pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
+/// The slots that a workspace's runs need now. `admitted` are the runs that
+/// [may take one](crate::readiness::Readiness::may_take_slot); a run that executes always does.
+pub fn demands(entries: &[Entry], admitted: &[RunId]) -> Vec<Demand> {
     // The run that holds the workspace inherits the priority of those behind it.
     let of_queue = entries.iter().filter(|entry| !entry.bypasses_queue).map(|entry| entry.priority).min();
     let demand = |entry: &Entry| {
@@ -113,9 +113,9 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
             (State::PolicyCheck(_), _) => (Stage::PolicyCheck, false),
             (State::Planning(Work::Executing(_)), _) if entry.fetch == Fetch::Done => (Stage::Plan, false),
             (_, Some((stage, _))) => (stage, true),
-            (State::Planning(Work::Queued), _) => (Stage::Plan, false),
+            _ if !admitted.contains(&entry.run) => return None,
+            (State::Pending | State::Planning(Work::Queued), _) => (Stage::Plan, false),
             (State::Applying(Work::Queued), _) => (Stage::Apply, false),
-            (State::Pending, _) if startable.contains(&entry.run) => (Stage::Plan, false),
             _ => return None,
         };
         let urgency = Urgency::of(
@@ -572,7 +572,9 @@ mod tests {
                 priority: Default::default(),
                 is_ordered: false,
             };
-            let needed = demands(&[entry], &[]).first().map(|d| (d.pool, d.urgency, d.executing));
+            let admitted = Vec::from_iter((state != State::Pending).then_some(entry.run));
+            assert_eq!(demands(&[entry], &[]).is_empty(), state.execution().is_none(), "{state:?}");
+            let needed = demands(&[entry], &admitted).first().map(|d| (d.pool, d.urgency, d.executing));
             assert_eq!(needed, expected, "{state:?} {fetch:?}");
         }
         let pending = Entry {

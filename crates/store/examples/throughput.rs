@@ -9,8 +9,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, PlanOutcome, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, PlanOutcome};
 use store::{Actor, NewRun, NewWorkspace, RunEvent, RunOptions, RunUpdate, Store};
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
@@ -80,7 +81,7 @@ async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<D
             let happened = RunEvent {
                 run: run.id,
                 event,
-                creator: WorkspacePermissionSet::NONE,
+                auto_apply: Decision::OFF,
                 by: Actor::System,
                 why: None,
                 at: Timestamp::now(),

@@ -5,24 +5,24 @@
 //! # `record` takes an event, not a state
 //!
 //! ```
-//! use lifecycle::{Event, State, WorkspacePermissionSet};
+//! use lifecycle::{Event, State};
 //! use store::{Actor, RecordError, Run, RunEvent, RunUpdate, Store};
 //!
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
-//!     let (creator, by, at) = (WorkspacePermissionSet::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
+//!     let (auto_apply, by, at) = (lifecycle::consent::Decision::OFF, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
-//!     store.record(RunEvent { run: run.id, event: Event::Cancel, creator, by, why: None, at, update }).await
+//!     store.record(RunEvent { run: run.id, event: Event::Cancel, auto_apply, by, why: None, at, update }).await
 //! }
 //! ```
 //!
 //! ```compile_fail,E0308
-//! use lifecycle::{Event, State, WorkspacePermissionSet};
+//! use lifecycle::{Event, State};
 //! use store::{Actor, RecordError, Run, RunEvent, RunUpdate, Store};
 //!
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
-//!     let (creator, by, at) = (WorkspacePermissionSet::NONE, Actor::System, jiff::Timestamp::UNIX_EPOCH);
+//!     let (auto_apply, by, at) = (lifecycle::consent::Decision::OFF, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
-//!     store.record(RunEvent { run: run.id, event: State::Applied, creator, by, why: None, at, update }).await
+//!     store.record(RunEvent { run: run.id, event: State::Applied, auto_apply, by, why: None, at, update }).await
 //! }
 //! ```
 //!

@@ -46,9 +46,8 @@ pub(crate) fn after(
     happened: &RunEvent,
     permit: Option<Permit>,
 ) -> Result<(Run, Rule), Illegal> {
-    let RunEvent { event, creator, by, at, update, .. } = happened;
-    let Transition { to, rule, .. } =
-        step(run.state, run.facts.with_creator_permissions(*creator), as_of(*event, &run, *at))?;
+    let RunEvent { event, auto_apply, by, at, update, .. } = happened;
+    let Transition { to, rule, .. } = step(run.state, run.facts.under(auto_apply), as_of(*event, &run, *at))?;
     let from = run.state;
     if launches_apply(from, *event) && permit.is_none_or(|permit| permit.run() != run.id) {
         return Err(Illegal { state: from, event: *event });

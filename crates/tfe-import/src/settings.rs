@@ -21,6 +21,8 @@ pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
         "speculative-enabled",
         "structured-run-output-enabled",
     ]);
+    // A variable or a state that did not arrive would otherwise be applied unattended.
+    attributes["confirm-first-plan"] = json!(true);
     let is_local = workspace.text("execution-mode") == "local" || workspace.attributes["operations"] == false;
     attributes["execution-mode"] = json!(if is_local { "local" } else { "remote" });
     if let Some(pool) = pool {

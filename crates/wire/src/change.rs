@@ -172,6 +172,12 @@ pub struct ChangeRun {
     pub destructive: bool,
     /// Further reasons why the plan must be selected explicitly.
     pub warnings: Vec<String>,
+    /// What keeps the run's next stage from starting, phrased to follow "waiting for".
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+    /// Every blocker and reason for confirmation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub wait_reasons: Vec<crate::WaitReason>,
     /// Identifies the waiting plan and its warnings. A confirmation must send it back.
     pub token: String,
     /// Whether the caller can confirm the run now.

@@ -135,6 +135,7 @@ pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTag
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};
 pub use run::{
     Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState, ShownVariable,
+    WaitReason,
 };
 pub use run_event::{
     CommentAttributes, CommentResource, RunEvent, RunEventAttributes, RunEventRelationships,

@@ -135,8 +135,11 @@ pub struct RunExtension {
     pub state_name: Text,
     /// Whether the run has finished.
     pub is_final: bool,
-    /// The run's blocker, phrased to follow "waiting for"; `null` if the run is not queued or can start now.
+    /// The run's first blocker or unexpected reason for confirmation, phrased to follow "waiting for".
     pub waits_for: Option<String>,
+    /// Every blocker and reason for confirmation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub wait_reasons: Vec<WaitReason>,
     /// The error message, if the run errored.
     pub error: Option<String>,
     /// The resource addresses excluded from the plan.
@@ -157,6 +160,34 @@ pub struct RunExtension {
     /// The ID of the change that the run belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
+}
+
+/// One reason why a run waits.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct WaitReason {
+    /// A stable identifier, such as `locked` or `source-changed`.
+    pub code: String,
+    /// The reason, phrased to follow "waiting for".
+    pub message: String,
+    /// What to do about it.
+    pub remedy: String,
+    /// Who can end the wait: `daemon`, `user` or `operator`.
+    pub cleared_by: String,
+}
+
+impl WaitReason {
+    /// Lists the reasons of a run in this workspace.
+    pub fn all(readiness: &lifecycle::readiness::Readiness, run: &str, workspace: &str) -> Vec<Self> {
+        let reason = |(description, message): (lifecycle::catalog::Description, String)| Self {
+            code: description.code.to_owned(),
+            message,
+            remedy: description.remedy(run, workspace),
+            cleared_by: description.cleared_by.as_str().to_owned(),
+        };
+        readiness.all().map(reason).collect()
+    }
 }
 
 /// The state of a run.

@@ -100,6 +100,7 @@ fn attributes() -> RunAttributes {
             state_name: "Pending".into(),
             is_final: false,
             waits_for: None,
+            wait_reasons: Vec::new(),
             newer_commit: None,
             is_releasable: false,
             change: None,

@@ -5,9 +5,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::future::try_join_all;
 use jiff::{SignedDuration, Timestamp};
+use lifecycle::consent::Decision;
 use lifecycle::id::{RunId, StateVersionId};
 use lifecycle::retention::Retention;
-use lifecycle::{Event, Facts, PlanOutcome, Stage, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, PlanOutcome, Stage};
 use store::{
     Actor, NewRun, NewStateVersion, NewWorkspace, RunEvent, RunOptions, RunUpdate, StateMeta, Store,
     Workspace,
@@ -114,9 +115,9 @@ async fn finished(store: &Store, workspace: &Workspace, number: i64, at: Timesta
     for event in [Event::Start, Event::Launch, ended] {
         let log = (event == ended).then_some((Stage::Plan, log));
         let update = RunUpdate { log, ..RunUpdate::default() };
-        let creator = WorkspacePermissionSet::OWNER;
+        let auto_apply = Decision::Allowed;
         run = store
-            .record(RunEvent { run: run.id, event, creator, by: Actor::System, why: None, at, update })
+            .record(RunEvent { run: run.id, event, auto_apply, by: Actor::System, why: None, at, update })
             .await?;
     }
     let state = store.blobs().put_bytes(filled("state", STATE)).await?;

@@ -8,8 +8,9 @@ use anyhow::{Context as _, ensure};
 use client::NewRun;
 use futures::StreamExt as _;
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
-use lifecycle::{Event, Facts, PlanOutcome, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, PlanOutcome};
 use store::{Actor, RunEvent, RunOptions, RunUpdate, Store};
 
 use crate::daemon::{Daemon, TOKEN, Workspace};
@@ -143,7 +144,7 @@ async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) ->
         let happened = RunEvent {
             run,
             event,
-            creator: WorkspacePermissionSet::OWNER,
+            auto_apply: Decision::Allowed,
             by: Actor::System,
             why: None,
             at: Timestamp::now(),

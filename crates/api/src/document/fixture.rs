@@ -166,7 +166,7 @@ pub(crate) fn view() -> View<'static> {
         now: at(10),
         policies: false,
         position: 0,
-        waits_for: None,
+        workspace: "network-prod",
         workflow: Default::default(),
         events: Some(&*IDS),
     }

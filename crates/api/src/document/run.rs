@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunEventId;
+use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
 use wire::{
@@ -20,6 +21,8 @@ pub(crate) struct View<'a> {
     pub(crate) access: WorkspacePermissionSet,
     /// The caller's name.
     pub(crate) reader: &'a str,
+    /// The workspace's name.
+    pub(crate) workspace: &'a str,
     /// The workspace's current config block, which determines the sensitive variables.
     pub(crate) configured: Option<&'a config::WorkspaceConfig>,
     /// The non-sensitive run variables.
@@ -29,8 +32,6 @@ pub(crate) struct View<'a> {
     pub(crate) policies: bool,
     /// The number of runs ahead in the organization's queue, including running ones.
     pub(crate) position: usize,
-    /// The reason why the run is still queued.
-    pub(crate) waits_for: Option<String>,
     pub(crate) workflow: Workflow,
     /// The run's event IDs. Lists omit them and provide a link.
     pub(crate) events: Option<&'a [RunEventId]>,
@@ -39,8 +40,7 @@ pub(crate) struct View<'a> {
 /// How a run relates to other runs and commits.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Workflow {
-    pub(crate) upstream_wait: Option<String>,
-    pub(crate) newer_commit: Option<String>,
+    pub(crate) readiness: Readiness,
     pub(crate) is_overridable: bool,
 }
 
@@ -87,7 +87,7 @@ fn cancel(run: &Run) -> Option<&Cancel> {
 }
 
 fn attributes(run: &Run, view: &View) -> RunAttributes {
-    let cancel = cancel(run);
+    let (cancel, readiness) = (cancel(run), &view.workflow.readiness);
     let cool_off_over = cancel.is_some_and(|cancel| cancel.force_available_at <= view.now);
     let actions = status::actions(run.state, cool_off_over);
     let is_own = view.reader == run.created_by;
@@ -158,12 +158,13 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             state: RunState::Known(run.state),
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),
-            waits_for: view.waits_for.clone(),
+            waits_for: readiness.waits_for(),
+            wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), view.workspace),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),
-            newer_commit: view.workflow.newer_commit.clone(),
-            is_releasable: view.workflow.upstream_wait.is_some(),
+            newer_commit: readiness.newer_commit.clone(),
+            is_releasable: readiness.is_releasable(),
             is_overridable: view.workflow.is_overridable,
             change: run.options.change.map(|id| id.to_string()),
         },

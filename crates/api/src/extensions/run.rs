@@ -11,7 +11,7 @@ use crate::operation::{AuthorizedRequest, EventStream, OnRun, Raw};
 use crate::reader::Reader;
 
 /// Streams `run` events from the current state to a final one. `id` is the record's version and `data` is the run
-/// document. A queued run is also resent when its wait reason changes.
+/// document. A run is also resent when what it waits for changes.
 pub(super) async fn stream(
     on: OnRun,
     request: AuthorizedRequest,
@@ -21,12 +21,12 @@ pub(super) async fn stream(
     let state = api.clone();
     Ok(sse::response(&api, |outlet| async move {
         let mut changes = state.store().changes();
-        let mut sent: Option<(i64, Option<String>)> = None;
+        let mut sent: Option<(i64, lifecycle::readiness::Readiness)> = None;
         loop {
             let user = user.reauthenticate(state.engine()).ok_or(sse::StreamAborted)?;
             let reader = Reader { api: state.clone(), user };
             let (run, workspace) = reader.run(id).await?;
-            let told = (run.version, reader.wait_reason(&run, &workspace).await?);
+            let told = (run.version, reader.readiness(&run, &workspace).await?);
             if sent.as_ref() != Some(&told) {
                 let document = reader.run_document(&run, &workspace, &include).await?;
                 outlet.send("run", Some(run.version.to_string()), &document).await?;

@@ -111,6 +111,7 @@ async fn workspace_attributes_read_back() {
     let token = &client["relationships"]["oauth-tokens"]["data"][0]["id"];
     let flags = |on: bool| {
         json!({
+            "confirm-first-plan": on,
             "auto-apply": on, "auto-apply-run-trigger": on, "allow-destroy-plan": on, "assessments-enabled": on,
             "file-triggers-enabled": on, "queue-all-runs": on, "speculative-enabled": on,
             "structured-run-output-enabled": on, "global-remote-state": on, "project-remote-state": !on,

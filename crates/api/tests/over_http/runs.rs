@@ -168,27 +168,43 @@ async fn run_actions_accept_optional_comment_body() {
 
 #[tokio::test]
 async fn force_execute_discards_earlier_runs() {
-    let server = locked().await;
-    let network = server.workspace("network").await;
-    let queue =
-        async || run_id(&server.post("operator", "/api/v2/runs", new_run(network, json!({}))).await.ok(201));
-    let [first, second, third] = [queue().await, queue().await, queue().await];
+    let seeding = Seeding::begin().await;
+    let mut runs = Vec::new();
+    for state in [State::NeedsConfirmation, State::Pending, State::Pending] {
+        runs.push(seeding.run(Seed::new("network", state)).await.id);
+    }
+    let (server, [first, second, third]) = (seeding.start().await, runs.try_into().unwrap());
     let path = |run: &RunId| format!("/api/v2/runs/{run}");
     let go_first = async |principal, run: &RunId| {
         server.post(principal, &format!("{}/actions/force-execute", path(run)), "").await
     };
     go_first("planner", &second).await.ok(404);
     go_first("operator", &second).await.ok(202);
-    for (run, status) in [(&first, "discarded"), (&second, "pending"), (&third, "pending")] {
-        let found = server.get("reader", &path(run)).await.ok(200);
-        assert_eq!(found["data"]["attributes"]["status"], status, "{run}");
-    }
+    let status =
+        async |run| server.get("reader", &path(run)).await.ok(200)["data"]["attributes"]["status"].clone();
+    assert_eq!(status(&first).await, "discarded");
+    assert_ne!(status(&second).await, "discarded");
+    assert_ne!(status(&third).await, "discarded");
     let events = server.get("reader", &format!("{}/run-events?include=comment", path(&first))).await.ok(200);
     assert_eq!(events["included"][0]["attributes"]["body"], format!("{second} goes first"));
     // A run that is already first or has finished cannot be force-executed.
     for run in [&second, &first] {
         go_first("operator", run).await.ok(409);
     }
+}
+
+#[tokio::test]
+async fn force_execute_stops_nothing_in_locked_workspace() {
+    let server = locked().await;
+    let network = server.workspace("network").await;
+    let queue =
+        async || run_id(&server.post("operator", "/api/v2/runs", new_run(network, json!({}))).await.ok(201));
+    let [first, second] = [queue().await, queue().await];
+    let error =
+        server.post("operator", &format!("/api/v2/runs/{second}/actions/force-execute"), "").await.ok(409);
+    assert!(error["errors"][0]["detail"].as_str().unwrap().contains("workspace unlock network"), "{error}");
+    let first = server.get("reader", &format!("/api/v2/runs/{first}")).await.ok(200);
+    assert_eq!(first["data"]["attributes"]["status"], "pending");
 }
 
 #[tokio::test]

@@ -46,6 +46,12 @@ impl Read for option_kinds::WorkspaceName {
     }
 }
 
+impl Read for option_kinds::Flag {
+    fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> bool {
+        fields.optional(name, context).unwrap_or(false)
+    }
+}
+
 impl Read for option_kinds::Parallelism {
     fn read(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Self::Value {
         fields.integer(name, PARALLELISM, context)

@@ -3,11 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use authz::Principal;
-use lifecycle::access::Action;
-use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Stage, State, Work, queue, slots};
+use lifecycle::{Event, Stage, State, Work, slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::{RecordError, RunUpdate};
 
@@ -130,30 +127,11 @@ impl WorkspaceState {
         {
             let _ = ended.send_message(RunMessage::Reconcile);
         }
-        let workspace = self.context.store.workspace(self.workspace).await?;
-        Box::pin(self.context.discard_superseded(self.workspace, &entries)).await?;
-        // A lock lets plan-only runs start. A full disk blocks all runs.
-        let is_full = self.context.low_space.borrow().is_some();
-        let stranded = self.stranded(&workspace, &entries).await?;
-        let mut startable = queue::startable(&entries, workspace.lock.is_some());
-        startable.retain(|run| !is_full && !stranded.contains(run));
-        if let Some(first) = entries.iter().find(|entry| entry.is_ordered && startable.contains(&entry.run))
-            && (entries.iter().all(|entry| !entry.priority.is_interactive())
-                && self.context.watched.is_recording_wide_push(self.workspace)
-                || Box::pin(self.context.hold_or_discard(self.workspace, first.run)).await?)
-        {
-            startable.retain(|run| *run != first.run);
-        }
-        let mut active = entries.clone();
-        // A held run must not occupy a slot.
-        active.retain(|entry| workspace.hold_reason().is_none() || entry.state.execution().is_some());
-        let demands = slots::demands(&active, &startable);
+        let admitted = Box::pin(self.context.admit(self.workspace, &entries)).await?;
+        let demands = slots::demands(&entries, &admitted);
         self.supervisor.send_message(WorkspacesMessage::Demand { workspace: self.workspace, demands })?;
-        self.discard_stale(&entries, workspace.lock.is_some()).await?;
-        if workspace.removed_at.is_some() {
-            self.cancel_stranded(&workspace, &entries, &stranded).await;
-        }
         if entries.is_empty() && self.runs.is_empty() {
+            let workspace = self.context.store.workspace(self.workspace).await?;
             if workspace.removed_at.is_some() {
                 tracing::info!(workspace = %workspace.name, "nothing is left to do in the removed workspace");
             }
@@ -199,88 +177,6 @@ impl WorkspaceState {
                 Err(RecordError::Illegal(moved)) => return Ok(moved.state.is_final()),
                 Err(error) => return Err(error),
             };
-        }
-    }
-
-    /// Discards plans that the state has outdated. For a plan that holds the workspace, only a late result can do that, and it
-    /// also locks the workspace.
-    async fn discard_stale(
-        &self,
-        entries: &[queue::Entry],
-        is_locked: bool,
-    ) -> Result<(), ActorProcessingErr> {
-        let may_be_stale =
-            |state: State| state == State::PlannedAndSaved || is_locked && state.waits_for_person();
-        for entry in entries.iter().filter(|entry| may_be_stale(entry.state)) {
-            let run = self.context.store.run(entry.run).await?;
-            if self.context.store.apply_denied(&run).await? != Some(Denied::Outdated) {
-                continue;
-            }
-            let why = Some("the state has changed since the plan was made".to_owned());
-            match self
-                .context
-                .record(&run, Event::Discard, store::Actor::System, why, RunUpdate::default())
-                .await
-            {
-                Ok(_) | Err(RecordError::Illegal(_)) => {}
-                Err(error) => {
-                    tracing::error!(run = %run.id, %error, "can't discard the stale plan; trying again")
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// The pending runs of a removed workspace, except destroy runs that were queued after its removal.
-    async fn stranded(
-        &self,
-        workspace: &store::Workspace,
-        entries: &[queue::Entry],
-    ) -> Result<Vec<RunId>, store::Error> {
-        let Some(removed_at) = workspace.removed_at else { return Ok(Vec::new()) };
-        let mut pending: Vec<_> =
-            entries.iter().filter(|entry| entry.state == State::Pending).map(|entry| entry.run).collect();
-        let runs = self.context.store.runs_with(&pending).await?;
-        pending
-            .retain(|id| !runs.get(id).is_some_and(|run| run.facts.destroy && run.created_at > removed_at));
-        Ok(pending)
-    }
-
-    /// Cancels the runs of a removed workspace that can never progress: pending runs, and runs awaiting a decision that
-    /// no remaining user may make.
-    async fn cancel_stranded(
-        &self,
-        workspace: &store::Workspace,
-        entries: &[queue::Entry],
-        stranded: &[RunId],
-    ) {
-        let config = self.context.config();
-        let decides =
-            |user: &String| self.context.access(Principal::parse(user), workspace).allows(Action::Discard);
-        let abandoned = !config.users.keys().any(decides);
-        for entry in entries {
-            let why = match entry.state {
-                State::Pending if stranded.contains(&entry.run) => {
-                    "the workspace was removed from the configuration"
-                }
-                state if abandoned && state.waits_for_person() => {
-                    "the workspace was removed from the configuration, so no user can confirm or discard the run"
-                }
-                _ => continue,
-            };
-            if let Err(error) = self.cancel(entry.run, why).await {
-                tracing::error!(run = %entry.run, %error, "can't cancel the run; trying again");
-            }
-        }
-    }
-
-    async fn cancel(&self, run: RunId, why: &str) -> Result<(), RecordError> {
-        let run = self.context.store.run(run).await?;
-        let (by, why) = (store::Actor::System, Some(why.to_owned()));
-        match self.context.record(&run, Event::Cancel, by, why, RunUpdate::default()).await {
-            // `Illegal` means that the run has already ended.
-            Ok(_) | Err(RecordError::Illegal(_)) => Ok(()),
-            Err(error) => Err(error),
         }
     }
 

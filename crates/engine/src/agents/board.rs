@@ -77,7 +77,7 @@ impl Board {
         self.jobs.subscribe()
     }
 
-    pub(super) fn notes(&self) -> std::sync::MutexGuard<'_, Notes> {
+    pub(crate) fn notes(&self) -> std::sync::MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 

@@ -15,7 +15,6 @@ use super::caller::{AgentCaller, AgentError};
 use super::result;
 use crate::context::Context;
 use crate::logs::secrets;
-use crate::runs::consent::Decision;
 use crate::runs::shared_files;
 use crate::stage::job::{self, Target};
 use crate::{Engine, fault};
@@ -70,7 +69,7 @@ impl Engine {
         let launch = RunEvent {
             run: run.id,
             event: Event::Launch,
-            creator: Decision::of(context, &run, run.plan.as_ref()).await?.permissions(),
+            auto_apply: context.auto_apply(&run, run.plan.as_ref()).await?,
             by: store::Actor::System,
             why: Some(format!("on agent {name}")),
             at: context.now(),

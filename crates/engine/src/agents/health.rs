@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use jiff::Timestamp;
 use lifecycle::id::{AgentId, AgentPoolId, RunId};
 use lifecycle::job::LEASE;
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use runner::protocol::{Poll, Ticket};
 
 #[derive(Default)]

@@ -8,7 +8,7 @@ use lifecycle::id::RunId;
 use lifecycle::job::{JobEvent, JobState};
 use runner::protocol::Ticket;
 use runner::transfer::JobResult;
-use store::{JobRecord, JobUpdate, Run};
+use store::{JobRecord, JobUpdate};
 use tokio::sync::watch;
 
 use super::board::{Jobs, required_site};
@@ -94,14 +94,5 @@ impl Engine {
     /// Replaces the wait reasons of a pool's runs. Each completes the sentence "it waits for …".
     pub fn explain_jobs(&self, pool: &str, notes: HashMap<RunId, String>) {
         self.context.agents.notes().insert(config_pool_id(pool), notes);
-    }
-
-    /// Returns the wait reason that the pool's launcher reported for the run.
-    pub fn job_note(&self, run: &Run) -> Option<String> {
-        let pool = run.options.agent_pool.as_ref()?;
-        if run.entry().awaits_agent().is_none() && run.state.execution().is_none() {
-            return None;
-        }
-        self.context.agents.notes().get(&pool.id)?.get(&run.id).cloned()
     }
 }

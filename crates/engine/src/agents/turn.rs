@@ -1,7 +1,7 @@
 //! The driver's turn for a stage that runs on an agent.
 
 use lifecycle::job::{JobEvent, JobState, LEASE};
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use lifecycle::{Execution, Stage, StageError};
 use runner::protocol::Order;
 use runner::run_files::create_directory;
@@ -35,10 +35,11 @@ pub(crate) async fn turn(
     may_start: bool,
 ) -> Result<Progress, StageError> {
     let may_start = may_start && requested == Execution::Running;
-    if run.state.execution().is_none()
-        && context.store.workspace(run.workspace).await?.hold_reason().is_some()
-    {
-        return Ok(Progress::Waiting(None));
+    if run.state.execution().is_none() {
+        let workspace = context.store.workspace(run.workspace).await?;
+        if !context.readiness_of(run, &workspace).await?.may_take_slot() {
+            return Ok(Progress::Waiting(None));
+        }
     }
     let never_started = || Progress::Ended(Ended::never_started(context.now()));
     let record = match (context.store.job(run.id, stage).await?, &run.options.agent_pool) {

@@ -7,8 +7,10 @@ use std::collections::HashSet;
 
 use jiff::SignedDuration;
 use lifecycle::baseline::Hazard;
+use lifecycle::catalog::{BlockerKind, ClearedBy};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::is_in_apply_phase;
+use lifecycle::readiness::Blocker;
 use lifecycle::{RunCause, Stage, State};
 use review::Findings;
 use store::{DRIFT_CHECK, JournalEntry, PageRequest, Run, RunFilter, RunOptions, Tracked as _, Workspace};
@@ -36,7 +38,7 @@ async fn basis(context: &Context, workspace: &Workspace) -> Result<Basis, store:
     Ok(Basis { state: workspace.current_state_version, last_apply })
 }
 
-/// Starts requested checks, oldest first, up to the limit. Busy and locked workspaces wait.
+/// Starts requested checks, oldest first, up to the limit. A workspace waits while anything would block a new run.
 pub(super) async fn start_requested(context: &Context, registry: &Registry) -> Result<(), store::Error> {
     let store = &context.store;
     let mut requested = store.tracked_of::<CheckRequested>(None).await?;
@@ -46,15 +48,19 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
     }
     let runs = store.runs_with(&running.iter().map(|(_, check)| check.run).collect::<Vec<_>>()).await?;
     let is_overdue = |since| context.now().duration_since(since) > OVERDUE;
-    for run in runs.values().filter(|run| is_overdue(run.created_at) && !run.state.is_final()) {
-        if run.state.execution().is_none() || run.entry().awaits_agent().is_some() {
-            postpone(context, run.workspace, &format!("{} has not started", run.id)).await?;
+    let mut active = 0;
+    for (id, readiness) in context.readiness_by_run(&runs).await? {
+        let Some(run) = runs.get(&id) else { continue };
+        // A blocked check must not stop those of other workspaces. One that waits for a slot is about to execute.
+        active += usize::from(readiness.blockers.iter().all(|blocker| blocker.kind() == BlockerKind::Slot));
+        if let Some(blocker) =
+            readiness.blockers.first().filter(|one| is_lasting(one) || is_overdue(run.created_at))
+        {
+            postpone(context, run.workspace, &reason(blocker)).await?;
         }
     }
     let running: HashSet<WorkspaceId> = runs.values().map(|run| run.workspace).collect();
-    // A pool without agents must not stop the checks of other workspaces.
-    let active = runs.values().filter(|run| !run.state.is_final() && run.entry().awaits_agent().is_none());
-    let mut room = context.config().server.max_concurrent_drift_checks.saturating_sub(active.count());
+    let mut room = context.config().server.max_concurrent_drift_checks.saturating_sub(active);
     requested.sort_by_key(|(_, request)| request.at);
     for (owner, request) in requested {
         let Some(id) = owner.parse().ok().filter(|id| registry.drift_of(*id).is_some()) else {
@@ -67,14 +73,11 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
             continue;
         }
         let workspace = store.workspace(id).await?;
-        if workspace.lock.is_some() {
-            postpone(context, id, "the workspace is locked").await?;
-            continue;
+        let blockers = context.blockers_of_new_run(&workspace).await?;
+        if let Some(blocker) = blockers.iter().find(|blocker| is_lasting(blocker) || is_overdue(request.at)) {
+            postpone(context, id, &reason(blocker)).await?;
         }
-        if let Some(entry) = store.queue(id).await?.iter().find(|entry| !entry.bypasses_queue) {
-            if entry.state.waits_for_person() || is_overdue(request.at) {
-                postpone(context, id, &format!("{} has not finished", entry.run)).await?;
-            }
+        if !blockers.is_empty() {
             continue;
         }
         match start(context, &workspace, &request).await {
@@ -96,6 +99,15 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
         }
     }
     Ok(())
+}
+
+/// Whether the blocker stays until a user or an operator acts.
+fn is_lasting(blocker: &Blocker) -> bool {
+    blocker.kind().description().cleared_by != ClearedBy::Daemon
+}
+
+fn reason(blocker: &Blocker) -> String {
+    format!("{} (waiting for {blocker})", blocker.kind().description().summary)
 }
 
 /// Withdraws a clean result, because the next check is due and cannot start.

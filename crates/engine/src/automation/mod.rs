@@ -38,7 +38,6 @@ mod registry;
 pub(crate) mod remote;
 mod requests;
 pub(crate) mod reviewed;
-mod revisions;
 mod schedules;
 pub(crate) mod sources;
 mod triggers;

@@ -1,83 +1,58 @@
-//! Keeps the daemon's runs pending until their upstream workspaces are applied. Every wait is derived from stored runs.
+//! What readiness needs to know about dependencies and repositories.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
+use automation::Cursor;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::rollout::{Blocker, OrderedRun};
-use lifecycle::{Event, State};
-use store::{Actor, RecordError, Run, RunUpdate, Waiver};
+use lifecycle::readiness::Tracking;
+use lifecycle::rollout::Blocker;
+use store::{Run, Waiver};
 
 use crate::Engine;
 use crate::context::Context;
 
 impl Context {
-    /// The upstream workspace and run that a pending, [ordered](lifecycle::queue::Entry::is_ordered) run waits for.
-    pub(crate) async fn upstream_blocker(
+    /// The first upstream workspace and run that each of these pending, ordered runs waits for, unless it was released.
+    pub(crate) async fn upstream_blockers(
         &self,
-        workspace: WorkspaceId,
-        run: RunId,
-    ) -> Result<Option<(WorkspaceId, Blocker)>, store::Error> {
-        let ancestors = self.registry().await?.dependencies.ancestors(workspace);
-        if ancestors.is_empty() {
-            return Ok(None);
+        runs: &[&Run],
+    ) -> Result<HashMap<RunId, (String, Blocker)>, store::Error> {
+        if runs.is_empty() {
+            return Ok(HashMap::new());
         }
-        let Some(waiting) = self.store.runs_with(&[run]).await?.get(&run).map(Run::ordered) else {
-            return Ok(None);
+        let dependencies = &self.registry().await?.dependencies;
+        let ancestors: Vec<_> = runs.iter().map(|run| dependencies.ancestors(run.workspace)).collect();
+        let all: HashSet<_> = ancestors.iter().flatten().copied().collect();
+        if all.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let upstream = self.store.upstream(&Vec::from_iter(all)).await?;
+        let first = |(run, ancestors): (&&Run, Vec<WorkspaceId>)| {
+            let mut ancestors = ancestors.iter().filter_map(|id| upstream.get(id));
+            ancestors.find_map(|one| Some((run.id, (one.name.clone(), one.blocker(run.ordered())?))))
         };
-        // In dependency order, so that the runs which one ancestor has triggered are seen in the next.
-        for ancestor in ancestors {
-            if let Some(blocker) = self.blocker_in(ancestor, waiting).await? {
-                return Ok((!self.has_waiver(run, Waiver::Order).await?).then_some((ancestor, blocker)));
-            }
+        let mut blocked: HashMap<_, _> = runs.iter().zip(ancestors).filter_map(first).collect();
+        for released in self.waived(&Vec::from_iter(blocked.keys().copied()), Waiver::Order).await? {
+            blocked.remove(&released);
         }
-        Ok(None)
+        Ok(blocked)
     }
 
-    /// Whether a pending, ordered run must not start. If its command was abandoned upstream, it is discarded.
-    pub(crate) async fn hold_or_discard(
+    /// Combines a workspace's cursor with its settings.
+    pub(crate) async fn tracking(
         &self,
         workspace: WorkspaceId,
-        run: RunId,
-    ) -> Result<bool, store::Error> {
-        let blocker = self.upstream_blocker(workspace, run).await?;
-        if let Some((_, Blocker::Abandoned(upstream))) = blocker {
-            let why = Some(format!("its upstream run {upstream} was not applied, and has been replaced"));
-            let run = self.store.run(run).await?;
-            if let Err(RecordError::Store(error)) =
-                self.record_decision(&run, Event::Discard, Actor::System, why, RunUpdate::default()).await
-            {
-                return Err(error);
-            }
-        }
-        Ok(blocker.is_some())
-    }
-
-    async fn blocker_in(
-        &self,
-        ancestor: WorkspaceId,
-        waiting: OrderedRun,
-    ) -> Result<Option<Blocker>, store::Error> {
-        let store = &self.store;
-        let ids: Vec<_> = store
-            .queue(ancestor)
-            .await?
-            .iter()
-            .filter(|entry| !entry.bypasses_queue)
-            .map(|entry| entry.run)
-            .collect();
-        let mut unfinished: Vec<_> = store.runs_with(&ids).await?.values().map(Run::ordered).collect();
-        unfinished.sort_by_key(|run| run.seq);
-        let Some((_, rollout)) = store.rollouts(&[ancestor]).await?.remove(&ancestor) else {
-            return Ok(None);
-        };
-        match (rollout.blocker(&unfinished, waiting), rollout.last_apply) {
-            // An apply counts as unfinished until its run triggers have fired.
-            (None, Some(run)) => {
-                let ended = store.journal(run).await?.last().map_or(0, |entry| entry.seq);
-                Ok((store.follow_up_cursor().await? < ended).then_some(Blocker::Unfinished(run)))
-            }
-            (blocker, _) => Ok(blocker),
-        }
+        cursor: Option<Cursor>,
+    ) -> Result<Tracking, store::Error> {
+        let registry = self.registry().await?;
+        let watch = registry.watch_of(workspace).map(|(_, watch)| watch);
+        Ok(Tracking {
+            is_watched: watch.is_some(),
+            supersedes_plans: watch.is_some_and(|watch| watch.supersede),
+            revision: cursor.as_ref().and_then(Cursor::revision),
+            newest_run: cursor.as_ref().and_then(|cursor| cursor.run),
+            tip: cursor.and_then(|cursor| cursor.position.tip).map(|tip| tip.sha),
+        })
     }
 }
 
@@ -88,22 +63,5 @@ impl Engine {
         workspaces: &HashSet<WorkspaceId>,
     ) -> Result<Vec<(WorkspaceId, Vec<WorkspaceId>)>, store::Error> {
         Ok(self.context.registry().await?.dependencies.among(workspaces))
-    }
-
-    /// Describes the upstream run that blocks `run`, if any. The text completes "it waits for …".
-    pub async fn upstream_wait(&self, run: &Run) -> Result<Option<String>, store::Error> {
-        if run.state != State::Pending || !run.entry().is_ordered {
-            return Ok(None);
-        }
-        let Some((id, blocker)) = self.context.upstream_blocker(run.workspace, run.id).await? else {
-            return Ok(None);
-        };
-        let name = self.context.store.workspace(id).await?.name;
-        Ok(Some(match blocker {
-            Blocker::Unfinished(run) => format!("upstream workspace {name} to finish {run}"),
-            Blocker::Failed(run) | Blocker::Abandoned(run) => {
-                format!("a successful run in upstream workspace {name}, because {run} was not applied")
-            }
-        }))
     }
 }

@@ -305,9 +305,10 @@ async fn queue_push(
         .await?;
     if old.run.is_some()
         && let Ok(entries) = context.store.queue(workspace.id).await
+        && entries.len() > 1
     {
-        // The workspace's actor repeats this, so a failure only delays it.
-        let _ = context.discard_superseded(workspace.id, &entries).await;
+        // This discards the superseded runs. The workspace's actor repeats it, so a failure only delays it.
+        let _ = Box::pin(context.admit(workspace.id, &entries)).await;
     }
     Ok(())
 }

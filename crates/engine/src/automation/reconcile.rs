@@ -158,10 +158,11 @@ impl PullRequests<'_> {
             );
         }
         let runs = self.context.store.runs_with(&record.active_runs()).await?;
+        let readiness = self.context.readiness_by_run(&runs).await?;
         for entry in record.plans.values_mut().chain(record.applies.values_mut()) {
             let Progress::Started(followed) = &mut entry.progress else { continue };
             if !followed.ended {
-                followed.update(runs.get(&followed.run));
+                followed.update(runs.get(&followed.run), readiness.get(&followed.run));
             }
             if record.closed.is_none()
                 && followed.failure == Some(Failure::SoftPolicy)
@@ -183,8 +184,9 @@ impl PullRequests<'_> {
         let active: Vec<RunId> =
             pushes.iter().filter(|push| !push.followed.ended).map(|push| push.followed.run).collect();
         let (runs, mut writes) = (store.runs_with(&active).await?, Vec::new());
+        let readiness = self.context.readiness_by_run(&runs).await?;
         for push in pushes.iter_mut().filter(|push| !push.followed.ended) {
-            push.followed.update(runs.get(&push.followed.run));
+            push.followed.update(runs.get(&push.followed.run), readiness.get(&push.followed.run));
             writes.extend(push.followed.ended.then(|| push.saved(key)));
         }
         store.track(writes).await?;

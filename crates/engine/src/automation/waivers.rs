@@ -24,8 +24,20 @@ pub enum PullRequestOverride {
 
 impl Context {
     pub(super) async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, store::Error> {
-        let comments: Vec<Object<Comment>> = self.store.all_matching(&ObjectFilter::within(run)).await?;
-        Ok(comments.iter().any(|comment| comment.data.waiver == Some(waiver)))
+        Ok(!self.waived(&[run], waiver).await?.is_empty())
+    }
+
+    /// Which of these runs have the waiver.
+    pub(super) async fn waived(&self, runs: &[RunId], waiver: Waiver) -> Result<Vec<RunId>, store::Error> {
+        let mut found = Vec::new();
+        for batch in runs.chunks(500) {
+            let parents = Some(batch.iter().map(ToString::to_string).collect());
+            let filter = ObjectFilter { parents, ..ObjectFilter::default() };
+            let comments: Vec<Object<Comment>> = self.store.all_matching(&filter).await?;
+            let waivers = comments.iter().filter(|comment| comment.data.waiver == Some(waiver));
+            found.extend(waivers.filter_map(|comment| comment.parent.parse::<RunId>().ok()));
+        }
+        Ok(found)
     }
 }
 
@@ -42,7 +54,7 @@ impl Engine {
     ) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
-        if self.upstream_wait(&run).await?.is_none() {
+        if !self.context.readiness_of(&run, &workspace).await?.is_releasable() {
             return Err(Refusal::Conflict(format!("{} is not waiting for an upstream workspace", run.id)));
         }
         self.waive(caller, &run, &workspace, Waiver::Order, comment).await

@@ -7,8 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Due, Event, Execution, Stage, TaskStage, WorkspacePermissionSet, due};
+use lifecycle::{Due, Event, Execution, Stage, TaskStage, due};
 use runner::Ended;
 use runner::supervisor::{Request, RetryState, Supervisor, Turn};
 use store::{RecordError, Run, RunUpdate};
@@ -133,7 +134,7 @@ impl Driver {
         let facts = match self.mode {
             Mode::Normal => self.context.facts_now(&run).await?,
             // Disables auto-apply.
-            Mode::LastResort { .. } => run.facts.with_creator_permissions(WorkspacePermissionSet::NONE),
+            Mode::LastResort { .. } => run.facts.under(&Decision::OFF),
         };
         match due(run.state, facts) {
             Some(Due::WaitInQueue) if let Some(stage) = run.entry().awaits_agent() => {
@@ -144,7 +145,7 @@ impl Driver {
             Some(Due::AutoApply) => {
                 let applied = self.record(&run, Event::AutoApply, None, RunUpdate::default()).await;
                 match applied {
-                    // The run's creator has just lost the apply permission, so the run needs confirmation.
+                    // Auto-apply has just been withheld, so the run needs confirmation.
                     Err(DriverError::Record(RecordError::Illegal(_))) => Ok(Next::Again),
                     applied => applied,
                 }
@@ -311,7 +312,8 @@ impl Driver {
             }
             Ok(log) => log,
         };
-        let log = match stage::closing_message(&update, ended).filter(|_| log.is_some()) {
+        let log = match stage::closing_message(context, run, &update, ended).await?.filter(|_| log.is_some())
+        {
             Some(message) => log::with_message(context, stage, log, &message).await,
             None => log,
         };
@@ -334,7 +336,7 @@ impl Driver {
             Mode::Normal => self.context.record(run, event, by, why, update).await,
             // Skip the permission lookup, which may be the cause of the failures.
             Mode::LastResort { .. } => {
-                self.context.record_with(run, event, by, why, update, WorkspacePermissionSet::NONE).await
+                self.context.record_with(run, event, by, why, update, Decision::OFF).await
             }
         };
         match recorded {

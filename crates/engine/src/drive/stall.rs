@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use store::Run;
 use tokio::time::Instant;
 

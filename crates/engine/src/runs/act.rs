@@ -196,7 +196,10 @@ impl Engine {
         {
             return Ok(Some(current));
         }
-        let newer = if event == Event::Confirm { self.newer_commit(&current).await? } else { None };
+        let newer = match event {
+            Event::Confirm => self.context.readiness_of(&current, &workspace).await?.newer_commit,
+            _ => None,
+        };
         let note = newer.map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
         let comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
         let force_cancel_from = match action {

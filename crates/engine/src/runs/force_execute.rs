@@ -15,7 +15,8 @@ impl Engine {
     /// `comment` is recorded in their journals.
     ///
     /// # Errors
-    /// [`Refusal`]: no such run, no right, or nobody who could make way. Who has made way by then stays ended.
+    /// [`Refusal`] if the run or permission is missing, something else blocks the run, or no earlier run can be stopped.
+    /// Runs that were stopped before the error stay stopped.
     pub async fn force_execute(
         &self,
         caller: Principal<'_>,
@@ -24,10 +25,14 @@ impl Engine {
     ) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
-        if let Some(wait) = self.upstream_wait(&run).await? {
+        let readiness = self.context.readiness_of(&run, &workspace).await?;
+        if let Some(ending) = readiness.ending {
+            return Err(Refusal::Conflict(format!("the run is about to end: {ending}")));
+        }
+        if let Some(blocker) = readiness.blockers.iter().find(|blocker| blocker.outlasts_preemption()) {
+            let remedy = blocker.kind().description().remedy(&run.id.to_string(), &workspace.name);
             return Err(Refusal::Conflict(format!(
-                "the run is waiting for {wait}; to skip that, use `signalbox run release {}`",
-                run.id
+                "the run would not start, because it is waiting for {blocker}. {remedy}"
             )));
         }
         let queue = self.context.store.queue(workspace.id).await?;

@@ -1,10 +1,12 @@
-//! Run requests, user actions and auto-apply consent.
+//! Run requests, user actions, readiness and auto-apply consent.
 
 pub(crate) mod act;
-pub(crate) mod consent;
+mod admission;
+mod consent;
 pub(crate) mod creation;
 pub(crate) mod force_execute;
 pub(crate) mod queue;
+mod readiness;
 mod record;
 pub(crate) mod request;
 pub(crate) mod run_variables;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, Stage, State, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, Stage, State};
 use runner::RunDir;
 use store::{RecordError, Run, RunEvent, RunUpdate};
 
-use super::consent::Decision;
+use super::consent;
 use crate::context::Context;
 use crate::measure;
 use crate::upkeep::clean_up::clean_up;
@@ -16,9 +17,7 @@ impl Context {
     /// Returns the run's facts with auto-apply re-evaluated. Its creator needs apply permission both when queueing and
     /// now.
     pub(crate) async fn facts_now(&self, run: &Run) -> Result<Facts, store::Error> {
-        Ok(run
-            .facts
-            .with_creator_permissions(Decision::of(self, run, run.plan.as_ref()).await?.permissions()))
+        Ok(run.facts.under(&self.auto_apply(run, run.plan.as_ref()).await?))
     }
 
     /// Records a run event, evaluating auto-apply consent first.
@@ -30,9 +29,10 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
-        let decision = Decision::of(self, run, update.plan.as_ref().or(run.plan.as_ref())).await?;
-        let why = why.or_else(|| decision.note(run, event));
-        self.record_with(run, event, by, why, update, decision.permissions()).await
+        let plan = update.plan.as_ref().or(run.plan.as_ref());
+        let decision = self.auto_apply(run, plan).await?;
+        let why = why.or_else(|| consent::note(&decision, run, plan, event));
+        self.record_with(run, event, by, why, update, decision).await
     }
 
     /// Records a decision only if the run is still in the state for which it was authorized.
@@ -44,8 +44,8 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
-        let creator = Decision::of(self, run, run.plan.as_ref()).await?.permissions();
-        let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
+        let auto_apply = self.auto_apply(run, run.plan.as_ref()).await?;
+        let happened = RunEvent { run: run.id, event, auto_apply, by, why, at: self.now(), update };
         self.commit_event(run.state, Some(run.state), happened).await
     }
 
@@ -61,7 +61,7 @@ impl Context {
         }
     }
 
-    /// Like [`Self::record`], with the creator's permissions supplied by the caller.
+    /// Like [`Self::record`], with the auto-apply decision supplied by the caller.
     pub(crate) async fn record_with(
         &self,
         run: &Run,
@@ -69,9 +69,9 @@ impl Context {
         by: store::Actor,
         why: Option<String>,
         update: RunUpdate,
-        creator: WorkspacePermissionSet,
+        auto_apply: Decision,
     ) -> Result<Run, RecordError> {
-        let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
+        let happened = RunEvent { run: run.id, event, auto_apply, by, why, at: self.now(), update };
         self.commit_event(run.state, None, happened).await
     }
 

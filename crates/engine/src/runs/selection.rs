@@ -1,13 +1,10 @@
 //! Bulk confirmation of plans that are unchanged since the user reviewed them.
 
-use std::collections::HashMap;
-
 use authz::Principal;
-use automation::Cursor;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
-use lifecycle::revision::{Arrival, Objection};
-use store::{Run, Workspace};
+use lifecycle::readiness::Readiness;
+use store::Run;
 
 use super::act::RunAction;
 use crate::{Engine, Refusal};
@@ -19,6 +16,18 @@ pub struct ReviewStatus {
     pub token: String,
     /// The reasons to select the plan explicitly.
     pub warnings: Vec<String>,
+}
+
+impl ReviewStatus {
+    /// Derives the status from the run's readiness.
+    pub fn of(run: &Run, readiness: &Readiness) -> Self {
+        if !run.state.waits_for_person() {
+            return Self::default();
+        }
+        let warnings: Vec<_> = readiness.warnings().map(ToString::to_string).collect();
+        let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
+        Self { token: text::hex(&digest.as_bytes()[..8]), warnings }
+    }
 }
 
 /// A plan to confirm.
@@ -33,40 +42,6 @@ pub struct Selected<'a> {
 }
 
 impl Engine {
-    /// Returns the warnings and review token of each run.
-    pub async fn review_statuses(
-        &self,
-        runs: &[(&Run, &Workspace)],
-    ) -> Result<Vec<ReviewStatus>, store::Error> {
-        let waiting = runs.iter().filter(|(run, _)| run.state.waits_for_person());
-        let owners: Vec<_> = waiting.map(|(run, _)| run.workspace.to_string()).collect();
-        let cursors = self.context.store.tracked_of::<Cursor>(Some(&owners)).await?;
-        let is_current = |run: &Run, cursor: &Cursor| cursor.revision().as_ref() == run.revision();
-        let cursors: HashMap<_, _> = cursors.into_iter().collect();
-        let mut standings = Vec::new();
-        for (run, workspace) in runs {
-            if !run.state.waits_for_person() {
-                standings.push(ReviewStatus::default());
-                continue;
-            }
-            // These conditions save queries for the usual case, which is the run of the latest push.
-            let cursor = cursors.get(&run.workspace.to_string());
-            let newer = match cursor.filter(|cursor| !is_current(run, cursor)) {
-                Some(_) => self.newer_commit(run).await?,
-                None => None,
-            };
-            let objection = if run.is_push()
-                && run.revision().is_some_and(|revision| revision.arrival == Arrival::Push)
-            {
-                None
-            } else {
-                Box::pin(self.context.objection(run, false)).await?
-            };
-            standings.push(review_status(run, workspace, newer, objection));
-        }
-        Ok(standings)
-    }
-
     /// Confirms one plan of a selection.
     ///
     /// # Errors
@@ -86,7 +61,7 @@ impl Engine {
             ));
         }
         let ReviewStatus { token, warnings } =
-            self.review_statuses(&[(&run, &workspace)]).await?.pop().unwrap_or_default();
+            ReviewStatus::of(&run, &self.context.readiness_of(&run, &workspace).await?);
         if token != selected.token {
             return refuse("the run or its commit has changed since it was shown; review it again");
         }
@@ -102,25 +77,4 @@ impl Engine {
         }
         Box::pin(self.act(caller, run.id, RunAction::Apply, comment)).await
     }
-}
-
-fn review_status(
-    run: &Run,
-    workspace: &Workspace,
-    newer_commit: Option<String>,
-    objection: Option<Objection>,
-) -> ReviewStatus {
-    let reviewed = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
-    let warnings = [
-        newer_commit.map(|newer| format!("the newer commit {newer:.10} changes this workspace")),
-        objection.map(|objection| objection.to_string()),
-        run.basis().and_then(|basis| basis.hazard).map(|hazard| hazard.to_string()),
-        workspace.restored_at.map(|_| "the workspace was restored from a backup".to_owned()),
-        reviewed.filter(|reviewed| !reviewed.matches()).map(|reviewed| {
-            format!("it differs from the plan of pull request #{}", reviewed.pull_request.number)
-        }),
-    ];
-    let warnings: Vec<_> = warnings.into_iter().flatten().collect();
-    let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
-    ReviewStatus { token: text::hex(&digest.as_bytes()[..8]), warnings }
 }

@@ -3,89 +3,72 @@
 use std::collections::HashSet;
 
 use lifecycle::State;
-use lifecycle::access::Action;
-use lifecycle::rollout::Blocker;
+use lifecycle::id::RunId;
+use lifecycle::readiness::{Blocker, Outlook, Readiness};
 use store::{Run, Workspace};
 
-use super::consent::Decision;
 use crate::Engine;
 
 impl Engine {
-    /// Whether every run has finished or needs a user, and no further run is about to be queued. `followed_up` is the
-    /// run triggers' journal cursor, read before the runs.
+    /// Whether every run has finished or needs a user, and no further run is about to be queued. `readiness` belongs to
+    /// `runs`, and `followed_up` is the run triggers' journal cursor, read before them.
     pub async fn are_settled(
         &self,
         runs: &[(&Run, &Workspace)],
+        readiness: &[Readiness],
         followed_up: i64,
     ) -> Result<bool, store::Error> {
-        // Nothing starts in a held workspace until the config file is fixed.
-        let can_continue = |run: &Run, workspace: &Workspace| {
-            workspace.hold_reason().is_none() || run.state.execution().is_some()
-        };
-        let runs: Vec<&Run> = runs
-            .iter()
-            .filter(|(run, workspace)| can_continue(run, workspace))
-            .map(|(run, _)| *run)
-            .collect();
-        let runs = || runs.iter().copied();
-        let is_working =
-            |run: &Run| !run.state.is_final() && !run.state.waits_for_person() && run.state != State::Pending;
-        if runs().any(is_working) || runs().take(1).any(|run| self.context.watched.is_queueing(run.workspace))
+        let context = &self.context;
+        let own = || runs.iter().map(|(run, _)| *run);
+        let mut ahead = Vec::new();
+        let mut unfinished = own().zip(readiness).filter(|(run, _)| !run.state.is_final());
+        if unfinished.any(|(run, readiness)| continues(run, readiness, &mut ahead))
+            || own().take(1).any(|run| context.watched.is_queueing(run.workspace))
         {
             return Ok(false);
         }
         if let Some(last) =
-            runs().filter(|run| run.state == State::Applied).max_by_key(|run| run.state_changed_at)
-            && self.context.store.journal(last.id).await?.last().is_some_and(|entry| entry.seq > followed_up)
+            own().filter(|run| run.state == State::Applied).max_by_key(|run| run.state_changed_at)
+            && context.store.journal(last.id).await?.last().is_some_and(|entry| entry.seq > followed_up)
         {
             return Ok(false);
         }
-        for run in runs() {
-            if self.is_about_to_auto_apply(run).await? {
-                return Ok(false);
+        // Follow the runs that these wait for, one level at a time.
+        let mut visited: HashSet<_> = own().filter(|run| !run.state.is_final()).map(|run| run.id).collect();
+        loop {
+            let level: Vec<_> = ahead.drain(..).filter(|id| visited.insert(*id)).collect();
+            if level.is_empty() {
+                return Ok(true);
             }
-        }
-        let mut visited = HashSet::new();
-        let mut blocked: Vec<_> =
-            runs().filter(|run| run.state == State::Pending).map(|run| run.id).collect();
-        let own: HashSet<_> = blocked.iter().copied().collect();
-        while let Some(id) = blocked.pop() {
-            if !visited.insert(id) {
-                continue;
-            }
-            let run = self.context.store.run(id).await?;
-            if run.state.waits_for_person()
-                && !own.contains(&id)
-                && !self.is_about_to_auto_apply(&run).await?
+            let runs = context.store.runs_with(&level).await?;
+            let readiness = context.readiness_by_run(&runs).await?;
+            // A run that has finished meanwhile has no readiness, and no longer blocks.
+            if runs
+                .values()
+                .any(|run| readiness.get(&run.id).is_none_or(|one| continues(run, one, &mut ahead)))
             {
-                continue;
-            }
-            if run.state != State::Pending || run.entry().bypasses_queue {
                 return Ok(false);
             }
-            let workspace = self.context.store.workspace(run.workspace).await?;
-            if workspace.lock.is_some() || workspace.hold_reason().is_some() {
-                continue;
-            }
-            let queue = self.context.store.queue(run.workspace).await?;
-            match queue.iter().find(|entry| !entry.bypasses_queue) {
-                Some(first) if first.run != id => blocked.push(first.run),
-                _ if !run.entry().is_ordered => return Ok(false),
-                _ => match Box::pin(self.context.upstream_blocker(run.workspace, id)).await? {
-                    Some((_, Blocker::Unfinished(upstream))) => blocked.push(upstream),
-                    Some((_, Blocker::Failed(_))) => {}
-                    Some((_, Blocker::Abandoned(_))) | None => return Ok(false),
-                },
-            }
         }
-        Ok(true)
     }
+}
 
-    async fn is_about_to_auto_apply(&self, run: &Run) -> Result<bool, store::Error> {
-        Ok(run.state == State::PolicyChecked
-            && Box::pin(Decision::of(&self.context, run, run.plan.as_ref()))
-                .await?
-                .permissions()
-                .allows(Action::Apply))
+/// Whether an unfinished run is about to change without a user. If that depends on other runs, they are added to `ahead`.
+fn continues(run: &Run, readiness: &Readiness, ahead: &mut Vec<RunId>) -> bool {
+    let outlooks: Vec<_> = readiness.blockers.iter().map(Blocker::outlook).collect();
+    if readiness.ending.is_some() {
+        return true;
     }
+    if outlooks.contains(&Outlook::Stopped) {
+        return false;
+    }
+    if run.state.waits_for_person() {
+        return run.state == State::PolicyChecked && run.plan.is_some() && readiness.confirmations.is_empty();
+    }
+    let before = ahead.len();
+    ahead.extend(outlooks.iter().filter_map(|outlook| match outlook {
+        Outlook::Behind(other) => Some(*other),
+        Outlook::Continues | Outlook::Stopped => None,
+    }));
+    ahead.len() == before
 }

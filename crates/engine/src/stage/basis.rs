@@ -39,6 +39,7 @@ pub(super) async fn of_plan(
     };
     let mut basis = Basis {
         state: identity(meta, has_resources),
+        is_external: matches!(target, Some(Target::Backend(_))),
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
         ..selection.basis(&baseline.fingerprints)
     };

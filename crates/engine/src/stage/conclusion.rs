@@ -30,12 +30,18 @@ pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
 }
 
 /// Returns an error or warning to append to the log of a stage whose steps all succeeded.
-pub(crate) fn closing_message(update: &RunUpdate, ended: &Ended) -> Option<String> {
-    let error = update.error.as_ref().map(|why| format!("Error: {why}"));
-    let hazard =
-        update.plan.as_ref().filter(|plan| plan.has_changes).and_then(|plan| plan.basis.as_ref()?.hazard);
-    let warning = hazard.map(|hazard| format!("Warning: this plan needs confirmation, because {hazard}."));
-    error.or(warning).filter(|_| ended.failure().is_none())
+pub(crate) async fn closing_message(
+    context: &Context,
+    run: &Run,
+    update: &RunUpdate,
+    ended: &Ended,
+) -> Result<Option<String>, store::Error> {
+    match (&update.error, &update.plan) {
+        _ if ended.failure().is_some() => Ok(None),
+        (Some(why), _) => Ok(Some(format!("Error: {why}"))),
+        (None, Some(plan)) => context.confirmation_notice(run, plan).await,
+        (None, None) => Ok(None),
+    }
 }
 
 /// Returns the stage's failure message, or `None` after success or a graceful cancel.

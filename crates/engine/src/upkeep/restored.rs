@@ -1,9 +1,10 @@
 //! Handles runs whose outcome is unknown after a restore or database adoption.
 
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
-use lifecycle::{Event, Stage, WorkspacePermissionSet};
+use lifecycle::{Event, Stage};
 use store::{Actor, Error, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
 
 /// The reason why the database may lack recent changes.
@@ -55,7 +56,7 @@ pub async fn cancel_unfinished_runs(
         let event = RunEvent {
             run: run.id,
             event: Event::Cancel,
-            creator: WorkspacePermissionSet::NONE,
+            auto_apply: Decision::OFF,
             by: Actor::User(Lock::DAEMON.to_owned()),
             why: Some(words.clone()),
             at: now,

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::RunAction;
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Execution, Rule, Stage, State, WorkspacePermissionSet};
+use lifecycle::{Event, Execution, Rule, Stage, State};
 use store::{Actor, RunEvent, RunUpdate};
 
 use crate::crashes::executing;
@@ -124,7 +125,7 @@ fn cancel_before_launch_cleans_up() {
         let cancel = RunEvent {
             run,
             event: Event::Cancel,
-            creator: WorkspacePermissionSet::NONE,
+            auto_apply: Decision::OFF,
             by: Actor::User("owner".to_owned()),
             why: None,
             at: jiff::Timestamp::now(),

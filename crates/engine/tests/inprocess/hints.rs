@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use lifecycle::Rule::{self, Launched};
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{AccessLevel, Event, Facts, Stage, State, WorkspacePermissionSet};
+use lifecycle::{AccessLevel, Event, Facts, Stage, State};
 use store::{Actor, NewRun, RunEvent, RunUpdate};
 use tokio::sync::broadcast::error::RecvError;
 
@@ -93,8 +94,16 @@ fn lagged_change_feed_triggers_reconcile() {
     let (some, many) = (with_extra_workspaces(&daemon, SOME), with_extra_workspaces(&daemon, SOME + MANY));
     let (store, now) = (daemon.store(), Timestamp::now());
     let happens = |run, event| {
-        let (creator, by) = (WorkspacePermissionSet::NONE, Actor::User("owner".to_owned()));
-        store.record(RunEvent { run, event, creator, by, why: None, at: now, update: RunUpdate::default() })
+        let (auto_apply, by) = (Decision::OFF, Actor::User("owner".to_owned()));
+        store.record(RunEvent {
+            run,
+            event,
+            auto_apply,
+            by,
+            why: None,
+            at: now,
+            update: RunUpdate::default(),
+        })
     };
     let mut changes = store.changes();
     daemon.wait("more changes than are kept", async {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lifecycle::State;
-use lifecycle::waiting::LowSpace;
+use lifecycle::readiness::LowSpace;
 
 use crate::errors::sql;
 use crate::support::{TestConfig, World, auto};

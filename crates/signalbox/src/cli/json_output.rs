@@ -27,6 +27,9 @@ pub(crate) struct RunJson<'a> {
     is_canceling: bool,
     /// Why the run is still queued, as a phrase that follows "waits for".
     waits_for: Option<&'a str>,
+    /// Every blocker and reason for confirmation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    wait_reasons: Vec<serde_json::Value>,
     /// The newer commit that makes this run outdated.
     #[serde(skip_serializing_if = "Option::is_none")]
     newer_commit: Option<&'a str>,
@@ -146,6 +149,7 @@ impl<'a> RunJson<'a> {
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),
             waits_for: run.waits_for(),
+            wait_reasons: run.signalbox.wait_reasons.iter().map(snake_case).collect(),
             change: run.signalbox.change.as_deref(),
             newer_commit: run.signalbox.newer_commit.as_deref(),
             message: &run.message,

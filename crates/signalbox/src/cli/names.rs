@@ -14,6 +14,8 @@ const RUN_ID_LENGTH: usize = 20;
 /// How many recent runs are searched for an ID prefix.
 const MAX_SEARCHED_RUNS: usize = 1000;
 const PAGE_SIZE: u32 = 100;
+/// How many runs of a workspace are searched for an unfinished one.
+const RECENT_RUNS: u32 = 20;
 
 /// Replaces a run argument with the full run ID.
 pub(crate) async fn resolve_run(argument: &mut RunArg, context: &Context) -> Result<(), Failure> {
@@ -21,7 +23,7 @@ pub(crate) async fn resolve_run(argument: &mut RunArg, context: &Context) -> Res
     Ok(())
 }
 
-/// Resolves a run selector to an ID. A workspace name selects its current run, or else its newest.
+/// Resolves a run selector to an ID. A workspace name selects its unfinished run, or else its last one.
 pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Failure> {
     let client = &context.client;
     if meant == LATEST {
@@ -36,10 +38,28 @@ pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Fai
         return find_by_prefix(meant, context).await;
     }
     let workspace = workspace(meant, context).await?;
-    match workspace.current_run_id() {
-        Some(id) => Ok(id.to_owned()),
+    match workspace.current_run.as_deref() {
+        Some(current) if current.is_final() => unfinished_since(current, &workspace, context).await,
+        Some(current) => Ok(current.id.clone()),
         None => newest_of(&workspace, context).await,
     }
+}
+
+/// The newest unfinished run that a user started after `current`, or else `current`. Plan-only runs and saved plans never
+/// become a workspace's current run.
+async fn unfinished_since(
+    current: &Run,
+    workspace: &Workspace,
+    context: &Context,
+) -> Result<String, Failure> {
+    let filter = RunFilter { workspace_id: Some(workspace.id.clone()), ..RunFilter::default() };
+    let is_automatic = |run: &Run| {
+        ["drift-check", "schedule"].contains(&run.signalbox.source.as_str())
+            || run.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some())
+    };
+    let newest = context.client.runs(&filter, 1, RECENT_RUNS).await?.items;
+    let mut newer = newest.iter().take_while(|run| run.id != current.id);
+    Ok(newer.find(|run| !run.is_final() && !is_automatic(run)).unwrap_or(current).id.clone())
 }
 
 async fn newest_of(workspace: &Workspace, context: &Context) -> Result<String, Failure> {

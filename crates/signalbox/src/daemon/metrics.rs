@@ -14,7 +14,7 @@ use axum::routing::get;
 use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::id::RunId;
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use lifecycle::baseline::{ApplyEffect, Basis};
+use lifecycle::consent::Decision;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::readiness::Stall;
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
-use lifecycle::waiting::Stall;
 use lifecycle::{
-    Event, Facts, PlanOptions, PolicyOutcome, Priority, RunCause, RunVariable, Stage, State,
-    WorkspacePermissionSet, queue,
+    Event, Facts, PlanOptions, PolicyOutcome, Priority, RunCause, RunVariable, Stage, State, queue,
 };
 use serde::{Deserialize, Serialize};
 
@@ -120,6 +120,12 @@ impl Run {
         self.options.commit.as_ref()?.revision.as_ref()
     }
 
+    /// For a run that was pinned to a commit: the hash that verdicts on its code are recorded under.
+    pub fn pinned_key(&self) -> Option<&str> {
+        let commit = self.options.commit.as_ref()?;
+        Some(commit.revision.as_ref().map_or(&commit.sha, |revision| &revision.sha))
+    }
+
     /// Returns the data used to order runs across dependent workspaces.
     pub fn ordered(&self) -> OrderedRun {
         let initiator = match self.facts.cause {
@@ -142,7 +148,7 @@ impl Run {
     }
 
     /// The state version that its plan started from. If an earlier release may not have recorded that, `current` is assumed.
-    pub(crate) fn planned_on(&self, current: Option<StateVersionId>) -> Option<StateVersionId> {
+    pub fn planned_on(&self, current: Option<StateVersionId>) -> Option<StateVersionId> {
         let recorded = self.plan.as_ref().and_then(|plan| plan.state);
         if self.basis().is_some() || self.facts.save_plan || self.facts.on_agent {
             recorded
@@ -404,8 +410,8 @@ pub struct RunEvent {
     pub run: RunId,
     /// The event. For a force-cancel, the store checks the cool-off period against the run's record.
     pub event: Event,
-    /// The current workspace permissions of the run's creator, on which auto-apply depends.
-    pub creator: WorkspacePermissionSet,
+    /// Whether the run's plan may be auto-applied now.
+    pub auto_apply: Decision,
     /// The event's initiator.
     pub by: Actor,
     /// A user's comment or the daemon's explanation.

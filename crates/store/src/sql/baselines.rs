@@ -13,20 +13,40 @@ pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<Baseline, Error> 
     read(&row)
 }
 
-/// The workspaces' IDs, current state versions and baselines.
-pub(crate) async fn with_states(
+/// A workspace's baseline, with what is usually needed along with it.
+pub(crate) struct BaselineRow {
+    pub(crate) id: WorkspaceId,
+    pub(crate) name: String,
+    pub(crate) state: Option<StateVersionId>,
+    pub(crate) baseline: Baseline,
+    /// The JSON of its progress record of the requested kind.
+    pub(crate) tracked: Option<String>,
+}
+
+/// Reads the baselines of these workspaces, each with its progress record of the kind `tracked`.
+pub(crate) async fn rows(
     db: &mut Db,
     ids: &[WorkspaceId],
-) -> Result<Vec<(WorkspaceId, Option<StateVersionId>, Baseline)>, Error> {
+    tracked: Option<&'static str>,
+) -> Result<Vec<BaselineRow>, Error> {
     let mut select = Statement::new(
-        "SELECT w.id, w.baseline, \
-         (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) AS state \
-         FROM workspaces w WHERE w.id",
+        "SELECT w.id, w.name, w.baseline, \
+         (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) AS state, \
+         (SELECT t.data FROM tracked t WHERE t.kind = ",
     );
+    select
+        .push_bind(tracked.unwrap_or_default())
+        .push(" AND t.owner = w.id LIMIT 1) AS tracked FROM workspaces w WHERE w.id");
     super::push_in(&mut select, ids);
     super::all(&select.fetch_all(db).await?, |row| {
         let record = Record::new(row)?;
-        Ok((record.parse("id")?, record.parse_some("state")?, read(row)?))
+        Ok(BaselineRow {
+            id: record.parse("id")?,
+            name: record.get("name")?,
+            state: record.parse_some("state")?,
+            baseline: read(row)?,
+            tracked: record.get("tracked")?,
+        })
     })
 }
 

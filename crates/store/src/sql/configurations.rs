@@ -105,11 +105,18 @@ pub(crate) async fn current(
     row.as_ref().map(read).transpose()
 }
 
-pub(crate) async fn verdict(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<Verdict>, Error> {
-    let select = query("SELECT verdict FROM configuration_versions WHERE id = $1");
-    let stored: Option<String> = select.bind(id.to_string()).optional(db).await?.flatten();
-    Ok(stored
-        .map(|text| if text == Verdict::Accepted.as_str() { Verdict::Accepted } else { Verdict::Rejected }))
+pub(crate) async fn verdicts(
+    db: &mut Db,
+    ids: &[ConfigurationVersionId],
+) -> Result<Vec<(ConfigurationVersionId, Verdict)>, Error> {
+    let mut select =
+        Statement::new("SELECT id, verdict FROM configuration_versions WHERE verdict IS NOT NULL AND id");
+    super::push_in(&mut select, ids);
+    super::all(&select.fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        let is_accepted = record.get::<&str>("verdict")? == Verdict::Accepted.as_str();
+        Ok((record.parse("id")?, if is_accepted { Verdict::Accepted } else { Verdict::Rejected }))
+    })
 }
 
 pub(crate) async fn set_verdict(

@@ -55,6 +55,13 @@ pub(crate) async fn ids_of_runs(
     grouped(&select.push(" ORDER BY seq").fetch_all(db).await?, "run")
 }
 
+/// Which of these runs have an entry after `seq`.
+pub(crate) async fn changed_after(db: &mut Db, runs: &[RunId], seq: i64) -> Result<Vec<RunId>, Error> {
+    let mut select = Statement::new("SELECT DISTINCT run AS id FROM journal WHERE seq > ");
+    push_in(select.push_bind(seq).push(" AND run"), runs);
+    all(&select.fetch_all(db).await?, |row| Record::new(row)?.parse("id"))
+}
+
 pub(crate) async fn after(db: &mut Db, seq: i64, limit: u32) -> Result<Vec<JournalEntry>, Error> {
     let rows = query("SELECT * FROM journal WHERE seq > $1 ORDER BY seq LIMIT $2")
         .bind(seq)

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use lifecycle::{Facts, PolicyOutcome, State, StoredFacts, queue};
 
 use super::pattern::literal;
@@ -107,12 +107,22 @@ pub(crate) async fn non_final(db: &mut Db) -> Result<Vec<Run>, Error> {
     Ok(readable(&query("SELECT * FROM runs WHERE final = 0 ORDER BY seq").fetch_all(db).await?, read))
 }
 
-/// Returns the queue entries of all unfinished runs.
-pub(crate) async fn waiting(db: &mut Db) -> Result<Vec<Waiting>, Error> {
-    let rows =
-        query("SELECT seq, id, workspace, state, facts, source, options, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
-            .fetch_all(db)
-            .await?;
+/// Returns the unfinished runs of these workspaces, in queue order.
+pub(crate) async fn unfinished_in(db: &mut Db, workspaces: &[WorkspaceId]) -> Result<Vec<Run>, Error> {
+    let mut select = Statement::new("SELECT * FROM runs WHERE final = 0 AND workspace");
+    push_in(&mut select, workspaces);
+    Ok(readable(&select.push(" ORDER BY seq").fetch_all(db).await?, read))
+}
+
+/// Returns the queue entries of the unfinished runs of these workspaces, or of all.
+pub(crate) async fn waiting(db: &mut Db, workspaces: Option<&[WorkspaceId]>) -> Result<Vec<Waiting>, Error> {
+    let mut select = Statement::new(
+        "SELECT seq, id, workspace, state, facts, source, options, configuration_version FROM runs WHERE final = 0",
+    );
+    if let Some(workspaces) = workspaces {
+        push_in(select.push(" AND workspace"), workspaces);
+    }
+    let rows = select.push(" ORDER BY seq").fetch_all(db).await?;
     Ok(readable(&rows, |row| {
         let record = Record::new(row)?;
         Ok(Waiting {

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, State, TaskStage, Work, WorkspacePermissionSet};
+use lifecycle::{Event, State, TaskStage, Work};
 
 use super::{Change, Records, Store, runs};
 use crate::record::{Actor, Declared, FileInventory, NewWorkspace, Origin, RunEvent, RunUpdate};
@@ -198,7 +199,7 @@ async fn cancel_unapplied(
         let cancel = RunEvent {
             run: entry.run,
             event: Event::Cancel,
-            creator: WorkspacePermissionSet::NONE,
+            auto_apply: Decision::OFF,
             by: Actor::System,
             why: Some(format!("{why}; start a new run")),
             at,

@@ -77,9 +77,12 @@ impl Records {
         sql::configurations::by_id(&mut self.reader().await?, id).await
     }
 
-    /// Returns whether the configuration version was accepted or rejected, if decided.
-    pub async fn configuration_verdict(&self, id: ConfigurationVersionId) -> Result<Option<Verdict>, Error> {
-        sql::configurations::verdict(&mut self.reader().await?, id).await
+    /// Returns the verdict on each of these configuration versions that has one.
+    pub async fn configuration_verdicts(
+        &self,
+        ids: &[ConfigurationVersionId],
+    ) -> Result<HashMap<ConfigurationVersionId, Verdict>, Error> {
+        Ok(sql::configurations::verdicts(&mut self.reader().await?, ids).await?.into_iter().collect())
     }
 
     /// The workspace's configuration versions, newest first.

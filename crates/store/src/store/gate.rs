@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 
 use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
+use lifecycle::consent::Decision;
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
-use lifecycle::{Event, Rule, State, WorkspacePermissionSet};
+use lifecycle::{Event, Rule, State};
 
 use super::{Change, Records, Store};
 use crate::db::Db;
-use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate};
+use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate, Tracked};
 use crate::{Error, sql};
 
 impl Records {
@@ -28,8 +29,23 @@ impl Records {
     ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Baseline)>, Error> {
         let mut found = HashMap::new();
         for batch in workspaces.chunks(500) {
-            let rows = sql::baselines::with_states(&mut self.reader().await?, batch).await?;
-            found.extend(rows.into_iter().map(|(id, state, baseline)| (id, (state, baseline))));
+            let rows = sql::baselines::rows(&mut self.reader().await?, batch, None).await?;
+            found.extend(rows.into_iter().map(|row| (row.id, (row.state, row.baseline))));
+        }
+        Ok(found)
+    }
+
+    /// Like [`Self::baselines`], with each workspace's progress record of one kind, in the same query.
+    pub async fn baselines_with<T: Tracked>(
+        &self,
+        workspaces: &[WorkspaceId],
+    ) -> Result<Vec<(WorkspaceId, Option<StateVersionId>, Baseline, Option<T>)>, Error> {
+        let mut found = Vec::new();
+        for batch in workspaces.chunks(500) {
+            for row in sql::baselines::rows(&mut self.reader().await?, batch, Some(T::KIND)).await? {
+                let tracked = row.tracked.and_then(|data| super::tracked::decode(&row.id.to_string(), &data));
+                found.push((row.id, row.state, row.baseline, tracked));
+            }
         }
         Ok(found)
     }
@@ -86,21 +102,21 @@ impl Store {
     }
 }
 
-/// Determines how the run's apply was approved. For `creator`, see [`RunEvent::creator`].
-pub(super) fn approval(run: &Run, creator: WorkspacePermissionSet) -> Approval {
-    if run.confirmed_by.is_some() || run.timestamps.contains_key("confirmed-at") {
-        Approval::Confirmed
-    } else if run.facts.with_creator_permissions(creator).can_be_auto_applied() {
-        Approval::Automatic
-    } else {
-        Approval::Withdrawn
+/// Determines how the run's apply was approved.
+pub(super) fn approval<'a>(run: &Run, auto_apply: &'a Decision) -> Approval<'a> {
+    static OFF: Decision = Decision::OFF;
+    match auto_apply {
+        _ if run.confirmed_by.is_some() || run.timestamps.contains_key("confirmed-at") => Approval::Confirmed,
+        // No decision can authorize a run that was queued without consent.
+        Decision::Allowed if !run.facts.can_be_auto_applied() => Approval::Automatic(&OFF),
+        decision => Approval::Automatic(decision),
     }
 }
 
 pub(super) async fn check(
     db: &mut Db,
     run: &Run,
-    approval: Approval,
+    approval: Approval<'_>,
 ) -> Result<Result<Permit, Denied>, Error> {
     let workspace = sql::workspaces::by_id(db, run.workspace).await?;
     let state = workspace.current_state_version;

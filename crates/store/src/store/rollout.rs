@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{StateVersionId, WorkspaceId};
-use lifecycle::rollout::Rollout;
+use lifecycle::rollout::{Rollout, Upstream};
 use lifecycle::{Consent, Event, State};
 
 use super::Records;
@@ -12,9 +12,35 @@ use crate::record::{Run, RunEvent};
 use crate::{Error, sql};
 
 impl Records {
-    /// The hash that verdicts on the run's code are recorded under; `None` if it is not known to come from git.
-    pub async fn verdict_key(&self, run: &Run) -> Result<Option<String>, Error> {
-        verdict_key(&mut self.reader().await?, run).await
+    /// Returns what the downstream runs of these workspaces wait for. One snapshot covers all, because an apply in one
+    /// triggers runs in another.
+    pub async fn upstream(
+        &self,
+        workspaces: &[WorkspaceId],
+    ) -> Result<HashMap<WorkspaceId, Upstream>, Error> {
+        let mut found = HashMap::new();
+        let db = &mut self.snapshot().await?;
+        let followed_up = sql::follow_up::cursor(db).await?;
+        for batch in workspaces.chunks(500) {
+            let rows = sql::baselines::rows(db, batch, None).await?;
+            let applies: Vec<_> = rows.iter().filter_map(|row| row.baseline.rollout.last_apply).collect();
+            let triggering = sql::journal::changed_after(db, &applies, followed_up).await?;
+            for row in rows {
+                let rollout = row.baseline.rollout;
+                let awaits_triggers = rollout.last_apply.is_some_and(|run| triggering.contains(&run));
+                found.insert(
+                    row.id,
+                    Upstream { name: row.name, unfinished: Vec::new(), rollout, awaits_triggers },
+                );
+            }
+            for run in sql::runs::unfinished_in(db, batch).await? {
+                if let Some(upstream) = found.get_mut(&run.workspace).filter(|_| !run.entry().bypasses_queue)
+                {
+                    upstream.unfinished.push(run.ordered());
+                }
+            }
+        }
+        Ok(found)
     }
 
     /// Returns the current state version and the rollout of each workspace, omitting unknown IDs.
@@ -27,9 +53,10 @@ impl Records {
     }
 }
 
+/// The hash that verdicts on the run's code are recorded under; `None` if it is not known to come from git.
 async fn verdict_key(db: &mut Db, run: &Run) -> Result<Option<String>, Error> {
-    if let Some(commit) = &run.options.commit {
-        return Ok(Some(run.revision().map_or(&commit.sha, |revision| &revision.sha).clone()));
+    if let Some(key) = run.pinned_key() {
+        return Ok(Some(key.to_owned()));
     }
     let Some(id) = run.configuration_version else { return Ok(None) };
     match sql::configurations::by_id(db, id).await {

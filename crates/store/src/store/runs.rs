@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use jiff::Timestamp;
 use lifecycle::gate::Approval;
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
-use lifecycle::waiting::Stall;
+use lifecycle::readiness::Stall;
 use lifecycle::{Event, Rule, State, queue};
 
 use super::{Change, Records, Store, gate, rollout};
@@ -122,7 +122,7 @@ pub(super) async fn record(
     let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
     let mut permit = None;
     if transition::launches_apply(from, happened.event) {
-        match gate::check(tx.sql(), &run, gate::approval(&run, happened.creator)).await? {
+        match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply)).await? {
             Ok(granted) => permit = Some(granted),
             Err(denied) => happened = gate::cancel(happened, &denied),
         }
@@ -198,6 +198,15 @@ impl Records {
         sql::runs::queue(&mut self.reader().await?, workspace).await
     }
 
+    /// Like [`Self::queue`] for several workspaces, but omits damaged runs.
+    pub async fn queues(&self, workspaces: &[WorkspaceId]) -> Result<Vec<Waiting>, Error> {
+        let mut all = Vec::new();
+        for batch in workspaces.chunks(500) {
+            all.extend(sql::runs::waiting(&mut self.reader().await?, Some(batch)).await?);
+        }
+        Ok(all)
+    }
+
     /// Returns a run's workspace, even if its other columns are damaged.
     ///
     /// # Errors
@@ -216,7 +225,7 @@ impl Records {
         sql::runs::busy_workspaces(&mut self.reader().await?).await
     }
 
-    /// Returns each workspace's current run: the run that holds it, else the newest finished run, else the first queued
+    /// Returns each workspace's current run: the run that holds it, else the first queued run, else the newest finished
     /// run. Plan-only runs are excluded.
     pub async fn current_runs(&self, workspaces: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Run>, Error> {
         let runs = sql::runs::current_of(&mut self.reader().await?, workspaces).await?;
@@ -226,7 +235,7 @@ impl Records {
     /// Returns all unfinished runs in queue order, and the locked workspaces, from one snapshot.
     pub async fn waiting(&self) -> Result<(Vec<Waiting>, HashSet<WorkspaceId>), Error> {
         let mut snapshot = self.snapshot().await?;
-        let waiting = sql::runs::waiting(&mut snapshot).await?;
+        let waiting = sql::runs::waiting(&mut snapshot, None).await?;
         Ok((waiting, sql::workspaces::locked(&mut snapshot).await?.into_iter().collect()))
     }
 

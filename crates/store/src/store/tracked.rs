@@ -75,7 +75,7 @@ impl Records {
     }
 }
 
-fn decode<T: Tracked>(owner: &str, data: &str) -> Option<T> {
+pub(super) fn decode<T: Tracked>(owner: &str, data: &str) -> Option<T> {
     serde_json::from_str(data)
         .inspect_err(|error| tracing::error!(%error, owner, kind = T::KIND, "a record is damaged"))
         .ok()

@@ -228,7 +228,8 @@ async fn write_waits_for_external_database_lock() {
 
 #[tokio::test]
 async fn schema_enforces_run_invariants() {
-    use lifecycle::{Event, Facts, WorkspacePermissionSet};
+    use lifecycle::consent::Decision;
+    use lifecycle::{Event, Facts};
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let workspace = store.create_workspace(NewWorkspace::named("network", now())).await.unwrap().id;
@@ -249,7 +250,7 @@ async fn schema_enforces_run_invariants() {
     let event = |run: &store::Run, event| store::RunEvent {
         run: run.id,
         event,
-        creator: WorkspacePermissionSet::NONE,
+        auto_apply: Decision::OFF,
         by: store::Actor::System,
         why: None,
         at: now(),

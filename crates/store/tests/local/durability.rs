@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, WorkspacePermissionSet};
+use lifecycle::{Event, Facts};
 use store::{Actor, NewRun, NewWorkspace, Run, RunEvent, RunOptions, RunUpdate, Store};
 
 /// The environment variable with the child's data directory.
@@ -72,7 +73,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
         let happened = RunEvent {
             run: run.id,
             event,
-            creator: WorkspacePermissionSet::NONE,
+            auto_apply: Decision::OFF,
             by: Actor::System,
             why: None,
             at: Timestamp::now(),

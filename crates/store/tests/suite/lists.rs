@@ -56,7 +56,7 @@ pub(crate) async fn finished_runs_leave_queue(store: Store) {
     assert_eq!(store.counts().await.unwrap(), counts);
 }
 
-pub(crate) async fn current_run_is_holder_or_newest_finished(store: Store) {
+pub(crate) async fn current_run_is_unfinished_or_newest_finished(store: Store) {
     let network = workspace(&store, "network").await;
     let current =
         async || store.current_runs(&[network.id]).await.unwrap().get(&network.id).map(|run| run.id);
@@ -65,12 +65,13 @@ pub(crate) async fn current_run_is_holder_or_newest_finished(store: Store) {
     assert_eq!(current().await, None);
 
     let first = queued(&store, &network).await;
-    queued(&store, &network).await;
-    assert_eq!(current().await, Some(first.id), "the first that waits, when there is nothing else");
+    let second = queued(&store, &network).await;
+    assert_eq!(current().await, Some(first.id), "the first that waits");
     let first = through(&store, &first, &TO_CONFIRMATION).await;
     assert_eq!(current().await, Some(first.id));
     record(&store, &first, Event::Discard).await.unwrap();
-    assert_eq!(current().await, Some(first.id), "nobody holds it");
+    assert_eq!(current().await, Some(second.id), "a pending run precedes a finished one");
+    record(&store, &second, Event::Discard).await.unwrap();
 
     let third = queued(&store, &network).await;
     record(&store, &third, Event::Discard).await.unwrap();

@@ -14,8 +14,9 @@ pub(crate) mod states;
 pub(crate) mod workspaces;
 
 use jiff::{SignedDuration, Timestamp};
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Facts, PlanOutcome, State, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, PlanOutcome, State};
 use store::{
     Actor, NewRun, NewWorkspace, RecordError, Run, RunEvent, RunOptions, RunUpdate, Store, Workspace,
 };
@@ -70,7 +71,7 @@ macro_rules! conformance_of {
                 concurrent_runs_have_consistent_order
                 large_history_paginates_correctly
                 finished_runs_leave_queue
-                current_run_is_holder_or_newest_finished
+                current_run_is_unfinished_or_newest_finished
                 run_filters_work_alone_and_combined
                 lists_respect_team_visibility
                 workspaces_filter_by_name_and_run_state
@@ -157,7 +158,7 @@ pub(crate) fn event(run: &Run, event: Event) -> RunEvent {
     RunEvent {
         run: run.id,
         event,
-        creator: WorkspacePermissionSet::OWNER,
+        auto_apply: Decision::Allowed,
         by: if event.is_action() { Actor::User("grace".into()) } else { Actor::System },
         why: None,
         at: run.updated_at + SignedDuration::from_secs(1),

@@ -2,8 +2,9 @@
 
 use std::cell::Cell;
 
+use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
-use lifecycle::{Event, Execution, Facts, Rule, State, WorkspacePermissionSet, queue, step};
+use lifecycle::{Event, Execution, Facts, Rule, State, queue, step};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
@@ -129,7 +130,7 @@ async fn record(
     let happened = RunEvent {
         run: run.id,
         event,
-        creator: WorkspacePermissionSet::OWNER,
+        auto_apply: Decision::Allowed,
         by: by.clone(),
         why: Some(event.name().into()),
         at: now,
@@ -190,7 +191,7 @@ async fn compare(store: &Store, workspaces: &[Workspace], model: &Model) {
         };
         let newest = model.runs.iter().rfind(final_runs).map(|(run, _)| run.id);
         let first: Option<RunId> = entries.iter().find(|entry| !entry.bypasses_queue).map(|entry| entry.run);
-        let shown = queue::holder(&entries).or(newest).or(first);
+        let shown = queue::holder(&entries).or(first).or(newest);
         assert_eq!(
             store.current_runs(&[workspace.id]).await.unwrap().get(&workspace.id).map(|run| run.id),
             shown

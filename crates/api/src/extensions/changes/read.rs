@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use engine::ReviewStatus;
+use lifecycle::readiness::Readiness;
 use lifecycle::{State, wire as status};
 use store::{ChangeOutline, PolicyCounts, Run, Workspace};
 use wire::{
@@ -63,15 +64,15 @@ pub(super) async fn review(
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
     runs.sort_by_key(|(run, workspace)| (graph[&workspace.id].0, &workspace.name, run.seq));
-    let standings = Box::pin(engine.review_statuses(&runs)).await?;
+    let readiness = engine.readiness(&runs).await?;
     let mut rows: Vec<_> = runs
         .iter()
-        .zip(standings)
-        .map(|((run, workspace), standing)| {
-            row(&reader.user, run, workspace, standing, graph[&workspace.id].clone())
+        .zip(&readiness)
+        .map(|((run, workspace), readiness)| {
+            row(&reader.user, run, workspace, readiness, graph[&workspace.id].clone())
         })
         .collect();
-    let is_settled = Box::pin(engine.are_settled(&runs, followed_up)).await?;
+    let is_settled = Box::pin(engine.are_settled(&runs, &readiness, followed_up)).await?;
     let groups = if with_groups { group(&reader.api, &runs, &mut rows).await } else { Vec::new() };
     Ok(Plain(ChangeReview { summary: summary(&outline), runs: rows, groups, is_settled }))
 }
@@ -129,10 +130,11 @@ fn row(
     user: &User,
     run: &Run,
     workspace: &Workspace,
-    standing: ReviewStatus,
+    readiness: &Readiness,
     (level, depends_on): (usize, Vec<String>),
 ) -> ChangeRun {
     let access = user.access(workspace).on_run(user.name == run.created_by, run.state);
+    let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
     let actions = status::actions(run.state, false);
     let counts = run.plan.as_ref().map(|plan| PlanCounts {
         add: plan.additions,
@@ -151,8 +153,10 @@ fn row(
         depends_on,
         level,
         destructive: counts.is_some_and(|counts| counts.destroy > 0),
-        warnings: standing.warnings,
-        token: standing.token,
+        warnings,
+        waits_for: readiness.blockers.first().map(ToString::to_string),
+        wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), &workspace.name),
+        token,
         can_confirm: actions.is_confirmable && access.allows(Action::Apply),
         can_discard: actions.is_discardable && access.allows(Action::Discard),
     }

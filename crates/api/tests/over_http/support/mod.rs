@@ -13,9 +13,10 @@ use config::{Config, SystemHost, TokenDigest};
 use engine::{Engine, HostEnvironment, Parts};
 use executor::{BoxFuture, Delivery, Error, Executor, Launched, Observation, Running, Spec};
 use jiff::Timestamp;
+use lifecycle::consent::Decision;
 use lifecycle::history::events_to;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, Facts, PolicyOutcome, Stage, State, WorkspacePermissionSet};
+use lifecycle::{Event, Facts, PolicyOutcome, Stage, State};
 use serde_json::Value;
 use sqlx::{ConnectOptions as _, Connection as _};
 use store::{
@@ -309,7 +310,7 @@ fn system_event(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
     RunEvent {
         run,
         event,
-        creator: WorkspacePermissionSet::NONE,
+        auto_apply: Decision::OFF,
         by: Actor::System,
         why: None,
         at: Timestamp::now(),

@@ -31,7 +31,8 @@ impl World {
             let mut shown = Vec::new();
             for run in engine.store().non_final_runs().await.unwrap() {
                 let workspace = engine.store().workspace(run.workspace).await.unwrap();
-                let standing = engine.review_statuses(&[(&run, &workspace)]).await.unwrap().remove(0);
+                let readiness = engine.readiness(&[(&run, &workspace)]).await.unwrap().remove(0);
+                let standing = engine::ReviewStatus::of(&run, &readiness);
                 shown.push((run.id, run.state, standing.token));
             }
             shown

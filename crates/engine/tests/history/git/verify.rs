@@ -93,7 +93,13 @@ impl World {
     fn check_waiting(&self, run: &RunFacts) -> Verdict {
         let stored = self.run(run.id);
         let (newer, reason) = self.call_engine(async |engine| {
-            (engine.newer_commit(&stored).await.unwrap(), engine.upstream_wait(&stored).await.unwrap())
+            let workspace = engine.store().workspace(stored.workspace).await.unwrap();
+            let readiness = engine.readiness(&[(&stored, &workspace)]).await.unwrap().remove(0);
+            let upstream = readiness
+                .blockers
+                .iter()
+                .find(|one| matches!(one, lifecycle::readiness::Blocker::Upstream { .. }));
+            (readiness.newer_commit.clone(), upstream.map(ToString::to_string))
         });
         let outside = self.outside.lock();
         require(run.is_full && (run.state == State::Pending || run.state.waits_for_person()), "is stuck")?;

@@ -240,7 +240,7 @@ impl ListArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RunArg {
-    /// A run ID or ID prefix, a workspace name (for its current run), or `latest`
+    /// A run ID or ID prefix, a workspace name (for its unfinished or last run), or `latest`
     #[arg(value_name = "RUN", value_parser = parse_run_selector, add = ArgValueCompleter::new(complete::runs))]
     pub(crate) run: String,
 }

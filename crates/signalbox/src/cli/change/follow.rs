@@ -46,7 +46,10 @@ pub(crate) async fn until_settled(
             runs.retain(|run| confirmed.is_none_or(|confirmed| confirmed.contains(&run.id)));
             let finished = runs.iter().filter(|run| run.state.known().is_some_and(State::is_final)).count();
             for run in &runs {
-                if states.insert(run.id.clone(), run.state_name.clone()).as_ref() != Some(&run.state_name) {
+                // Messages contain figures that keep changing, so the codes are compared.
+                let codes: Vec<_> = run.wait_reasons.iter().map(|reason| reason.code.clone()).collect();
+                let shown = (run.state_name.clone(), codes);
+                if states.insert(run.id.clone(), shown.clone()) != Some(shown) {
                     report(run, finished, runs.len(), context)?;
                 }
                 for stage in [Stage::Plan, Stage::Apply].into_iter().skip(usize::from(confirmed.is_some())) {
@@ -116,12 +119,20 @@ fn report(
 ) -> Result<(), Failure> {
     if output.json {
         return output.document(
-            &json!({ "event": "state", "run": run.id, "workspace": run.workspace, "state": run.state_name }),
+            &json!({
+                "event": "state", "run": run.id, "workspace": run.workspace, "state": run.state_name,
+                "waits_for": run.waits_for,
+            }),
             true,
         );
     }
     let state = output.notes.with(paint::tone(Tone::of(&run.state)), &terminal::line(&run.state_name));
-    output.note(&format!("[{finished}/{all} finished] {}: {state}", terminal::line(&run.workspace)));
+    let wait = run
+        .waits_for
+        .as_ref()
+        .map(|what| format!(", waits for {}", terminal::line(what)))
+        .unwrap_or_default();
+    output.note(&format!("[{finished}/{all} finished] {}: {state}{wait}", terminal::line(&run.workspace)));
     Ok(())
 }
 

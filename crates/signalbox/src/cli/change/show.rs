@@ -77,7 +77,9 @@ pub(crate) fn text(change: &ChangeReview, paint: Paint) -> String {
     let mut table = Table::new(["WORKSPACE", "STATE", "PLAN", "RUN", "NOTES"]);
     for run in &change.runs {
         let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
-        let notes: Vec<_> = run.remarks().into_iter().chain(after.as_deref()).collect();
+        let wait = run.waits_for.as_ref().map(|what| format!("waits for {what}"));
+        let notes: Vec<_> =
+            run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
         table.row([
             line(&run.workspace).into(),
             Cell::styled(line(&run.state_name), paint::tone(Tone::of(&run.state))),

@@ -105,6 +105,12 @@ impl View for Human {
 
     fn state(&mut self, run: &Run) -> Result<(), Failure> {
         self.note(&format!("{}: {}{}", self.id, self.output.notes.state(run), waits_for(run)));
+        for reason in run.wait_reasons().iter().filter(|reason| reason.cleared_by != "daemon") {
+            if run.waits_for() != Some(&reason.message) {
+                self.note(&format!("  It also waits for {}.", terminal::line(&reason.message)));
+            }
+            self.note(&format!("  {}", terminal::line(&reason.remedy)));
+        }
         self.spin(run);
         Ok(())
     }

@@ -97,6 +97,13 @@ impl RunReport {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
         }
+        if !run.wait_reasons().is_empty() {
+            let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Why it waits"));
+            for reason in run.wait_reasons() {
+                let remedy = paint.with(paint::FAINT, &terminal::line(&reason.remedy));
+                let _ = writeln!(text, "  Waiting for {}\n    {remedy}", terminal::line(&reason.message));
+            }
+        }
         let failed = failed_policies(checks);
         if !failed.is_empty() {
             let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Failed policies"));

@@ -1,0 +1,321 @@
+//! Loads the snapshots for [`lifecycle::readiness`]. The number of queries does not depend on the number of runs.
+
+use std::collections::{BTreeSet, HashMap};
+
+use authz::Principal;
+use automation::Cursor;
+use futures::future::BoxFuture;
+use lifecycle::access::Action;
+use lifecycle::consent::AutoApplySettings;
+use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::queue::Entry;
+use lifecycle::readiness::{
+    self, AgentWait, Blocker, CommitSnapshot, Lock, PlanSnapshot, Readiness, Removal, Review, RunSnapshot,
+    Settings, Upload, WorkspaceSnapshot,
+};
+use lifecycle::{State, gate};
+use store::{ConfigurationVersion, PlanSummary, Run, Verdict, Workspace};
+
+use crate::Engine;
+use crate::context::Context;
+
+/// A run to examine.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub(super) workspace: &'a Workspace,
+    pub(super) entry: Entry,
+    /// `None` if the record is damaged or was not read.
+    pub(super) run: Option<&'a Run>,
+    /// The plan to find confirmation reasons for, which may not be recorded yet.
+    pub(super) plan: Option<&'a PlanSummary>,
+}
+
+impl Subject<'_> {
+    /// Whether the other runs of the workspace can block it.
+    fn needs_queue(&self) -> bool {
+        self.entry.state == State::PlannedAndSaved
+            || self.entry.state == State::Pending && !self.entry.bypasses_queue
+    }
+
+    /// Whether the baseline or the position in the repository can matter.
+    fn needs_history(&self) -> bool {
+        let has_commit =
+            |run: &Run| !run.facts.plan_only && (run.options.commit.is_some() || run.facts.fetches);
+        self.plan.is_some() || self.entry.state.waits_for_person() || self.run.is_some_and(has_commit)
+    }
+
+    /// The configuration version that names the run's commit or uploader, if that matters.
+    fn configuration(&self) -> Option<ConfigurationVersionId> {
+        let run = self.run.filter(|run| run.options.commit.is_none() && self.needs_history())?;
+        run.configuration_version.filter(|_| self.plan.is_some() || run.facts.fetches)
+    }
+}
+
+/// The records that a batch of subjects refers to.
+#[derive(Default)]
+struct Batch {
+    workspaces: HashMap<WorkspaceId, WorkspaceSnapshot>,
+    states: HashMap<WorkspaceId, Option<StateVersionId>>,
+    configurations: HashMap<ConfigurationVersionId, ConfigurationVersion>,
+    verdicts: HashMap<ConfigurationVersionId, Verdict>,
+    /// The sequence number of each workspace's newest push.
+    pushes: HashMap<WorkspaceId, i64>,
+}
+
+impl Engine {
+    /// Returns what each run waits for.
+    pub fn readiness<'a>(
+        &'a self,
+        runs: &'a [(&'a Run, &'a Workspace)],
+    ) -> BoxFuture<'a, Result<Vec<Readiness>, store::Error>> {
+        Box::pin(self.context.readiness(runs))
+    }
+}
+
+impl Context {
+    /// Returns what each run waits for. A finished run costs no query.
+    pub(crate) async fn readiness(
+        &self,
+        runs: &[(&Run, &Workspace)],
+    ) -> Result<Vec<Readiness>, store::Error> {
+        let unfinished = runs.iter().filter(|(run, _)| !run.state.is_final());
+        let subjects: Vec<_> = unfinished
+            .map(|(run, workspace)| {
+                let plan = run.plan.as_ref().filter(|_| run.state.waits_for_person());
+                Subject { workspace, entry: run.entry(), run: Some(run), plan }
+            })
+            .collect();
+        let mut found = self.examine(&subjects, None).await?.into_iter();
+        let next = |(run, _): &(&Run, _)| if run.state.is_final() { None } else { found.next() };
+        Ok(runs.iter().map(next).map(Option::unwrap_or_default).collect())
+    }
+
+    pub(crate) async fn readiness_of(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+    ) -> Result<Readiness, store::Error> {
+        Ok(self.readiness(&[(run, workspace)]).await?.pop().unwrap_or_default())
+    }
+
+    /// Like [`Self::readiness`], for callers that have not read the workspaces.
+    pub(crate) async fn readiness_by_run(
+        &self,
+        runs: &HashMap<RunId, Run>,
+    ) -> Result<HashMap<RunId, Readiness>, store::Error> {
+        let unfinished = || runs.values().filter(|run| !run.state.is_final());
+        let ids = distinct(unfinished().map(|run| run.workspace));
+        if ids.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let workspaces = self.store.workspaces_with(&ids).await?;
+        let pairs: Vec<_> =
+            unfinished().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
+        Ok(pairs.iter().map(|(run, _)| run.id).zip(self.readiness(&pairs).await?).collect())
+    }
+
+    /// Returns the blockers and endings of a workspace's whole queue, without the reasons for confirmation.
+    pub(crate) async fn readiness_of_queue(
+        &self,
+        workspace: &Workspace,
+        queue: &[Entry],
+    ) -> Result<Vec<Readiness>, store::Error> {
+        let idle: Vec<_> =
+            queue.iter().filter(|entry| entry.state.execution().is_none()).map(|entry| entry.run).collect();
+        let runs = self.store.runs_with(&idle).await?;
+        // A run that has changed meanwhile causes another pass.
+        let subject = |entry: &Entry| {
+            let run = runs.get(&entry.run).filter(|run| run.state == entry.state);
+            Subject { workspace, entry: *entry, run, plan: None }
+        };
+        self.examine(&queue.iter().map(subject).collect::<Vec<_>>(), Some(queue)).await
+    }
+
+    /// What would block a run that joined the workspace's queue now.
+    pub(crate) async fn blockers_of_new_run(
+        &self,
+        workspace: &Workspace,
+    ) -> Result<Vec<Blocker>, store::Error> {
+        let queue = self.store.queue(workspace.id).await?;
+        Ok(readiness::of_new_run(&WorkspaceSnapshot { queue, ..self.workspace_snapshot(workspace) }))
+    }
+
+    /// `queue` is given if all subjects are in one workspace, whose queue the caller has read.
+    pub(super) fn examine<'a>(
+        &'a self,
+        subjects: &'a [Subject<'a>],
+        queue: Option<&'a [Entry]>,
+    ) -> BoxFuture<'a, Result<Vec<Readiness>, store::Error>> {
+        Box::pin(async move {
+            let mut batch = Batch::default();
+            for Subject { workspace, .. } in subjects {
+                batch.workspaces.entry(workspace.id).or_insert_with(|| WorkspaceSnapshot {
+                    queue: queue.unwrap_or_default().to_vec(),
+                    ..self.workspace_snapshot(workspace)
+                });
+            }
+            if queue.is_none() {
+                for waiting in self.store.queues(&workspaces_of(subjects, Subject::needs_queue)).await? {
+                    batch.workspaces.entry(waiting.workspace).or_default().queue.push(waiting.entry);
+                }
+            }
+            self.load_history(subjects, &mut batch).await?;
+            self.load_settings(subjects, &mut batch).await?;
+            self.load_configurations(subjects, &mut batch).await?;
+            let ordered =
+                subjects.iter().filter(|one| one.entry.state == State::Pending && one.entry.is_ordered);
+            let ordered: Vec<_> = ordered.filter_map(|subject| subject.run).collect();
+            let mut upstream = self.upstream_blockers(&ordered).await?;
+            let absent = WorkspaceSnapshot::default();
+            let examined = subjects.iter().map(|subject| {
+                let workspace = batch.workspaces.get(&subject.workspace.id).unwrap_or(&absent);
+                let upstream = upstream.remove(&subject.entry.run);
+                readiness::of(
+                    workspace,
+                    &RunSnapshot { upstream, ..self.run_snapshot(subject, workspace, &batch) },
+                )
+            });
+            Ok(examined.collect())
+        })
+    }
+
+    /// The parts of a snapshot that need no query.
+    fn workspace_snapshot(&self, workspace: &Workspace) -> WorkspaceSnapshot {
+        let may_decide =
+            |user: &String| self.access(Principal::parse(user), workspace).allows(Action::Discard);
+        WorkspaceSnapshot {
+            lock: workspace.lock.clone().map(|lock| Lock {
+                by: lock.by,
+                since: lock.at,
+                reason: lock.reason,
+            }),
+            conflict: workspace.hold_reason().map(str::to_owned),
+            removal: workspace
+                .removed_at
+                .map(|at| Removal { at, has_approver: self.config().users.keys().any(may_decide) }),
+            low_space: *self.low_space.borrow(),
+            is_recording_push: self.watched.is_recording_wide_push(workspace.id),
+            is_restored: workspace.restored_at.is_some(),
+            ..WorkspaceSnapshot::default()
+        }
+    }
+
+    async fn load_history(&self, subjects: &[Subject<'_>], batch: &mut Batch) -> Result<(), store::Error> {
+        let ids = workspaces_of(subjects, Subject::needs_history);
+        for (id, state, baseline, cursor) in self.store.baselines_with::<Cursor>(&ids).await? {
+            let snapshot = batch.workspaces.entry(id).or_default();
+            (snapshot.baseline, snapshot.tracking) = (baseline, self.tracking(id, cursor).await?);
+            batch.states.insert(id, state);
+        }
+        let without_revision =
+            workspaces_of(subjects, |one| one.run.is_some_and(|run| run.revision().is_none()));
+        let newest = without_revision.iter().filter_map(|id| batch.workspaces.get(id)?.tracking.newest_run);
+        let newest = self.store.runs_with(&newest.collect::<Vec<_>>()).await?;
+        batch.pushes = newest.values().map(|run| (run.workspace, run.seq)).collect();
+        Ok(())
+    }
+
+    async fn load_settings(&self, subjects: &[Subject<'_>], batch: &mut Batch) -> Result<(), store::Error> {
+        let planned: Vec<_> =
+            subjects.iter().filter(|one| one.plan.is_some()).map(|one| one.workspace).collect();
+        for (id, settings) in self.public_settings(&planned).await? {
+            batch.workspaces.entry(id).or_default().settings = Settings {
+                auto_apply: AutoApplySettings {
+                    user_runs: settings.auto_apply,
+                    triggered_runs: settings.auto_apply_run_trigger,
+                },
+                requires_review: settings.auto_apply_reviewed,
+                confirms_first_plan: settings.command_options.confirm_first_plan,
+            };
+        }
+        Ok(())
+    }
+
+    async fn load_configurations(
+        &self,
+        subjects: &[Subject<'_>],
+        batch: &mut Batch,
+    ) -> Result<(), store::Error> {
+        let all = distinct(subjects.iter().filter_map(Subject::configuration));
+        let reusing = subjects.iter().filter(|one| one.run.is_some_and(|run| run.facts.reuses_upload));
+        let uploads = distinct(reusing.filter_map(Subject::configuration));
+        for ids in all.chunks(500) {
+            batch.configurations.extend(self.store.configuration_versions_with(ids).await?);
+        }
+        for ids in uploads.chunks(500) {
+            batch.verdicts.extend(self.store.configuration_verdicts(ids).await?);
+        }
+        Ok(())
+    }
+
+    fn run_snapshot(
+        &self,
+        subject: &Subject<'_>,
+        workspace: &WorkspaceSnapshot,
+        batch: &Batch,
+    ) -> RunSnapshot {
+        let Some(run) = subject.run else { return RunSnapshot::new(subject.entry) };
+        let configuration = subject.configuration().and_then(|id| batch.configurations.get(&id));
+        let pinned = run.options.commit.as_deref();
+        let key = run.pinned_key().or_else(|| Some(&configuration?.commit.as_ref()?.sha));
+        let is_outdated = |current: &Option<_>| {
+            gate::is_outdated(run.id, run.planned_on(*current), *current, &workspace.baseline)
+        };
+        RunSnapshot {
+            facts: run.facts,
+            created_at: run.created_at,
+            slots: Some(self.slots.borrow().usage_for(run.id)),
+            stall: run.stall.as_deref().cloned(),
+            agent: run.options.agent_pool.as_ref().map(|pool| AgentWait {
+                pool: pool.name.clone(),
+                note: self.agents.notes().get(&pool.id).and_then(|notes| notes.get(&run.id).cloned()),
+            }),
+            commit: key.map(|key| CommitSnapshot {
+                key: key.to_owned(),
+                pinned: pinned.map(|commit| commit.sha.clone()),
+                arrival: run.revision().map(|revision| revision.arrival),
+                was_outdated: pinned.is_some_and(|commit| commit.was_outdated),
+                precedes_newest_push: batch.pushes.get(&run.workspace).is_some_and(|seq| *seq > run.seq),
+            }),
+            is_outdated: batch.states.get(&run.workspace).is_some_and(is_outdated),
+            plan: subject.plan.map(|plan| self.plan_snapshot(run, subject.workspace, plan, batch)),
+            ..RunSnapshot::new(subject.entry)
+        }
+    }
+
+    fn plan_snapshot(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        plan: &PlanSummary,
+        batch: &Batch,
+    ) -> PlanSnapshot {
+        let may_apply = |user: &String| self.access(Principal::parse(user), workspace).allows(Action::Apply);
+        let upload = |id| match batch.verdicts.get(&id) {
+            Some(Verdict::Accepted) => Upload::Accepted,
+            Some(Verdict::Rejected) => Upload::Rejected,
+            None => {
+                let uploader = batch.configurations.get(&id).and_then(|version| version.created_by.as_ref());
+                Upload::Undecided { uploader_may_apply: uploader.is_some_and(may_apply) }
+            }
+        };
+        PlanSnapshot {
+            basis: plan.basis.as_deref().cloned(),
+            destroys_all: plan.destroys_all,
+            review: plan
+                .reviewed
+                .as_ref()
+                .map(|one| Review { number: one.pull_request.number, matches: one.matches() }),
+            creator_may_apply: may_apply(&run.created_by),
+            upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),
+        }
+    }
+}
+
+fn workspaces_of<'a>(subjects: &[Subject<'a>], wanted: impl Fn(&Subject<'a>) -> bool) -> Vec<WorkspaceId> {
+    distinct(subjects.iter().filter(|subject| wanted(subject)).map(|subject| subject.workspace.id))
+}
+
+fn distinct<T: Ord>(items: impl Iterator<Item = T>) -> Vec<T> {
+    items.collect::<BTreeSet<_>>().into_iter().collect()
+}

@@ -1,0 +1,153 @@
+//! Every reason why a run waits. The manual's page docs/reference/why-a-run-waits.md is generated from these tables.
+
+/// Who can end a wait.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ClearedBy {
+    /// The wait ends without any action.
+    Daemon,
+    /// A user of the workspace.
+    User,
+    /// The operator of the daemon or its agents.
+    Operator,
+}
+
+impl ClearedBy {
+    /// The name in the API.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Daemon => "daemon",
+            Self::User => "user",
+            Self::Operator => "operator",
+        }
+    }
+}
+
+/// The fixed description of one kind of wait.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Description {
+    /// A stable identifier for programs.
+    pub code: &'static str,
+    /// Who can end the wait.
+    pub cleared_by: ClearedBy,
+    /// A short clause without names or user input, which is safe to publish.
+    pub summary: &'static str,
+    remedy: &'static str,
+}
+
+impl Description {
+    /// What to do about the wait, with commands for this run and workspace.
+    pub fn remedy(&self, run: &str, workspace: &str) -> String {
+        self.remedy.replace("{run}", run).replace("{workspace}", workspace)
+    }
+}
+
+macro_rules! catalog {
+    ($(#[$doc:meta])* $name:ident { $($kind:ident: $code:literal, $by:ident, $summary:literal, $remedy:literal;)* }) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+        pub enum $name {
+            $(#[doc = $summary] $kind,)*
+        }
+
+        impl $name {
+            /// Every variant.
+            pub const ALL: &[Self] = &[$(Self::$kind),*];
+
+            /// The code, summary and remedy.
+            pub const fn description(self) -> Description {
+                match self {
+                    $(Self::$kind => Description {
+                        code: $code,
+                        cleared_by: ClearedBy::$by,
+                        summary: $summary,
+                        remedy: $remedy,
+                    },)*
+                }
+            }
+        }
+    };
+}
+
+catalog! {
+    /// The kinds of [`Blocker`](crate::readiness::Blocker).
+    BlockerKind {
+        Conflict: "config-conflict", Operator, "the config file has a conflict in this workspace",
+            "Correct the config file; `signalbox config diff` shows the conflict.";
+        UpstreamUnfinished: "upstream-unfinished", Daemon, "an upstream workspace has an unfinished run",
+            "Finish the upstream run, or skip it with `signalbox run release {run}`.";
+        UpstreamFailed: "upstream-failed", User, "an upstream run was not applied",
+            "Apply a run in the upstream workspace, or skip it with `signalbox run release {run}`.";
+        Recovery: "machine-fault", Operator, "the daemon's machine or an agent has a fault",
+            "Repair the machine, or stop the run with `signalbox run cancel {run}`.";
+        EarlierDecision: "earlier-run-needs-user", User, "an earlier run needs a confirmation or an override",
+            "Confirm or discard the earlier run. `signalbox run force-execute {run}` discards it for a pending run.";
+        EarlierRun: "earlier-run", Daemon, "an earlier run has not finished",
+            "Wait. `signalbox run force-execute {run}` stops the plans ahead of a pending run.";
+        Lock: "locked", User, "the workspace is locked",
+            "Once the lock's reason is resolved, use `signalbox workspace unlock {workspace}`.";
+        Space: "low-disk-space", Operator, "the data directory is low on space",
+            "Free space in the data directory, or lower `min_free_space`.";
+        RecordingPush: "recording-push", Daemon, "a push to many workspaces is being recorded",
+            "Wait a few seconds.";
+        Agent: "agent", Daemon, "no agent has started the stage",
+            "Wait, or start another agent in the pool.";
+        Slot: "slot", Daemon, "all slots are in use",
+            "Wait, or raise `max_concurrent_runs`, `max_concurrent_fetches` or `max_concurrent_policy_checks`.";
+    }
+}
+
+catalog! {
+    /// The kinds of [`Reason`](crate::confirmation::Reason).
+    ReasonKind {
+        Off: "auto-apply-off", User, "auto-apply is off",
+            "Review the plan, then use `signalbox run confirm {run}`.";
+        SavedPlan: "saved-plan", User, "the plan is a saved plan",
+            "Apply the plan file with Terraform, or use `signalbox run confirm {run}`.";
+        NoPermission: "no-permission", User, "the user who queued the run may not apply",
+            "Ask a user who may apply to use `signalbox run confirm {run}`.";
+        WasWithheld: "was-withheld", User, "the plan could not be auto-applied when it finished",
+            "The run's timeline has the reason. Review the plan, then use `signalbox run confirm {run}`.";
+        Restored: "restored", User, "a backup was restored, or the database was adopted",
+            "Import what was applied after the backup. If nothing was, use `signalbox run confirm {run}`.";
+        IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",
+            "Import what that apply created. If the state has it all, use `signalbox run confirm {run}`.";
+        PartialChange: "partial-change", User, "a change of source or state was only partly applied",
+            "Check the plan against both the old and the new resources, then use `signalbox run confirm {run}`.";
+        StateReplaced: "state-replaced", User, "the state was rolled back, or lost resources in an upload",
+            "Import the resources that still exist. If the plan duplicates none, use `signalbox run confirm {run}`.";
+        SourceChanged: "source-changed", User, "the source, working directory or variable files changed",
+            "If the change is intended, use `signalbox run confirm {run}`. Otherwise discard the run and restore the setting.";
+        LocationChanged: "location-changed", User, "the backend or Terraform workspace changed",
+            "If the change is intended, use `signalbox run confirm {run}`. Otherwise discard the run and restore the setting.";
+        EmptyState: "empty-state", User, "the state is empty, although the workspace had resources",
+            "Discard the run and restore the state. If the resources are gone, use `signalbox run confirm {run}`.";
+        UnrelatedState: "unrelated-state", User, "the state has another lineage than the last apply wrote",
+            "Discard the run and restore the state. If it was replaced on purpose, use `signalbox run confirm {run}`.";
+        OlderState: "older-state", User, "the state is older than the last apply wrote",
+            "Discard the run and restore the newest state. If it was restored on purpose, use `signalbox run confirm {run}`.";
+        FirstPlan: "first-plan", User, "no plan was empty or confirmed yet, and `confirm_first_plan` is set",
+            "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
+        NewExternalState: "new-external-state", User, "the first plan found no resources in an external backend",
+            "Check the backend's state key. If the workspace is new, use `signalbox run confirm {run}`.";
+        NotReviewed: "not-reviewed", User, "the plan matches no merged pull request's plan",
+            "Review the plan, then use `signalbox run confirm {run}`.";
+        Destroys: "destroys-everything", User, "the plan destroys every resource",
+            "If that is intended, use `signalbox run confirm {run}`. Otherwise discard the run.";
+        Rejected: "rejected-commit", User, "an earlier run of this code was discarded or canceled",
+            "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
+        Rollback: "rollback-commit", User, "the commit is a rollback to older code",
+            "If the rollback is intended, use `signalbox run confirm {run}`.";
+        Unreviewed: "unreviewed-commit", User, "the pushed code was neither reviewed nor confirmed",
+            "Review the plan, then use `signalbox run confirm {run}`.";
+        Unverified: "unverified-commit", User, "the repository could not be checked when the run was queued",
+            "Check the run's commit, then use `signalbox run confirm {run}`.";
+        Superseded: "superseded-commit", User, "a newer commit supersedes the run's commit",
+            "Use `signalbox run discard {run}`, and apply a run of the newer commit.";
+        NotAccepted: "upload-not-accepted", User, "the upload was rejected, or no user who may apply accepted it",
+            "Upload the right configuration. To apply this one, use `signalbox run confirm {run}`.";
+        NewerCommit: "newer-commit", User, "a newer commit changes the workspace",
+            "Use `signalbox run discard {run}` to continue with the newer commit, or apply this one first.";
+        DiffersFromReview: "differs-from-review", User, "the plan differs from the pull request's plan",
+            "`signalbox run show {run}` lists the differences.";
+    }
+}

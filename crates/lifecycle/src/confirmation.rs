@@ -1,0 +1,145 @@
+//! The reasons why a plan needs a user's confirmation.
+
+use std::fmt;
+
+use crate::baseline::Hazard;
+use crate::catalog::ReasonKind;
+use crate::revision::Objection;
+
+/// Why a plan needs confirmation. `Display` is phrased to follow "because".
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the catalog describes the variants")]
+pub enum Reason {
+    Off,
+    SavedPlan,
+    NoPermission,
+    WasWithheld,
+    Restored,
+    /// With the old and new values of the settings that cause it.
+    Hazard(Hazard, Vec<String>),
+    FirstPlan,
+    NewExternalState,
+    NotReviewed,
+    Destroys,
+    Commit(Objection),
+    NotAccepted,
+    /// With the newer commit's hash.
+    NewerCommit(String),
+    /// With the pull request's number.
+    DiffersFromReview(u64),
+}
+
+/// Which kinds of auto-apply a reason prevents.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Force {
+    /// The run has no authorization. That says nothing about its plan.
+    Unauthorized,
+    /// Not even a confirmation in advance covers the plan.
+    Always,
+    /// No workspace setting covers the plan, but a confirmation in advance does.
+    OverSettings,
+    /// The reason is only shown to the approver of a plan that waits for another one.
+    Advisory,
+}
+
+impl ReasonKind {
+    /// Which kinds of auto-apply the reason prevents.
+    pub const fn force(self) -> Force {
+        match self {
+            Self::Off | Self::SavedPlan | Self::NoPermission | Self::WasWithheld => Force::Unauthorized,
+            Self::Restored
+            | Self::IncompleteApply
+            | Self::PartialChange
+            | Self::StateReplaced
+            | Self::SourceChanged
+            | Self::LocationChanged
+            | Self::EmptyState
+            | Self::UnrelatedState
+            | Self::OlderState
+            | Self::FirstPlan => Force::Always,
+            Self::NewExternalState
+            | Self::NotReviewed
+            | Self::Destroys
+            | Self::Rejected
+            | Self::Rollback
+            | Self::Unreviewed
+            | Self::Unverified
+            | Self::Superseded
+            | Self::NotAccepted => Force::OverSettings,
+            Self::NewerCommit | Self::DiffersFromReview => Force::Advisory,
+        }
+    }
+}
+
+impl Reason {
+    /// The reason's entry in the catalog.
+    pub const fn kind(&self) -> ReasonKind {
+        match self {
+            Self::Off => ReasonKind::Off,
+            Self::SavedPlan => ReasonKind::SavedPlan,
+            Self::NoPermission => ReasonKind::NoPermission,
+            Self::WasWithheld => ReasonKind::WasWithheld,
+            Self::Restored => ReasonKind::Restored,
+            Self::Hazard(Hazard::IncompleteApply(_), _) => ReasonKind::IncompleteApply,
+            Self::Hazard(Hazard::PartialChange(_), _) => ReasonKind::PartialChange,
+            Self::Hazard(Hazard::StateReplaced(_), _) => ReasonKind::StateReplaced,
+            Self::Hazard(Hazard::SourceChanged, _) => ReasonKind::SourceChanged,
+            Self::Hazard(Hazard::LocationChanged, _) => ReasonKind::LocationChanged,
+            Self::Hazard(Hazard::EmptyState, _) => ReasonKind::EmptyState,
+            Self::Hazard(Hazard::UnrelatedState, _) => ReasonKind::UnrelatedState,
+            Self::Hazard(Hazard::OlderState, _) => ReasonKind::OlderState,
+            Self::FirstPlan => ReasonKind::FirstPlan,
+            Self::NewExternalState => ReasonKind::NewExternalState,
+            Self::NotReviewed => ReasonKind::NotReviewed,
+            Self::Destroys => ReasonKind::Destroys,
+            Self::Commit(Objection::Rejected) => ReasonKind::Rejected,
+            Self::Commit(Objection::Rollback) => ReasonKind::Rollback,
+            Self::Commit(Objection::Unreviewed) => ReasonKind::Unreviewed,
+            Self::Commit(Objection::Unverified) => ReasonKind::Unverified,
+            Self::Commit(Objection::Superseded) => ReasonKind::Superseded,
+            Self::NotAccepted => ReasonKind::NotAccepted,
+            Self::NewerCommit(_) => ReasonKind::NewerCommit,
+            Self::DiffersFromReview(_) => ReasonKind::DiffersFromReview,
+        }
+    }
+
+    /// Whether the reason concerns the plan, which a bulk confirmation must then select explicitly.
+    pub const fn is_warning(&self) -> bool {
+        !matches!(self.kind().force(), Force::Unauthorized)
+    }
+
+    /// Whether a user would be surprised that the run waits. Without auto-apply, every plan does.
+    pub const fn is_unexpected(&self) -> bool {
+        !matches!(self, Self::Off | Self::SavedPlan) && !matches!(self.kind().force(), Force::Advisory)
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Off => "auto-apply is off",
+            Self::SavedPlan => "a saved plan is never auto-applied",
+            Self::NoPermission => "the user who queued the run lacks the permission to apply",
+            Self::WasWithheld => "the plan could not be auto-applied when it finished",
+            Self::Restored => {
+                "this is the first plan since a backup was restored or the database was adopted"
+            }
+            Self::Hazard(hazard, changes) if changes.is_empty() => return hazard.fmt(f),
+            Self::Hazard(hazard, changes) => return write!(f, "{hazard} ({})", changes.join("; ")),
+            Self::FirstPlan => {
+                "no plan of this workspace has been empty or confirmed yet (confirm_first_plan)"
+            }
+            Self::NewExternalState => {
+                "the workspace's first plan found an empty state, as a wrong state key would"
+            }
+            Self::NotReviewed => "the plan does not match the plan of a merged pull request",
+            Self::Destroys => "the plan destroys every resource",
+            Self::Commit(objection) => return objection.fmt(f),
+            Self::NotAccepted => "no user with write access has accepted the uploaded configuration",
+            Self::NewerCommit(sha) => return write!(f, "the newer commit {sha:.10} changes this workspace"),
+            Self::DiffersFromReview(number) => {
+                return write!(f, "it differs from the plan of pull request #{number}");
+            }
+        })
+    }
+}

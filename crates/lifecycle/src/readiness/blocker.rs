@@ -1,0 +1,196 @@
+//! What can keep a stage from starting.
+
+use std::fmt;
+
+use jiff::Timestamp;
+
+use crate::catalog::BlockerKind;
+use crate::id::RunId;
+use crate::slots::{Pool, SlotUsage};
+use crate::{Stage, State};
+
+/// A workspace's lock.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lock {
+    /// The lock holder.
+    pub by: String,
+    /// When the lock was acquired.
+    pub since: Timestamp,
+    /// The holder's reason, which may be empty.
+    pub reason: String,
+}
+
+/// Insufficient disk space for new runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LowSpace {
+    /// The free space, in bytes.
+    pub free: u64,
+    /// The required free space, in bytes.
+    pub required: u64,
+}
+
+/// A fault that keeps a run from making progress.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Stall {
+    /// The affected machine, such as `agent builder-1`.
+    pub machine: String,
+    /// A one-line description of the fault.
+    pub cause: String,
+}
+
+/// What keeps a run's next stage from starting. `Display` is phrased to follow "waiting for".
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Blocker {
+    /// The workspace's block of the config file cannot take effect, for this reason.
+    Conflict(String),
+    /// A run of an upstream workspace comes first.
+    Upstream {
+        /// The upstream workspace's name.
+        workspace: String,
+        /// The upstream run.
+        run: RunId,
+        /// Whether that run ended without being applied.
+        has_failed: bool,
+    },
+    /// The launcher of the run's pool reports this wait.
+    Launcher(String),
+    /// A machine has a fault.
+    Recovery(Stall),
+    /// Another run comes first: the one that holds the workspace, or else the first of its queue.
+    Run {
+        /// The blocking run's ID.
+        run: RunId,
+        /// The blocking run's state.
+        state: State,
+    },
+    /// The workspace is locked.
+    Lock(Lock),
+    /// Disk space is low.
+    Space(LowSpace),
+    /// A wide push is being recorded, which checkouts would slow down.
+    RecordingPush,
+    /// No agent has started the plan or apply.
+    Agent {
+        /// The name of the pool.
+        pool: String,
+        /// The stage that needs an agent.
+        stage: Stage,
+    },
+    /// All slots are in use.
+    Slot(SlotUsage),
+}
+
+/// Whether it is worth following a blocked run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outlook {
+    /// The run continues as soon as it gets the capacity.
+    Continues,
+    /// The run continues if this run does.
+    Behind(RunId),
+    /// The run stays until a user decides something.
+    Stopped,
+}
+
+impl Blocker {
+    /// The blocker's entry in the catalog.
+    pub const fn kind(&self) -> BlockerKind {
+        match self {
+            Self::Conflict(_) => BlockerKind::Conflict,
+            Self::Upstream { has_failed: false, .. } => BlockerKind::UpstreamUnfinished,
+            Self::Upstream { has_failed: true, .. } => BlockerKind::UpstreamFailed,
+            Self::Recovery(_) => BlockerKind::Recovery,
+            Self::Run { state, .. } if state.waits_for_person() => BlockerKind::EarlierDecision,
+            Self::Run { .. } => BlockerKind::EarlierRun,
+            Self::Lock(_) => BlockerKind::Lock,
+            Self::Space(_) => BlockerKind::Space,
+            Self::RecordingPush => BlockerKind::RecordingPush,
+            Self::Launcher(_) | Self::Agent { .. } => BlockerKind::Agent,
+            Self::Slot(_) => BlockerKind::Slot,
+        }
+    }
+
+    /// Whether the run still asks for its slot. These blockers arise only once it does, or while its processes may be alive.
+    pub const fn allows_slot(&self) -> bool {
+        match self {
+            Self::Launcher(_) | Self::Recovery(_) | Self::Agent { .. } | Self::Slot(_) => true,
+            Self::Conflict(_)
+            | Self::Upstream { .. }
+            | Self::Run { .. }
+            | Self::Lock(_)
+            | Self::Space(_)
+            | Self::RecordingPush => false,
+        }
+    }
+
+    /// Whether the run would still not start after the runs ahead of it were stopped.
+    pub const fn outlasts_preemption(&self) -> bool {
+        match self {
+            Self::Conflict(_) | Self::Upstream { .. } | Self::Lock(_) | Self::Space(_) => true,
+            Self::Launcher(_)
+            | Self::Recovery(_)
+            | Self::Run { .. }
+            | Self::RecordingPush
+            | Self::Agent { .. }
+            | Self::Slot(_) => false,
+        }
+    }
+
+    /// Whether it is worth following the run.
+    pub const fn outlook(&self) -> Outlook {
+        match self {
+            Self::Conflict(_) | Self::Lock(_) | Self::Upstream { has_failed: true, .. } => Outlook::Stopped,
+            Self::Upstream { run, .. } | Self::Run { run, .. } => Outlook::Behind(*run),
+            Self::Launcher(_)
+            | Self::Recovery(_)
+            | Self::Space(_)
+            | Self::RecordingPush
+            | Self::Agent { .. }
+            | Self::Slot(_) => Outlook::Continues,
+        }
+    }
+}
+
+impl fmt::Display for Blocker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Conflict(reason) => write!(f, "a config file conflict to be resolved: {reason}"),
+            Self::Upstream { workspace, run, has_failed: false } => {
+                write!(f, "upstream workspace {workspace} to finish {run}")
+            }
+            Self::Upstream { workspace, run, has_failed: true } => {
+                write!(f, "a successful run in upstream workspace {workspace}, because {run} was not applied")
+            }
+            Self::Launcher(note) => f.write_str(note),
+            Self::Recovery(Stall { machine, cause }) => write!(f, "{machine}: {cause}"),
+            Self::Run { run, state: State::NeedsConfirmation | State::PolicyChecked } => {
+                write!(f, "confirmation of {run}")
+            }
+            Self::Run { run, state: State::PolicyOverride } => {
+                write!(f, "an override of the failed policies of {run}")
+            }
+            Self::Run { run, state } => write!(f, "{run} to end ({})", state.name()),
+            Self::Lock(Lock { by, since, reason }) => {
+                let since = since.strftime("%Y-%m-%d %H:%M:%S UTC");
+                write!(f, "the workspace to be unlocked: locked by {by} since {since}")?;
+                if reason.is_empty() { Ok(()) } else { write!(f, ": {reason}") }
+            }
+            Self::Space(LowSpace { free, required }) => {
+                let (free, required) = (free >> 20, required >> 20);
+                write!(f, "free space: {free} MiB are left, and {required} MiB are required (min_free_space)")
+            }
+            Self::RecordingPush => f.write_str("the other runs of a push to be recorded"),
+            Self::Agent { pool, stage: Stage::Apply } => {
+                write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
+            }
+            Self::Agent { pool, .. } => write!(f, "an agent in pool {pool}"),
+            Self::Slot(SlotUsage { pool, held, limit, .. }) => {
+                let what = match pool {
+                    Pool::Terraform | Pool::Agent => "a free execution slot",
+                    Pool::Fetch => "a free slot to fetch its configuration",
+                    Pool::PolicyCheck => "a free slot for its policy check",
+                };
+                write!(f, "{what}: {held} of {limit} are in use")
+            }
+        }
+    }
+}

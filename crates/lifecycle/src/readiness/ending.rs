@@ -1,0 +1,55 @@
+//! Finds the runs that can never continue.
+
+use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
+use crate::id::RunId;
+use crate::{Event, RunCause, State, rollout};
+
+/// Why the daemon ends a run. The message goes into its timeline.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum Ending {
+    #[error("superseded by {0}, which has a newer commit")]
+    Superseded(RunId),
+    #[error("its upstream run {0} was not applied, and has been replaced")]
+    UpstreamReplaced(RunId),
+    #[error("the state has changed since the plan was made")]
+    Outdated,
+    #[error("the workspace was removed from the configuration")]
+    Removed,
+    #[error("the workspace was removed from the configuration, so no user can confirm or discard the run")]
+    NoApprover,
+}
+
+impl Ending {
+    /// The event that ends the run.
+    pub const fn event(self) -> Event {
+        match self {
+            Self::Superseded(_) | Self::UpstreamReplaced(_) | Self::Outdated => Event::Discard,
+            Self::Removed | Self::NoApprover => Event::Cancel,
+        }
+    }
+}
+
+pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<Ending> {
+    let (is_pending, awaits_user) = (run.entry.state == State::Pending, run.entry.state.waits_for_person());
+    let tracking = &workspace.tracking;
+    let can_be_superseded =
+        run.facts.cause == RunCause::Push && (is_pending || awaits_user && tracking.supersedes_plans);
+    if let Some(newest) = tracking.newest_run.filter(|newest| can_be_superseded && *newest != run.entry.run) {
+        return Some(Ending::Superseded(newest));
+    }
+    if awaits_user && run.is_outdated {
+        return Some(Ending::Outdated);
+    }
+    match (workspace.removal, &run.upstream) {
+        // A removed workspace accepts destroy runs.
+        (Some(removal), _) if is_pending && !(run.facts.destroy && run.created_at > removal.at) => {
+            Some(Ending::Removed)
+        }
+        (Some(removal), _) if awaits_user && !removal.has_approver => Some(Ending::NoApprover),
+        (_, Some((_, rollout::Blocker::Abandoned(upstream)))) if is_pending && run.entry.is_ordered => {
+            Some(Ending::UpstreamReplaced(*upstream))
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,104 @@
+//! Finds the reasons why a plan needs confirmation.
+
+use super::commits;
+use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
+use crate::confirmation::Reason;
+use crate::consent::Decision;
+use crate::revision::Objection;
+use crate::{Consent, RunCause, State, gate};
+
+/// Returns no reason if the run's consent covers the plan. Otherwise it returns all, even those that its consent would have
+/// covered, because a user now decides.
+pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
+    if run.facts.plan_only {
+        return Vec::new();
+    }
+    let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
+    all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
+    all.extend(first_plan(workspace, run, plan));
+    all.extend(of_code(workspace, run, plan));
+    all.extend(commits::newer(workspace, run).map(Reason::NewerCommit));
+    all.extend(
+        plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview(review.number)),
+    );
+    match run.facts.consent.decide(&all) {
+        Decision::Withheld(_) => {}
+        // This state is left only by a user, although the reason for it has gone.
+        Decision::Allowed if run.entry.state == State::NeedsConfirmation => {
+            all.insert(0, Reason::WasWithheld)
+        }
+        Decision::Allowed => all.clear(),
+    }
+    all
+}
+
+/// Whether the workspace auto-applies this run if, and only if, its plan was reviewed.
+fn depends_on_review(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> bool {
+    workspace.settings.requires_review && run.facts.cause == RunCause::Push
+}
+
+const fn relies_on_setting(consent: Consent) -> bool {
+    matches!(consent, Consent::WorkspaceSetting | Consent::TriggerSetting)
+}
+
+fn missing_authorization(
+    workspace: &WorkspaceSnapshot,
+    run: &RunSnapshot,
+    plan: &PlanSnapshot,
+) -> Option<Reason> {
+    let settings = workspace.settings.auto_apply;
+    match run.facts.consent {
+        _ if run.facts.save_plan => Some(Reason::SavedPlan),
+        Consent::None => Some(Reason::Off),
+        _ if !(run.facts.queued_with_apply_right && plan.creator_may_apply) => Some(Reason::NoPermission),
+        Consent::Creator => None,
+        Consent::WorkspaceSetting => {
+            (!settings.user_runs && !depends_on_review(workspace, run)).then_some(Reason::Off)
+        }
+        Consent::TriggerSetting => (!settings.triggered_runs).then_some(Reason::Off),
+    }
+}
+
+/// Before the first accepted plan there is no baseline, so a wrong state or wrong variables cannot be detected.
+fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
+    let (baseline, basis, consent) = (&workspace.baseline, plan.basis.as_ref(), run.facts.consent);
+    if consent == Consent::None
+        || baseline.has_accepted_plan
+        || basis.is_some_and(|basis| basis.accepts_new_state)
+    {
+        return Vec::new();
+    }
+    // Earlier releases left only these traces of a workspace's use.
+    let is_unused = baseline.rollout.last_apply.is_none() && !baseline.state.has_resources;
+    let is_empty = basis.is_some_and(|basis| basis.is_external && !basis.state.has_resources);
+    let reasons = [
+        workspace.settings.confirms_first_plan.then_some(Reason::FirstPlan),
+        (relies_on_setting(consent) && is_unused && is_empty).then_some(Reason::NewExternalState),
+    ];
+    reasons.into_iter().flatten().collect()
+}
+
+/// The reasons that only a user who chose this plan can overrule.
+fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
+    let lacks_review =
+        workspace.settings.requires_review && !plan.review.is_some_and(|review| review.matches);
+    let is_unreviewed_push = lacks_review && depends_on_review(workspace, run);
+    let objection = commits::objection(workspace, run, lacks_review)
+        .filter(|objection| !(is_unreviewed_push && *objection == Objection::Unreviewed));
+    let is_accepted = match plan.upload {
+        None | Some(Upload::Accepted) => true,
+        // No user is present when a trigger fires, so the upload's own run must have been accepted.
+        Some(Upload::Undecided { uploader_may_apply }) => {
+            uploader_may_apply && run.facts.cause != RunCause::Trigger
+        }
+        Some(Upload::Rejected) => false,
+    };
+    let destroys = run.facts.destroy || plan.destroys_all;
+    let reasons = [
+        is_unreviewed_push.then_some(Reason::NotReviewed),
+        (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
+        objection.map(Reason::Commit),
+        (!is_accepted).then_some(Reason::NotAccepted),
+    ];
+    reasons.into_iter().flatten().collect()
+}

@@ -1,0 +1,178 @@
+//! The inputs of [`of`](super::of).
+
+use jiff::Timestamp;
+
+use super::blocker::{Lock, LowSpace, Stall};
+use crate::Facts;
+use crate::baseline::{Baseline, Basis};
+use crate::consent::AutoApplySettings;
+use crate::id::RunId;
+use crate::queue::Entry;
+use crate::revision::{Arrival, Revision};
+use crate::rollout;
+use crate::slots::SlotUsage;
+
+/// What the runs of one workspace have in common.
+#[derive(Debug, Clone, Default)]
+pub struct WorkspaceSnapshot {
+    /// The unfinished runs, oldest first.
+    pub queue: Vec<Entry>,
+    /// The workspace's lock.
+    pub lock: Option<Lock>,
+    /// Why its block of the config file cannot take effect.
+    pub conflict: Option<String>,
+    /// Set if it was removed from the config file.
+    pub removal: Option<Removal>,
+    /// Set if the data directory has too little space.
+    pub low_space: Option<LowSpace>,
+    /// Whether a push to many workspaces of its repository is being recorded.
+    pub is_recording_push: bool,
+    /// Whether no plan has been accepted since a restore.
+    pub is_restored: bool,
+    /// What earlier runs established.
+    pub baseline: Baseline,
+    /// The current settings.
+    pub settings: Settings,
+    /// How it follows its repository.
+    pub tracking: Tracking,
+}
+
+/// The removal of a workspace from the config file.
+#[derive(Debug, Clone, Copy)]
+pub struct Removal {
+    /// When it was removed.
+    pub at: Timestamp,
+    /// Whether any user may still confirm or discard its runs.
+    pub has_approver: bool,
+}
+
+/// The settings that decide on auto-apply.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Settings {
+    /// `auto_apply`.
+    pub auto_apply: AutoApplySettings,
+    /// `auto_apply_reviewed`.
+    pub requires_review: bool,
+    /// `confirm_first_plan`.
+    pub confirms_first_plan: bool,
+}
+
+/// A workspace's position in its repository.
+#[derive(Debug, Clone, Default)]
+pub struct Tracking {
+    /// Whether the workspace watches its repository.
+    pub is_watched: bool,
+    /// Whether a newer push replaces an unconfirmed plan.
+    pub supersedes_plans: bool,
+    /// The current revision.
+    pub revision: Option<Revision>,
+    /// The current commit of its branch or tag.
+    pub tip: Option<String>,
+    /// The run of the newest push.
+    pub newest_run: Option<RunId>,
+}
+
+/// One run.
+#[derive(Debug, Clone)]
+pub struct RunSnapshot {
+    /// Its entry in the queue.
+    pub entry: Entry,
+    /// Its fixed properties.
+    pub facts: Facts,
+    /// When it was queued.
+    pub created_at: Timestamp,
+    /// The first upstream workspace that it waits for, by name. `None` once a user has released the run.
+    pub upstream: Option<(String, rollout::Blocker)>,
+    /// The slots that it needs.
+    pub slots: Option<SlotUsage>,
+    /// The fault that keeps it from making progress.
+    pub stall: Option<Stall>,
+    /// Set if it executes on agents.
+    pub agent: Option<AgentWait>,
+    /// Set if its code is known to come from git.
+    pub commit: Option<CommitSnapshot>,
+    /// Whether its plan no longer fits the state; see [`is_outdated`](crate::gate::is_outdated).
+    pub is_outdated: bool,
+    /// The plan to decide on.
+    pub plan: Option<PlanSnapshot>,
+}
+
+impl RunSnapshot {
+    /// A run of which only the queue entry is known.
+    pub fn new(entry: Entry) -> Self {
+        Self {
+            entry,
+            facts: Facts::default(),
+            created_at: Timestamp::MIN,
+            upstream: None,
+            slots: None,
+            stall: None,
+            agent: None,
+            commit: None,
+            is_outdated: false,
+            plan: None,
+        }
+    }
+}
+
+/// A run's agent pool.
+#[derive(Debug, Clone)]
+pub struct AgentWait {
+    /// The pool's name.
+    pub pool: String,
+    /// What the pool's launcher waits for, if it has reported that.
+    pub note: Option<String>,
+}
+
+/// A run's commit.
+#[derive(Debug, Clone, Default)]
+pub struct CommitSnapshot {
+    /// The hash of the run's revision, or of its commit if the revision is unknown. Verdicts are recorded under it.
+    pub key: String,
+    /// The commit that the run was pinned to when it was queued.
+    pub pinned: Option<String>,
+    /// `None` if the revision is unknown.
+    pub arrival: Option<Arrival>,
+    /// Whether the workspace already had another revision when the run was queued.
+    pub was_outdated: bool,
+    /// Whether the run of the newest push was queued after this one. Needed only if the revision is unknown.
+    pub precedes_newest_push: bool,
+}
+
+/// A finished plan.
+#[derive(Debug, Clone, Default)]
+pub struct PlanSnapshot {
+    /// `None` for a plan of an earlier release.
+    pub basis: Option<Basis>,
+    /// Whether it destroys every resource.
+    pub destroys_all: bool,
+    /// How it compares with the plan of a merged pull request.
+    pub review: Option<Review>,
+    /// Whether the run's creator may apply now.
+    pub creator_may_apply: bool,
+    /// Set if the run named no configuration, and uses the workspace's latest upload.
+    pub upload: Option<Upload>,
+}
+
+/// The comparison with a pull request's plan.
+#[derive(Debug, Clone, Copy)]
+pub struct Review {
+    /// The pull request's number.
+    pub number: u64,
+    /// Whether both plans do the same.
+    pub matches: bool,
+}
+
+/// What users decided about an upload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Upload {
+    /// A user with the permission to apply has accepted it.
+    Accepted,
+    /// It has been neither accepted nor rejected.
+    Undecided {
+        /// Whether its uploader has the permission to apply.
+        uploader_may_apply: bool,
+    },
+    /// Its run was discarded or canceled.
+    Rejected,
+}

@@ -1,0 +1,248 @@
+//! Every run cause against every blocker and reason. A new variant of either does not compile until it has its cells.
+
+use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, User};
+use lifecycle::baseline::{Basis, Hazard, StateIdentity};
+use lifecycle::catalog::{BlockerKind, ReasonKind};
+use lifecycle::consent::{AutoApplySettings, Decision};
+use lifecycle::readiness::{
+    self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
+    WorkspaceSnapshot,
+};
+use lifecycle::revision::{Arrival, Revision};
+use lifecycle::{Consent, State, Work, rollout};
+
+use super::{FULL, PLANNING, entry, id, lock, unblocked};
+
+macro_rules! columns {
+    ($($cause:ident),*) => {
+        const CAUSES: &[RunCause] = &[$($cause),*];
+        const _: fn(RunCause) = |cause| match cause { $($cause => {})* };
+    };
+}
+columns!(User, Command, Push, PullRequest, Trigger, Schedule, DriftCheck);
+
+/// 1 where the blocker or reason applies to the cause of that column.
+type Row = [u8; CAUSES.len()];
+
+/// Sets up a blocker, and returns whom it blocks.
+#[rustfmt::skip]
+fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) -> Row {
+    let upstream = |blocker| Some(("net".to_owned(), blocker));
+    let (row, ()) = match kind {
+        BlockerKind::Conflict           => ([1, 1, 1, 1, 1, 1, 1], workspace.conflict = Some("a rename".into())),
+        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], run.upstream = upstream(rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0], run.upstream = upstream(rollout::Blocker::Failed(id(1)))),
+        BlockerKind::Recovery           => ([1, 1, 1, 1, 1, 1, 1], run.stall = Some(Stall { machine: "agent".into(), cause: "full".into() })),
+        BlockerKind::EarlierDecision    => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, State::NeedsConfirmation))),
+        BlockerKind::EarlierRun         => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, PLANNING))),
+        BlockerKind::Lock               => ([1, 1, 1, 0, 1, 1, 0], workspace.lock = Some(lock())),
+        BlockerKind::Space              => ([1, 1, 1, 1, 1, 1, 1], workspace.low_space = Some(LowSpace { free: 1, required: 2 })),
+        BlockerKind::RecordingPush      => ([0, 1, 1, 0, 1, 1, 0], workspace.is_recording_push = true),
+        BlockerKind::Agent              => ([1, 1, 1, 1, 1, 1, 1], offer(run)),
+        BlockerKind::Slot               => ([1, 1, 1, 1, 1, 1, 1], run.slots = Some(FULL)),
+    };
+    row
+}
+
+fn offer(run: &mut RunSnapshot) {
+    (run.entry.state, run.entry.on_agent) = (State::Planning(Work::Queued), true);
+    run.agent = Some(AgentWait { pool: "private".into(), note: None });
+}
+
+#[test]
+fn each_blocker_blocks_the_causes_in_its_row() {
+    for kind in BlockerKind::ALL {
+        for (column, cause) in CAUSES.iter().enumerate() {
+            let (mut workspace, mut run) = unblocked(*cause, State::Pending);
+            assert_eq!(readiness::of(&workspace, &run), readiness::Readiness::default());
+            let is_blocked = block(*kind, &mut workspace, &mut run)[column] == 1;
+            let found = readiness::of(&workspace, &run);
+            let kinds: Vec<_> = found.blockers.iter().map(readiness::Blocker::kind).collect();
+            assert_eq!(kinds, Vec::from_iter(is_blocked.then_some(*kind)), "{kind:?} {cause:?}");
+            assert_eq!(found.waits_for().is_some(), is_blocked, "{kind:?} {cause:?}");
+            let needs_capacity =
+                matches!(kind, BlockerKind::Agent | BlockerKind::Slot | BlockerKind::Recovery);
+            assert_eq!(found.may_take_slot(), !is_blocked || needs_capacity, "{kind:?} {cause:?}");
+        }
+    }
+}
+
+#[test]
+fn all_blockers_are_returned_in_order() {
+    use BlockerKind::{Conflict, EarlierDecision, Lock, RecordingPush, Slot, Space, UpstreamFailed};
+    let (mut workspace, mut run) = unblocked(Push, State::Pending);
+    let expected = [Conflict, UpstreamFailed, EarlierDecision, Lock, Space, RecordingPush];
+    for kind in expected.into_iter().chain([Slot]) {
+        block(kind, &mut workspace, &mut run);
+    }
+    let kinds =
+        |blockers: Vec<readiness::Blocker>| blockers.iter().map(readiness::Blocker::kind).collect::<Vec<_>>();
+    assert_eq!(kinds(readiness::of(&workspace, &run).blockers), expected);
+    assert_eq!(kinds(readiness::of_new_run(&workspace)), [Conflict, EarlierDecision, Lock, Space]);
+}
+
+/// Sets up a reason for confirmation, and returns whom it concerns. Plan-only runs are never confirmed.
+fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) -> Row {
+    const APPLYING: Row = [1, 1, 1, 0, 1, 1, 0];
+    let state = |lineage: &str, serial, has_resources| StateIdentity {
+        lineage: Some(lineage.into()),
+        serial: Some(serial),
+        has_resources,
+    };
+    let (baseline, plan) = (&mut workspace.baseline, run.plan.as_mut().unwrap());
+    baseline.state = state("a", 5, true);
+    let basis = plan.basis.insert(Basis { state: baseline.state.clone(), ..Basis::default() });
+    let commit = CommitSnapshot {
+        key: "1".into(),
+        pinned: Some("1".into()),
+        arrival: Some(Arrival::Push),
+        ..CommitSnapshot::default()
+    };
+    let commit = run.commit.insert(commit);
+    let (old, new) = (Some("old".to_owned()), Some("new".to_owned()));
+    match kind {
+        ReasonKind::Off => workspace.settings.auto_apply = AutoApplySettings::default(),
+        ReasonKind::SavedPlan => run.facts.save_plan = true,
+        ReasonKind::NoPermission => plan.creator_may_apply = false,
+        ReasonKind::WasWithheld => run.entry.state = State::NeedsConfirmation,
+        ReasonKind::Restored => workspace.is_restored = true,
+        ReasonKind::IncompleteApply => baseline.open_hazard = Some(Hazard::IncompleteApply(id(1))),
+        ReasonKind::PartialChange => baseline.open_hazard = Some(Hazard::PartialChange(id(1))),
+        ReasonKind::StateReplaced => baseline.record_replaced_state(id(1).sibling()),
+        ReasonKind::SourceChanged => (baseline.fingerprints.source, basis.fingerprints.source) = (old, new),
+        ReasonKind::LocationChanged => {
+            (baseline.fingerprints.location, basis.fingerprints.location) = (old, new)
+        }
+        ReasonKind::EmptyState => basis.state = StateIdentity::default(),
+        ReasonKind::UnrelatedState => basis.state = state("b", 5, true),
+        ReasonKind::OlderState => basis.state = state("a", 4, true),
+        ReasonKind::FirstPlan => workspace.settings.confirms_first_plan = true,
+        ReasonKind::NewExternalState => {
+            (baseline.state, *basis) =
+                (StateIdentity::default(), Basis { is_external: true, ..Basis::default() });
+        }
+        ReasonKind::NotReviewed => {
+            workspace.settings.requires_review = true;
+            return [0, 0, 1, 0, 0, 0, 0];
+        }
+        ReasonKind::Unreviewed => {
+            workspace.settings.requires_review = true;
+            return [1, 1, 0, 0, 1, 1, 0];
+        }
+        ReasonKind::Destroys => plan.destroys_all = true,
+        ReasonKind::Rejected => {
+            // A later commit may still contain the rejected code.
+            baseline.verdicts.reject("0");
+            return [0, 0, 0, 0, 1, 1, 0];
+        }
+        ReasonKind::Rollback => commit.arrival = Some(Arrival::Rollback),
+        ReasonKind::Unverified => (commit.arrival, workspace.tracking.is_watched) = (None, true),
+        ReasonKind::Superseded => commit.was_outdated = true,
+        ReasonKind::NotAccepted => plan.upload = Some(Upload::Rejected),
+        ReasonKind::NewerCommit => {
+            workspace.tracking.revision =
+                Some(Revision { sha: "2".into(), previous: None, arrival: Arrival::Push });
+        }
+        ReasonKind::DiffersFromReview => plan.review = Some(Review { number: 7, matches: false }),
+    }
+    APPLYING
+}
+
+#[test]
+fn each_reason_concerns_the_causes_in_its_row() {
+    for kind in ReasonKind::ALL {
+        let is_advisory = matches!(kind, ReasonKind::NewerCommit | ReasonKind::DiffersFromReview);
+        for (column, cause) in CAUSES.iter().enumerate() {
+            let (mut workspace, mut run) = unblocked(*cause, State::PolicyChecked);
+            assert_eq!(readiness::of(&workspace, &run).confirmations, []);
+            let concerns = withhold(*kind, &mut workspace, &mut run)[column] == 1;
+            let found = readiness::of(&workspace, &run);
+            let has_kind = |found: &readiness::Readiness| {
+                found.confirmations.iter().any(|reason| reason.kind() == *kind)
+            };
+            assert_eq!(has_kind(&found), concerns && !is_advisory, "{kind:?} {cause:?}");
+            if concerns {
+                let is_allowed = run.facts.consent.decide(&found.confirmations) == Decision::Allowed;
+                assert_eq!(is_allowed, is_advisory, "{kind:?} {cause:?}");
+            }
+            // The approver of a plan that waits anyway sees the advice too.
+            if is_advisory {
+                run.facts.consent = Consent::None;
+                assert_eq!(has_kind(&readiness::of(&workspace, &run)), concerns, "{kind:?} {cause:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn rejected_code_concerns_every_cause_that_can_apply() {
+    for cause in CAUSES {
+        let (mut workspace, mut run) = unblocked(*cause, State::PolicyChecked);
+        withhold(ReasonKind::Rejected, &mut workspace, &mut run);
+        workspace.baseline.verdicts.reject("1");
+        assert_eq!(
+            readiness::of(&workspace, &run).warnings().count(),
+            usize::from(!run.facts.plan_only),
+            "{cause:?}"
+        );
+    }
+}
+
+#[test]
+fn confirmation_in_advance_covers_code_but_not_state() {
+    use ReasonKind::{
+        Destroys, DiffersFromReview, NewExternalState, NewerCommit, NotAccepted, NotReviewed, Off, Rejected,
+        Rollback, Superseded, Unreviewed, Unverified,
+    };
+    let covered = [
+        Off,
+        NewExternalState,
+        NotReviewed,
+        Destroys,
+        Rejected,
+        Rollback,
+        Unreviewed,
+        Unverified,
+        Superseded,
+        NotAccepted,
+        NewerCommit,
+        DiffersFromReview,
+    ];
+    for kind in ReasonKind::ALL {
+        let (mut workspace, mut run) = unblocked(User, State::PolicyChecked);
+        run.facts.consent = Consent::Creator;
+        withhold(*kind, &mut workspace, &mut run);
+        assert_eq!(
+            readiness::of(&workspace, &run).confirmations.is_empty(),
+            covered.contains(kind),
+            "{kind:?}"
+        );
+    }
+}
+
+#[test]
+fn runs_that_cannot_continue_are_ended() {
+    type Setup = fn(&mut WorkspaceSnapshot, &mut RunSnapshot);
+    let remove: Setup = |workspace, _| {
+        workspace.removal = Some(Removal { at: jiff::Timestamp::UNIX_EPOCH, has_approver: false })
+    };
+    let push: Setup = |workspace, _| workspace.tracking.newest_run = Some(id(1));
+    let abandon: Setup = |_, run| run.upstream = Some(("net".into(), rollout::Blocker::Abandoned(id(1))));
+    let table: [(State, Setup, Ending, Row); 6] = [
+        (State::Pending, push, Ending::Superseded(id(1)), [0, 0, 1, 0, 0, 0, 0]),
+        (State::NeedsConfirmation, push, Ending::Superseded(id(1)), [0, 0, 0, 0, 0, 0, 0]),
+        (State::Pending, abandon, Ending::UpstreamReplaced(id(1)), [0, 1, 1, 0, 1, 1, 0]),
+        (State::NeedsConfirmation, |_, run| run.is_outdated = true, Ending::Outdated, [1, 1, 1, 1, 1, 1, 1]),
+        (State::Pending, remove, Ending::Removed, [1, 1, 1, 1, 1, 1, 1]),
+        (State::NeedsConfirmation, remove, Ending::NoApprover, [1, 1, 1, 1, 1, 1, 1]),
+    ];
+    for (state, setup, ending, row) in table {
+        for (cause, ends) in CAUSES.iter().zip(row) {
+            let (mut workspace, mut run) = unblocked(*cause, state);
+            setup(&mut workspace, &mut run);
+            let found = readiness::of(&workspace, &run);
+            assert_eq!(found.ending, (ends == 1).then_some(ending), "{cause:?} {state}");
+            assert_eq!(found.may_take_slot(), ends == 0, "{cause:?} {state}");
+        }
+    }
+}
