@@ -8,6 +8,7 @@ use crate::support::{Setup, terraform};
 shows! {
     [Cloud Remote] confirmation_prompt: "apply, answered yes", "apply, answered no", "destroy, answered yes", "apply -input=false";
     [Cloud Remote] interrupt_during_apply: "apply, Ctrl-C once", "apply, Ctrl-C twice";
+    [Cloud Remote] unattended_apply_says_how_to_confirm: "apply -auto-approve, of a plan that needs confirmation";
     [Cloud Remote] policy_override_prompt: "apply with a failed policy, answered override";
 }
 
@@ -30,6 +31,19 @@ async fn confirmation_prompt(block: Block) {
     let words = desk.terraform(&["apply", "-input=false"]).await.exits(1);
     assert!(words.contains("-auto-approve") || words.contains("input"), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Needs Confirmation");
+}
+
+async fn unattended_apply_says_how_to_confirm(block: Block) {
+    let world =
+        Setup::new().block("workspace \"net\" {\nauto_apply = true\nconfirm_first_plan = true\n}").start();
+    let desk = TerraformClient::new(&world, "owner", block, "name = \"net\"", terraform::SIMPLE);
+    desk.terraform(&["init"]).await.exits(0);
+    let mut terminal = desk.at_terminal(&["apply", "-auto-approve", "-input=false"]);
+    terminal.shows("this plan needs confirmation", 1).await;
+    let run = newest(&world).await;
+    terminal.shows(&format!("signalbox run confirm {}", run.id), 1).await;
+    world.act("owner", &run, client::RunAction::Apply).await.unwrap();
+    assert!(terminal.ends().await.success(), "{}", terminal.screen());
 }
 
 async fn interrupt_during_apply(block: Block) {

@@ -61,8 +61,11 @@ class Daemon(Account):
         return execute("signalbox", *arguments, "--config", self.config, env=self.env, **options)
 
     def _write_config(self):
+        self.config.write_text(self.config_text())
+
+    def config_text(self) -> str:
         bucket = f"bucket {{\n{hcl_attributes(self.bucket)}}}\n" if self.bucket else ""
-        self.config.write_text(
+        return (
             f"server {{\n{hcl_attributes(self.server)}{bucket}{self.server_blocks}}}\n"
             'organization = "acme"\n'
             f'user "owner" {{ token_sha256 = "{hashlib.sha256(self.token.encode()).hexdigest()}" }}\n'

@@ -21,8 +21,8 @@ def connect(daemon, settings):
     daemon.extra_config += f'vcs "forge" {{\n{hcl_attributes(settings)}}}\n'
 
 
-def watch(daemon, name, url, vcs="push = true\npull_requests {}", ref="main", **settings):
-    blocks = f'source "git" {{\n{hcl_attributes({"url": url, "ref": ref})}}}\nvcs {{\n{vcs}\n}}\n'
+def watch(daemon, name, url, vcs="push = true\npull_requests {}", ref="main", blocks="", **settings):
+    blocks += f'source "git" {{\n{hcl_attributes({"url": url, "ref": ref})}}}\nvcs {{\n{vcs}\n}}\n'
     daemon.workspace(name, blocks=blocks, **{"working_directory": f"envs/{name}"} | settings)
 
 
