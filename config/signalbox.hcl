@@ -276,9 +276,10 @@ workspace "network-prod" {
 
   # A shell command around init, plan or apply; see docs/guides/hooks.md.
   #hook "validate" {
-  #  when       = "before_plan"
-  #  command    = "$SIGNALBOX_ENGINE validate"
-  #  time_limit = "10m"
+  #  when          = "before_plan"
+  #  command       = "$SIGNALBOX_ENGINE validate"
+  #  time_limit    = "10m"
+  #  pull_requests = true
   #}
 
   #drift_detection {

@@ -1,21 +1,23 @@
 """Credentials from the machine of a run, and from its hooks."""
 
 import json
-from contextlib import closing
+from contextlib import closing, contextmanager
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
 
 import pytest
 
-from harness.agent import Machine
+from harness.agent import TOKEN, Machine
 from harness.aws import STATE_BUCKET
 from harness.forge_stubs import GitHub
-from harness.util import hcl_attributes, project_volume
+from harness.util import hcl_attributes, project_volume, wait_for
 from harness.workflow import connect, run_of, watch
 
 KEYS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
 
 
-def hook(when, command):
-    return f'hook "{when}" {{\n{hcl_attributes({"when": when, "command": command})}}}\n'
+def hook(when, command, **settings):
+    return f'hook "{when}" {{\n{hcl_attributes({"when": when, "command": command} | settings)}}}\n'
 
 
 def without_keys(moto):
@@ -91,3 +93,77 @@ def test_exported_credentials_reach_the_backend_on_agents(daemon, moto, tmp_path
         machine.start("pod")
         daemon.apply("app")
     assert b"terraform_data" in moto.client("s3").get_object(Bucket=STATE_BUCKET, Key="app")["Body"].read()
+
+
+@contextmanager
+def pull_request_plans(daemon, tmp_path, workspaces, prepare=lambda: None):
+    """Opens a pull request. Yields the run of each workspace, given its `pull_requests` and its settings."""
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push({"main.tf": ""})
+        connect(daemon, forge.connection())
+        for name, (block, settings) in workspaces.items():
+            block = f"pull_requests {{\n{hcl_attributes(block)}}}"
+            watch(daemon, name, forge.clone_url, block, working_directory=".", **settings)
+        daemon.start()
+        prepare()
+        daemon.cli("vcs", "sync")
+        _, sha = forge.open("topic", {"main.tf": "# changed"})
+        daemon.cli("vcs", "sync")
+        yield {name: run_of(daemon, name, sha) for name in workspaces}
+
+
+@pytest.mark.parametrize("on_agent", [False, True])
+def test_hooks_cannot_override_the_weaker_environment(daemon, tmp_path, on_agent):
+    names = ["ROLE", "REMOVED", "REMOVED_SECRET", "CLOUD_KEY", "AWS_ACCESS_KEY_ID", "no_proxy", "OTHER"]
+    hooks = hook("before_init", "".join(f"echo {name}=hook >>$SIGNALBOX_ENV\n" for name in names))
+    hooks += hook("after_init", "echo signed in", pull_requests=False)
+    hooks += hook("before_plan", "echo got " + ",".join(f"${name}" for name in names))
+    daemon.extra_config += f"workspace_defaults {{\n{hooks}}}\n"
+    own = {
+        "environment": {"ROLE": "own", "REMOVED": "own"},
+        "sensitive_environment": {"REMOVED_SECRET": "own"},
+    }
+    weaker = {"environment": {"ROLE": "weak", "AWS_PROFILE": "reader", "NO_PROXY": "127.0.0.1"}}
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        if on_agent:
+            own["agent_pool"] = "private"
+            machine.env["CLOUD_KEY"] = "key-of-the-machine"
+        else:
+            daemon.env["CLOUD_KEY"] = "key-of-the-machine"
+            daemon.server["pass_env"] = ["CLOUD_*"]
+
+        def prepare():
+            if on_agent:
+                machine.start("pod", "--pass-env", "CLOUD_*")
+
+        workspaces = {"strong": ({}, own), "weak": (weaker, own)}
+        with pull_request_plans(daemon, tmp_path, workspaces, prepare) as runs:
+            strong, weak = (run.finished() and run.log() for run in runs.values())
+            ordinary = daemon.run("weak", "--plan-only").expect("No Changes").log()
+    assert "got weak,,,,,,hook" in weak
+    assert "the exported ROLE is ignored" in weak
+    for log in (strong, ordinary):
+        assert "got " + ",".join(["hook"] * len(names)) in log
+    assert ["signed in" in log for log in (strong, weak, ordinary)] == [False, False, True]
+
+
+def test_older_agent_gets_no_hooks_with_the_weaker_environment(daemon, tmp_path):
+    daemon.extra_config += f"workspace_defaults {{\n{hook('before_init', 'true')}}}\n"
+    poll = {"name": "old", "version": "0", "platform": "any", "data_dir": "/any", "slots": 1}
+    poll |= {"availability": "available", "jobs": [], "wait": False}
+    headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
+    headers |= {"signalbox-agent-protocol": "4", "signalbox-agent-key": "0" * 64}
+
+    def post(path, body):
+        url = f"{daemon.url}/api/signalbox/v1/agent/{path}"
+        return json.load(urlopen(Request(url, json.dumps(body).encode(), headers)))
+
+    workspaces = {"weak": ({"environment": {"ROLE": "weak"}}, {"agent_pool": "private"})}
+    with (
+        closing(Machine(tmp_path / "machine", daemon)),
+        pull_request_plans(daemon, tmp_path, workspaces) as runs,
+    ):
+        claimed = wait_for("a claim", lambda: post("poll", poll)["claimed"])
+        with pytest.raises(HTTPError, match="409"):
+            post(f"start?job={claimed['run']}.plan.{claimed['epoch']}", {})
+        assert "cannot run hooks with the environment for pull requests" in runs["weak"].finished()["error"]

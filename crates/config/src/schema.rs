@@ -551,6 +551,7 @@ pub(crate) const HOOK: Schema = Schema {
         ),
         entry("command", "\"tflint\"").doc("string", "required", "A shell command"),
         entry("time_limit", "\"10m\"").doc("duration", "`\"10m\"`", "Until it is stopped"),
+        entry("pull_requests", "false").doc("bool", "`true`", "Whether pull request plans run it"),
     ],
     blocks: &[],
 };

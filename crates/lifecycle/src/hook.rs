@@ -58,4 +58,7 @@ pub struct Hook {
     pub command: String,
     /// The time after which the hook is interrupted.
     pub time_limit: Duration,
+    /// Whether runs of a pull request's code omit the hook.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skips_pull_requests: bool,
 }

@@ -10,30 +10,47 @@ use lifecycle::StageError;
 
 use crate::run_files::{open_required, read_json, write_private};
 
-/// The hidden subcommand that follows each hook: `read-exports FILE COLLECTED`.
+/// The hidden subcommand that follows each hook: `read-exports FILE COLLECTED [PROTECTED]…`.
 pub const READ_EXPORTS: &str = "read-exports";
 /// The variable that names a hook's file.
 pub(crate) const VARIABLE: &str = "SIGNALBOX_ENV";
 const MAX_BYTES: usize = 64 << 10;
 
-/// Validates the file of a hook, and adds its variables to a JSON file that no hook can write.
+/// Validates the file of a hook, and adds its variables to a JSON file that no hook can write. Ignores those
+/// that match a protected pattern.
 pub fn run_read_exports(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let (Some(file), Some(collected)) = (arguments.next(), arguments.next()) else {
         return ExitCode::FAILURE;
     };
-    let Err(error) = collect(file.as_ref(), collected.as_ref()) else { return ExitCode::SUCCESS };
+    let protected = Vec::from_iter(arguments.map(|pattern| pattern.to_string_lossy().into_owned()));
+    let Err(error) = collect(file.as_ref(), collected.as_ref(), &protected) else { return ExitCode::SUCCESS };
     let _ = writeln!(io::stderr(), "Error: ${VARIABLE}: {error}");
     ExitCode::FAILURE
 }
 
-fn collect(file: &Path, collected: &Path) -> Result<(), StageError> {
-    let exported = parse(&read(file)?).map_err(StageError::Permanent)?;
+fn collect(file: &Path, collected: &Path, protected: &[String]) -> Result<(), StageError> {
+    let (ignored, exported): (BTreeMap<_, _>, BTreeMap<_, _>) = parse(&read(file)?)
+        .map_err(StageError::Permanent)?
+        .into_iter()
+        .partition(|(name, _)| is_protected(name, protected));
+    for name in ignored.keys() {
+        let _ = writeln!(
+            io::stderr(),
+            "Warning: the exported {name} is ignored, because a hook cannot override the environment for pull requests"
+        );
+    }
     if exported.is_empty() {
         return Ok(());
     }
     let mut all: BTreeMap<String, String> = read_json(collected)?.unwrap_or_default();
     all.extend(exported);
     write_private(collected, &all)
+}
+
+/// Ignores case, as programs do for proxy settings and registry tokens.
+fn is_protected(name: &str, patterns: &[String]) -> bool {
+    let name = name.to_ascii_uppercase();
+    patterns.iter().any(|pattern| text::matches_wildcard(&pattern.to_ascii_uppercase(), &name))
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, StageError> {

@@ -235,9 +235,13 @@ pub struct Access {
     pub environment: BTreeMap<String, String>,
     /// The names of the variables that were set through the API rather than the config file.
     pub api_environment: BTreeSet<String>,
-    /// Whether the run gets none of the variables that the machine passes to other runs.
+    /// Whether this is the weaker environment for pull requests. The run then gets none of the variables that the machine
+    /// passes to other runs, and its hooks cannot override the environment.
     #[serde(default)]
     pub withholds_machine_credentials: bool,
+    /// The names of the workspace's variables that the weaker environment replaces or removes.
+    #[serde(default)]
+    pub withheld_environment: BTreeSet<String>,
     /// The key that git uses.
     pub ssh_private_key: Option<String>,
 }

@@ -15,9 +15,9 @@ use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
 /// The version of this release's agents.
-pub const VERSION: &str = "4";
+pub const VERSION: &str = "5";
 /// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
-pub const SUPPORTED_VERSIONS: [&str; 4] = ["1", "2", "3", VERSION];
+pub const SUPPORTED_VERSIONS: [&str; 5] = ["1", "2", "3", "4", VERSION];
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
@@ -26,6 +26,8 @@ pub const FIRST_WITH_HOOKS: u32 = 2;
 pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
 /// Older agents ignore hostname aliases, but still get jobs: see [`JobSpec::block_aliases`].
 pub const FIRST_WITH_ALIASES: u32 = 4;
+/// Older agents let hooks override the weaker environment for pull requests, so they get no job that has both.
+pub const FIRST_WITH_PROTECTED_VARIABLES: u32 = 5;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

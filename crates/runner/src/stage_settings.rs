@@ -1,6 +1,6 @@
 //! Settings shared by a run's plan and apply.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use lifecycle::StageError;
@@ -44,6 +44,9 @@ pub struct StageSettings {
     /// Whether each stage adds the variables that the machine passes to runs. They are not stored, because they expire.
     #[serde(default)]
     pub(crate) has_machine_credentials: bool,
+    /// Patterns of the variable names that hooks cannot export.
+    #[serde(default)]
+    pub(crate) protected_variables: BTreeSet<String>,
 }
 
 /// Arguments that follow from the workspace's settings.
@@ -90,6 +93,7 @@ impl StageSettings {
             relocated,
             hooks,
             has_machine_credentials: false,
+            protected_variables: BTreeSet::new(),
         }
     }
 

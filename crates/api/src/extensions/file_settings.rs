@@ -19,9 +19,10 @@ pub(super) async fn show(
     };
     // A command is left out, because it can contain a credential.
     let hooks = block.hooks.iter().map(|hook| {
+        let scope = if hook.skips_pull_requests { ", except in pull requests" } else { "" };
         setting(
             &hook.name,
-            format!("{}, for up to {}", hook.when.as_str(), text::time::took(hook.time_limit)),
+            format!("{}, for up to {}{scope}", hook.when.as_str(), text::time::took(hook.time_limit)),
         )
     });
     Ok(Plain(FileSettings {

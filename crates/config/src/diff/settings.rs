@@ -546,10 +546,14 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     } = workspace;
     // List the names, so that reordering hooks counts as a change.
     block.show("hooks", hooks.iter().map(|hook| &hook.name).collect::<Vec<_>>());
-    for Hook { name, when, command, time_limit } in hooks {
+    for Hook { name, when, command, time_limit, skips_pull_requests } in hooks {
         block.show(&format!("hook.{name}.when"), when);
         block.hide(&format!("hook.{name}.command"), command);
         block.duration(&format!("hook.{name}.time_limit"), Some(*time_limit));
+        // Omit the default, so that the stored checksums of earlier releases still match.
+        if *skips_pull_requests {
+            block.show(&format!("hook.{name}.pull_requests"), false);
+        }
     }
     block.show("project", project);
     block.tags(tags);

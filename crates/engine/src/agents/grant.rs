@@ -5,7 +5,10 @@ use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Event, Execution, Stage, StageError};
-use runner::protocol::{FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_TERRAGRUNT, Grant, Ticket};
+use runner::protocol::{
+    FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_TERRAGRUNT, Grant,
+    Ticket,
+};
 use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
@@ -187,6 +190,11 @@ async fn build(
     let features = [
         ("hooks", !settings.hooks.is_empty(), FIRST_WITH_HOOKS),
         ("Terragrunt", settings.command_options.terragrunt, FIRST_WITH_TERRAGRUNT),
+        (
+            "hooks with the environment for pull requests",
+            settings.has_weaker_environment && !settings.hooks.is_empty(),
+            FIRST_WITH_PROTECTED_VARIABLES,
+        ),
     ];
     if let Some((feature, ..)) =
         features.iter().find(|(_, is_used, since)| *is_used && protocol_version < *since)

@@ -69,9 +69,12 @@ pub(crate) async fn queue_current(
     context.queue_with(workspace, draft.settings, draft.asked, &draft.request).await
 }
 
-/// Replaces the workspace's environment with the one for pull requests, if there is one.
+/// Omits the hooks that are not for pull requests, and replaces the workspace's environment if pull requests have their own.
 pub(super) fn restrict(settings: &mut Settings, config: &PullRequestConfig) {
+    settings.hooks.retain(|hook| !hook.skips_pull_requests);
     if let Some((plain, sensitive)) = &config.environment {
+        settings.replaced_environment =
+            settings.environment.keys().chain(settings.sensitive_environment.keys()).cloned().collect();
         settings.api_environment.clear();
         settings.has_weaker_environment = true;
         settings.environment = plain.clone().into_iter().collect();

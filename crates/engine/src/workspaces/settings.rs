@@ -411,6 +411,7 @@ pub(crate) fn access(settings: &Settings) -> Access {
         environment,
         api_environment,
         withholds_machine_credentials: settings.has_weaker_environment,
+        withheld_environment: settings.replaced_environment.clone(),
         ssh_private_key: settings.ssh_private_key.clone(),
     }
 }

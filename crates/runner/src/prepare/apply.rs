@@ -74,7 +74,7 @@ pub(super) async fn apply(
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
-    connect_exports(runner, &run_dir, Stage::Apply, &mut spec.steps)?;
+    connect_exports(runner, &run_dir, &settings, Stage::Apply, &mut spec.steps)?;
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;

@@ -1,11 +1,14 @@
 //! The steps that run a workspace's hooks (docs/guides/hooks.md).
 
+use std::collections::BTreeSet;
+
 use executor::Step;
 use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::{Stage, StageError};
 
-use super::confinement;
+use super::{confinement, passed};
 use crate::exports::{READ_EXPORTS, VARIABLE};
+use crate::job::Access;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
@@ -77,10 +80,29 @@ impl Hooks<'_> {
     }
 }
 
+/// Patterns of the names that hooks cannot export, so that the weaker environment for pull requests wins. They cover the variables
+/// that it sets, directly or through workload identity, other ways to sign in to the same cloud, and the variables of the workspace
+/// and the machine that it removes.
+pub(super) fn protected_variables<'a>(
+    access: &'a Access,
+    of_identity: impl Iterator<Item = &'a String>,
+    of_machine: impl Iterator<Item = &'a String>,
+) -> BTreeSet<String> {
+    if !access.withholds_machine_credentials {
+        return BTreeSet::new();
+    }
+    let set = Vec::from_iter(access.environment.keys().chain(of_identity));
+    let competing =
+        set.iter().flat_map(|name| passed::competing_identities(name)).map(|name| (*name).to_owned());
+    let removed = access.withheld_environment.iter().chain(of_machine);
+    set.iter().copied().chain(removed).cloned().chain(competing).collect()
+}
+
 /// Gives each hook its `$SIGNALBOX_ENV` file, and passes the exported variables to later steps.
 pub(super) fn connect_exports(
     runner: &Runner,
     run_dir: &RunDir,
+    stages: &StageSettings,
     stage: Stage,
     steps: &mut Vec<Step>,
 ) -> Result<(), StageError> {
@@ -100,6 +122,7 @@ pub(super) fn connect_exports(
         write_private_text(&file, "")?;
         let arguments =
             [READ_EXPORTS.to_owned(), file.display().to_string(), collected.display().to_string()];
+        let arguments = arguments.into_iter().chain(stages.protected_variables.iter().cloned());
         step.environment.get_or_insert_default().insert(VARIABLE.to_owned(), file.display().to_string());
         if let Some(confinement) = &mut step.confinement {
             confinement.writable.push(file);

@@ -58,9 +58,18 @@ fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {
 
 /// Whether a run with this environment has no use for the machine's variable.
 fn is_overridden(name: &str, environment: &Environment) -> bool {
-    let group = IDENTITIES.iter().find(|group| matches_any(group, name));
-    environment.contains_key(name)
-        || group.is_some_and(|group| environment.keys().any(|own| matches_any(group, own)))
+    let group = competing_identities(name);
+    environment.keys().any(|own| own == name || matches_any(group, own))
+}
+
+/// The names of the variables that this machine passes to runs.
+pub(super) fn names(runner: &Runner) -> impl Iterator<Item = &String> {
+    allowed(runner).map(|(name, _)| name)
+}
+
+/// Patterns of the variables that select an identity in the same cloud as the variable `name` does.
+pub(super) fn competing_identities(name: &str) -> &'static [&'static str] {
+    IDENTITIES.into_iter().find(|group| matches_any(group, name)).unwrap_or_default()
 }
 
 fn is_public(name: &str, value: &str) -> bool {

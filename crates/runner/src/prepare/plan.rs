@@ -87,7 +87,7 @@ pub(super) async fn plan(
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
     spec.steps.extend(steps);
-    connect_exports(runner, &run_dir, Stage::Plan, &mut spec.steps)?;
+    connect_exports(runner, &run_dir, &stages, Stage::Plan, &mut spec.steps)?;
     spec.steps
         .iter_mut()
         .filter(|step| step.time_limit.is_none())

@@ -8,7 +8,7 @@ use lifecycle::StageError;
 use url::Url;
 
 use super::environment::{self, Environment};
-use super::{commands, confinement, passed};
+use super::{commands, confinement, hooks, passed};
 use crate::identity;
 use crate::job::{Access, JobSpec, Setup};
 use crate::machine::Runner;
@@ -48,7 +48,10 @@ pub(super) async fn write(
     };
     let mut environment = environment::for_run(runner.host(), &run_dir, setup)?;
     provide_ssh_key(&run_dir, &setup.access, &mut environment)?;
+    let without_identity = environment.clone();
     identity::provide(&job.identity, &run_dir, &mut environment)?;
+    let of_identity = environment.keys().filter(|name| !without_identity.contains_key(*name));
+    let protected_variables = hooks::protected_variables(&setup.access, of_identity, passed::names(runner));
     let relocated = job.beside && confinement::can_relocate(runner).await;
     // The engine does not run in a unit's own directory, to which the settings' paths are relative.
     let base = match (setup.command_options.terragrunt, relocated) {
@@ -74,6 +77,7 @@ pub(super) async fn write(
         stages.options.unit = Some(std::mem::replace(&mut stages.root, run_dir.unit_module()));
     }
     stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
+    stages.protected_variables = protected_variables;
     stages.write(owner.cipher(), &run_dir)?;
     if stages.has_machine_credentials {
         passed::provide(runner, owner, &run_dir, &mut stages.environment)?;

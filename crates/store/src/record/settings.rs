@@ -94,6 +94,9 @@ pub struct Settings {
     /// Whether the environment is the weaker one for pull requests. Set only in the settings of a run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_weaker_environment: bool,
+    /// The names of the workspace's environment variables, if the weaker environment has replaced them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_environment: BTreeSet<String>,
     /// The run's own variables. Only a run's snapshot has them; they are never in the database.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub run_variables: Vec<lifecycle::RunVariable>,
