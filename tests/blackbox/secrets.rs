@@ -401,3 +401,19 @@ async fn encryption_protects_api_secrets_in_backup() {
     let backup = backup_with_api_secrets(&setting).await;
     assert!(backup.contains("SQLite format") && !backup.contains("planted-"));
 }
+
+/// A quadratic mask would block the daemon for longer than the test waits.
+#[tokio::test]
+async fn long_repetitive_secret_is_masked() {
+    let main_tf = r#"
+variable "key" {}
+output "key" { value = var.key }
+"#;
+    let secret = format!("sensitive_variables = {{ key = {:?} }}", "z".repeat(70_000));
+    let world = Setup::new().workspace_with("net", main_tf, |net| net.with(&secret)).start();
+    let run = world.auto_applies("net", "Applied").await;
+    for stage in [Stage::Plan, Stage::Apply] {
+        let log = world.log(&run, stage).await;
+        assert!(log.contains(&"*".repeat(70_000)) && !log.contains("zzzzzz"), "{stage}");
+    }
+}

@@ -80,9 +80,18 @@ impl Part {
     }
 }
 
+/// The readable length of the log, which is 0 until it exists. See [`Log::len`].
+pub(crate) async fn length(log: Option<&Arc<Log>>, over: bool) -> io::Result<u64> {
+    let Some(log) = log.cloned() else { return Ok(0) };
+    if over || !log.has_secrets() {
+        return log.len(over);
+    }
+    tokio::task::spawn_blocking(move || log.len(over)).await.map_err(io::Error::other)?
+}
+
 /// A part of the log, at most `limit` bytes from `offset`; fewer only at its end.
 pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<Bytes> {
-    if log.is_likely_cached(offset) {
+    if log.is_likely_cached(offset) && !log.has_secrets() {
         return log.read(offset, limit).map(Bytes::from);
     }
     let log = Arc::clone(log);
@@ -91,11 +100,10 @@ pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<
 }
 
 /// Converts a part to a response body. Large parts are streamed, so that memory use is bounded.
-pub(crate) async fn body(log: Option<Log>, part: Part) -> io::Result<Body> {
+pub(crate) async fn body(log: Option<Arc<Log>>, part: Part) -> io::Result<Body> {
     let mark = |there: bool, byte: u8| there.then(|| Bytes::copy_from_slice(&[byte]));
     let (stx, etx) = (mark(part.stx, STX), mark(part.etx, ETX));
     let Range { start, end } = part.file;
-    let log = log.map(Arc::new);
     let log = match log {
         Some(log) if end - start > MAX_LIMIT => log,
         log => {
@@ -207,7 +215,7 @@ mod tests {
         let path = folder.path().join("log");
         let file: Vec<u8> = (0..300_000_u32).flat_map(u32::to_le_bytes).collect();
         std::fs::write(&path, &file).unwrap();
-        let open = || Some(Log::from(std::fs::File::open(&path).unwrap()));
+        let open = || Some(Arc::new(Log::from(std::fs::File::open(&path).unwrap())));
         let framed = Framed::new(open().unwrap().len(true).unwrap(), true);
         let expected = whole(&file, true);
         assert_eq!(collected(body(open(), framed.part(0, None)).await.unwrap()).await, expected);

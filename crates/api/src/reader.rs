@@ -229,10 +229,12 @@ impl Reader {
         let mut outputs = self.api.store().blobs().state_outputs(blob).await?;
         let size: usize = outputs.iter().map(|output| output.name.len() + output.value.get().len()).sum();
         share.hold(2 * size as u64);
-        for output in &mut outputs {
-            output.sensitive |= mask.as_ref().is_some_and(|mask| mask.is_in(output.value.get()));
-        }
-        Ok(outputs)
+        let Some(mask) = mask else { return Ok(outputs) };
+        let mark = move || {
+            outputs.iter_mut().for_each(|output| output.sensitive |= mask.is_in(output.value.get()));
+            outputs
+        };
+        Ok(tokio::task::spawn_blocking(mark).await.map_err(std::io::Error::other)?)
     }
 
     /// The names of the outputs in the state's file.

@@ -105,7 +105,7 @@ impl Engine {
     }
 
     /// Returns a mask for the workspace's current secrets, or `None` if it has none or was removed.
-    pub async fn mask_of(&self, workspace: &Workspace) -> Result<Option<Mask>, store::Error> {
+    pub async fn mask_of(&self, workspace: &Workspace) -> Result<Option<Arc<Mask>>, store::Error> {
         secrets::of_workspace(&self.context, workspace).await
     }
 

@@ -85,6 +85,11 @@ impl Log {
         Ok(length - held as u64)
     }
 
+    /// Whether [`Self::len`] and [`Self::read`] build or apply a mask, and so belong on a blocking thread.
+    pub fn has_secrets(&self) -> bool {
+        self.secrets.as_ref().is_some_and(|secrets| !secrets.is_empty())
+    }
+
     /// Whether `offset` is near the end of a growing log, so that a read will probably hit the page cache.
     pub fn is_likely_cached(&self, offset: u64) -> bool {
         const LAST_LINES: u64 = 8 * 1024;

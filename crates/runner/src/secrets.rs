@@ -3,7 +3,7 @@
 
 use std::collections::HashSet;
 use std::os::unix::fs::DirEntryExt as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lifecycle::RunVariable;
 use source::FetchReport;
@@ -28,6 +28,8 @@ struct Known {
     tokens: HashSet<u64>,
     files: secret_files::Reader,
     mask: Option<Arc<Mask>>,
+    /// How many of `texts` the mask covers.
+    masked: usize,
 }
 
 impl std::fmt::Debug for Secrets {
@@ -39,7 +41,6 @@ impl std::fmt::Debug for Secrets {
 impl Secrets {
     /// Creates the set. The `unclassified` run variables are masked if the configuration declares them secret.
     pub fn new(texts: Vec<String>, unclassified: Vec<RunVariable>, run_dir: RunDir) -> Self {
-        let mask = Mask::of(&texts).map(Arc::new);
         Self {
             run_dir,
             known: Mutex::new(Known {
@@ -47,15 +48,31 @@ impl Secrets {
                 unclassified,
                 tokens: HashSet::new(),
                 files: Default::default(),
-                mask,
+                mask: None,
+                masked: 0,
             }),
         }
     }
 
-    /// Returns a mask for all current and previous secrets, or `None` if there are none.
+    /// Returns a mask for all current and previous secrets, or `None` if there are none. Blocks while it builds the mask.
     pub fn mask(&self) -> Option<Arc<Mask>> {
-        let known = &mut *self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = known.texts.len();
+        let mut known = self.current();
+        if known.masked < known.texts.len() {
+            known.mask = Mask::of(&known.texts).map(Arc::new);
+            known.masked = known.texts.len();
+        }
+        known.mask.clone()
+    }
+
+    /// Whether the run has had no secret so far.
+    pub fn is_empty(&self) -> bool {
+        self.current().texts.is_empty()
+    }
+
+    /// Adds the secrets that have appeared since the last call.
+    fn current(&self) -> MutexGuard<'_, Known> {
+        let mut guard = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = &mut *guard;
         known.texts.extend(known.files.read_new(&self.run_dir));
         for file in self.run_dir.identity_tokens() {
             if !known.tokens.contains(&file.ino())
@@ -75,10 +92,7 @@ impl Secrets {
                 known.unclassified.drain(..).filter(is_secret).flat_map(|own| secret_texts(&own.value)),
             );
         }
-        if known.texts.len() > before {
-            known.mask = Mask::of(&known.texts).map(Arc::new);
-        }
-        known.mask.clone()
+        guard
     }
 }
 

@@ -45,7 +45,7 @@ pub(super) async fn part(on: OnStage, request: AuthorizedRequest) -> Result<Plai
     let (run, workspace) = reader.run(run).await?;
     let complete = is_stage_finished(&run, stage, reader.user.policies(&workspace));
     let file = reader.api.engine().open_log(&run, stage).await?.map(Arc::new);
-    let length = file.as_ref().map_or(Ok(0), |file| file.len(complete))?;
+    let length = log::length(file.as_ref(), complete).await?;
     let offset = match last {
         Some(last) => length.saturating_sub(last),
         None => offset.unwrap_or(0).min(length),
@@ -119,7 +119,7 @@ impl Follower {
             self.file = self.api.engine().open_log(run, self.stage).await?.map(Arc::new);
         }
         let Some(file) = &self.file else { return Ok(0) };
-        let length = file.len(over)?;
+        let length = log::length(Some(file), over).await?;
         while self.offset < length {
             let bytes = log::read(file, self.offset, log::MAX_LIMIT).await?;
             if bytes.is_empty() {

@@ -1,5 +1,6 @@
 //! Log access through signed URLs, without a token (docs/reference/api.md, "Signed URLs").
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderValue, header};
@@ -48,8 +49,8 @@ async fn read(on: OnLogUrl, request: AuthorizedRequest) -> Result<Download<Plain
         // Start tailing before reading the file, so that no write is missed.
         let works = run.state.execution().is_some_and(|(working, _)| working == stage);
         let mut tail = works.then(|| api.engine().tail_log(run.id, stage));
-        let file = api.engine().open_log(&run, stage).await?;
-        let framed = log::Framed::new(file.as_ref().map_or(Ok(0), |log| log.len(over))?, over);
+        let file = api.engine().open_log(&run, stage).await?.map(Arc::new);
+        let framed = log::Framed::new(log::length(file.as_ref(), over).await?, over);
         if over || timeout.is_elapsed() || !framed.ends_at(offset) {
             break (file, framed);
         }

@@ -1,6 +1,7 @@
 //! Policy checks and their override.
 
 use std::io::{self, BufReader};
+use std::sync::Arc;
 
 use engine::{PullRequestOverride, RunAction};
 use lifecycle::Stage;
@@ -125,9 +126,9 @@ async fn included(reader: &Reader, run: &Run, workspace: &Workspace, include: &I
 /// Returns the check's log so far, without STX and ETX markers.
 async fn output(on: OnPolicyCheck, _: AuthorizedRequest) -> Result<Raw<PlainText>> {
     found(&on, &on.run).await?;
-    let file = on.reader.api.engine().open_log(&on.run, Stage::PolicyCheck).await?;
+    let file = on.reader.api.engine().open_log(&on.run, Stage::PolicyCheck).await?.map(Arc::new);
     let over = stage::is_stage_finished(&on.run, Stage::PolicyCheck, true);
-    let length = file.as_ref().map_or(Ok(0), |log| log.len(over))?;
+    let length = log::length(file.as_ref(), over).await?;
     Ok(Raw::with(log::body(file, log::Part::raw(length)).await?, []))
 }
 

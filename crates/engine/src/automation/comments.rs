@@ -1,7 +1,6 @@
 //! The text of a pull request's comment.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
 
 use automation::statuses::Pages;
 use automation::{Entry, PullRequest};
@@ -9,7 +8,6 @@ use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use policy::PolicyReport;
 use review::{Action, OutputAction, Review};
-use runner::Mask;
 use store::Run;
 use vcs::comment::{Comment, Details, Line, Row};
 
@@ -204,16 +202,14 @@ impl Context {
             .map(|value| value.expose().clone())
             .collect();
         let masks = [
-            secrets::of_run(self, run).await?.and_then(|secrets| secrets.mask()),
-            secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?.map(Arc::new),
-            Mask::of(&for_pull_requests).map(Arc::new),
+            secrets::mask_of_run(self, run).await?,
+            secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?,
+            secrets::mask_of(for_pull_requests).await?,
         ];
         for text in texts {
-            let mut bytes = std::mem::take(text).into_bytes();
-            for mask in masks.iter().flatten() {
-                mask.apply(&mut bytes);
+            for mask in &masks {
+                *text = secrets::masked(mask.as_ref(), std::mem::take(text)).await?;
             }
-            *text = String::from_utf8_lossy(&bytes).into_owned();
         }
         Ok(())
     }

@@ -68,7 +68,7 @@ pub(crate) async fn persist(
                 };
                 runner::run_files::blocking(erase).await?;
             }
-            if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
+            if let Some(mask) = secrets::mask_of_run(context, run).await? {
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);

@@ -1,6 +1,8 @@
 //! Collects the values to mask for a run or a workspace.
 
 use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
 
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
@@ -29,6 +31,35 @@ pub(crate) async fn of_run(context: &Context, run: &Run) -> Result<Option<Secret
     Ok(Some(Secrets::new(texts, settings.run_variables, RunDir::new(&context.data_dir, run.id))))
 }
 
+/// The mask for the run's secrets as they are now.
+pub(crate) async fn mask_of_run(context: &Context, run: &Run) -> Result<Option<Arc<Mask>>, store::Error> {
+    match of_run(context, run).await? {
+        Some(secrets) if !secrets.is_empty() => blocking(move || secrets.mask()).await,
+        _ => Ok(None),
+    }
+}
+
+/// The mask for these values.
+pub(crate) async fn mask_of(texts: Vec<String>) -> Result<Option<Arc<Mask>>, store::Error> {
+    if texts.is_empty() {
+        return Ok(None);
+    }
+    blocking(move || Mask::of(&texts).map(Arc::new)).await
+}
+
+/// Applies `mask` to `text`.
+pub(crate) async fn masked(mask: Option<&Arc<Mask>>, text: String) -> Result<String, store::Error> {
+    match mask.cloned() {
+        Some(mask) => blocking(move || mask.masked(text)).await,
+        None => Ok(text),
+    }
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, store::Error> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| store::Error::file("the mask for sensitive values", &io::Error::other(error)))
+}
+
 /// The values that are secret on any machine, before the run's configuration is read.
 pub(crate) async fn known(
     context: &Context,
@@ -44,10 +75,10 @@ pub(crate) async fn known(
 pub(crate) async fn of_workspace(
     context: &Context,
     workspace: &Workspace,
-) -> Result<Option<Mask>, store::Error> {
+) -> Result<Option<Arc<Mask>>, store::Error> {
     let mut texts = context.settings(workspace).await?.as_ref().map(secret_texts).unwrap_or_default();
     texts.extend(in_state(context, workspace.id).await?);
-    Ok(Mask::of(&texts))
+    mask_of(texts).await
 }
 
 /// The current and former secrets that the workspace's state may contain.
@@ -81,11 +112,7 @@ pub(crate) async fn remember(
         return Ok(());
     }
     let json = context.store.blobs().read(json).await?;
-    let filtered = tokio::task::spawn_blocking(move || {
-        texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&json)));
-        texts
-    });
-    let texts = filtered.await.map_err(|error| StageError::from_join_error(&error))?;
+    let texts = BTreeSet::from_iter(blocking(move || Mask::occurring(Vec::from_iter(texts), &json)).await??);
     if texts != before {
         let blob =
             if texts.is_empty() { None } else { Some(context.store.blobs().put_secret_json(&texts).await?) };

@@ -57,7 +57,7 @@ impl Plan {
 pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) -> Result<Plan, StageError> {
     let blobs = context.store.blobs();
     let path = run_dir.plan_json();
-    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
+    let mask = secrets::mask_of_run(context, run).await?;
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     open_required(&run_dir.plan())?;
     let mut file = open_required(&path)?;
@@ -68,7 +68,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         // Mask now, because the run's secrets are unavailable once it finishes.
-        let masked = mask.is_some_and(|mask| mask.apply_to_json(&mut json)).then_some(json);
+        let masked = mask.map_or(Ok(false), |mask| mask.apply_to_json(&mut json))?.then_some(json);
         Ok::<_, StageError>((plan, masked, schemas))
     });
     let (plan, json) =

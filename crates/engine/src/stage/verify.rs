@@ -80,7 +80,7 @@ pub(super) async fn target(
     report: &FetchReport,
     environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
-    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
+    let mask = secrets::mask_of_run(context, run).await?;
     Target::read(run.workspace, report, environment, mask.as_deref())
 }
 
@@ -180,7 +180,7 @@ pub(super) async fn apply(
     let Some(json) = plan.plan_json else { return Ok(Findings::default()) };
     let json = context.store.blobs().open(json).await?;
     let log = RunDir::new(&context.data_dir, run.id).log(Stage::Apply);
-    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
+    let mask = secrets::mask_of_run(context, run).await?;
     blocking(move || {
         let unreadable = |error| StageError::Permanent(format!("cannot read the plan: {error}"));
         let planned = Planned::read(json.reader()).map_err(unreadable)?;
@@ -190,12 +190,9 @@ pub(super) async fn apply(
             .map(|log| apply_log::read(log, |address| planned.contains(address)));
         let log = log.unwrap_or_default();
         // The key in an address can be a secret.
-        let masked = |message: String| {
-            let mut bytes = message.into_bytes();
-            if let Some(mask) = &mask {
-                mask.apply(&mut bytes);
-            }
-            String::from_utf8_lossy(&bytes).into_owned()
+        let masked = |message: String| match &mask {
+            Some(mask) => mask.masked(message),
+            None => message,
         };
         Ok(Findings {
             discrepancy: check::discrepancy(&planned, &log.progress, end, &after).map(masked),

@@ -82,14 +82,12 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     // The key in an address can be a secret.
     let mask = secrets::of_workspace(context, &workspace).await?;
     let text = |lines: Vec<String>| {
-        let mut bytes = lines.iter().map(|line| text::escaped(line) + "\n").collect::<String>().into_bytes();
-        if let Some(mask) = &mask {
-            mask.apply(&mut bytes);
-        }
-        String::from_utf8_lossy(&bytes).into_owned()
+        secrets::masked(mask.as_ref(), lines.iter().map(|line| text::escaped(line) + "\n").collect())
     };
-    let inventory =
-        Inventory { components: text(components.collect()), resources: text(Vec::from_iter(addresses)) };
+    let inventory = Inventory {
+        components: text(components.collect()).await?,
+        resources: text(Vec::from_iter(addresses)).await?,
+    };
     Ok(store.set_inventory(sources, inventory).await?)
 }
 

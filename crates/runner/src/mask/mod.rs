@@ -5,68 +5,108 @@
 //! because logs outlive the run's settings.
 //!
 //! Matching accounts for Terraform's own transformations: HCL and JSON quoting, encoding functions, structured display
-//! of JSON, and indented, prefixed, coloured or wrapped lines (`spelling`, `secret`).
+//! of JSON, and indented, prefixed, coloured or wrapped lines (`spelling`, `gap`).
 //!
 //! Masking is best effort. It misses values that are hashed, split or otherwise transformed, and ignores those shorter
 //! than `MIN_SECRET_BYTES` bytes, which would match too much.
+//!
+//! Building and applying a mask take linear time. Secrets can have megabytes, so do both on a blocking thread.
 
-mod secret;
+mod gap;
+mod json;
+mod pattern;
+mod search;
 mod spelling;
+mod trie;
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
-use aho_corasick::{AhoCorasick, Match, MatchKind};
+use lifecycle::StageError;
 
-use secret::{MatchResult, Secret};
+use pattern::{longest_match, patterns};
+use search::{Matches, search};
 pub use spelling::leaves;
-use spelling::spellings;
+use trie::{GAP, Trie};
 
-/// The minimum length of a masked value or line, excluding whitespace.
-const MIN_SECRET_BYTES: usize = 6;
 /// The chunk size for masking a file.
 const CHUNK_BYTES: usize = 1024 * 1024;
+/// The limit for all spellings of all secrets together, which bounds the memory of a mask.
+const MAX_PATTERN_BYTES: usize = 32 << 20;
 
 /// Finds and masks a set of secrets in logs and JSON documents.
 pub struct Mask {
-    /// Matches the first word of each secret. Pattern IDs index into `secrets`.
-    beginnings: AhoCorasick,
-    secrets: Vec<Secret>,
+    /// `None` if the secrets are too large to search for. Any text then counts as a secret.
+    trie: Option<Trie>,
+    /// The maximum length of a match.
     longest: usize,
+    /// The maximum length of a match of several words.
+    reach: usize,
+}
+
+/// The secrets are too large to search for.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the sensitive values are too large to mask, so the output is withheld; shorten or remove the largest"
+)]
+pub struct TooLarge;
+
+impl From<TooLarge> for StageError {
+    fn from(error: TooLarge) -> Self {
+        Self::Permanent(error.to_string())
+    }
 }
 
 impl std::fmt::Debug for Mask {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Mask(of {})", self.secrets.len())
+        f.debug_struct("Mask").finish_non_exhaustive()
     }
 }
 
-/// Counts the non-whitespace bytes in `text`.
-fn length(text: &str) -> usize {
-    words(text).map(<[u8]>::len).sum()
-}
-
-fn words(text: &str) -> impl Iterator<Item = &[u8]> {
-    text.split_ascii_whitespace().map(str::as_bytes)
+fn all_patterns(texts: &[String]) -> Result<Vec<Vec<u8>>, TooLarge> {
+    let (mut all, mut size) = (BTreeSet::new(), 0);
+    for text in BTreeSet::from_iter(texts) {
+        if size + text.len() > MAX_PATTERN_BYTES {
+            return Err(TooLarge);
+        }
+        for pattern in patterns(text) {
+            let length = pattern.len();
+            size += if all.insert(pattern) { length } else { 0 };
+        }
+    }
+    if size > MAX_PATTERN_BYTES { Err(TooLarge) } else { Ok(Vec::from_iter(all)) }
 }
 
 impl Mask {
-    /// Builds a mask, or returns `None` if no value is long enough to mask.
+    /// Builds a mask, or returns `None` if no value is long enough to mask. If the values are too large, the mask withholds
+    /// every text.
     pub fn of(texts: &[String]) -> Option<Self> {
-        let spelled = texts.iter().flat_map(|text| spellings(text));
-        let mut secrets: Vec<Secret> = spelled.flat_map(|text| Secret::of(&text, MIN_SECRET_BYTES)).collect();
-        secrets.sort_unstable();
-        secrets.dedup();
-        let longest = secrets.iter().map(Secret::longest).max()?;
-        // Overlapping matches make the result independent of where a read starts.
-        let beginnings =
-            AhoCorasick::builder().match_kind(MatchKind::Standard).build(secrets.iter().map(Secret::first));
-        let beginnings = beginnings
-            .inspect_err(|error| tracing::error!(%error, "can't search logs for sensitive values"))
-            .ok()?;
-        Some(Self { beginnings, secrets, longest })
+        let Ok(patterns) = all_patterns(texts).inspect_err(|error| tracing::error!("{error}")) else {
+            return Some(Self { trie: None, longest: 1, reach: 0 });
+        };
+        let longest = patterns.iter().map(|pattern| longest_match(pattern)).max()?;
+        let of_words = patterns.iter().filter(|pattern| pattern.contains(&GAP));
+        let reach = of_words.map(|pattern| longest_match(pattern)).max().unwrap_or(0);
+        Some(Self { trie: Some(Trie::of(&patterns)), longest, reach })
+    }
+
+    /// Returns those of `texts` that occur in `bytes`, in one search.
+    pub fn occurring(mut texts: Vec<String>, bytes: &[u8]) -> Result<Vec<String>, TooLarge> {
+        let Some(mask) = Self::of(&texts) else { return Ok(Vec::new()) };
+        let trie = mask.trie.as_ref().ok_or(TooLarge)?;
+        let Some(ends) = search(trie, bytes, mask.reach).states else { return Ok(texts) };
+        // A match also contains the patterns that are its suffixes.
+        let mut found = BTreeSet::new();
+        for mut state in ends {
+            while found.insert(state) {
+                state = trie.failure(state);
+            }
+        }
+        let is_found = |pattern: &Vec<u8>| trie.state_of(pattern).is_some_and(|state| found.contains(&state));
+        texts.retain(|text| patterns(text).iter().any(is_found));
+        Ok(texts)
     }
 
     /// The bytes of context needed on each side of a chunk to mask it.
@@ -74,117 +114,66 @@ impl Mask {
         self.longest - 1
     }
 
-    fn follow(&self, bytes: &[u8], begins: Match, more: bool) -> MatchResult {
-        let secret = self.secrets.get(begins.pattern().as_usize());
-        secret.map_or(MatchResult::No, |secret| secret.follow(bytes, begins.range(), more))
-    }
-
-    /// Returns the byte ranges of all matches.
-    fn find(&self, bytes: &[u8]) -> Vec<Range<usize>> {
-        let found = self.beginnings.find_overlapping_iter(bytes);
-        let found = found.filter_map(|begins| match self.follow(bytes, begins, false) {
-            MatchResult::Found(places) => Some(places),
-            MatchResult::No | MatchResult::Unfinished => None,
-        });
-        found.flatten().collect()
+    fn search(&self, bytes: &[u8]) -> Result<Matches, TooLarge> {
+        Ok(search(self.trie.as_ref().ok_or(TooLarge)?, bytes, self.reach))
     }
 
     /// Masks `bytes` in place and returns whether anything matched. Secrets cut off at either end are missed.
     pub fn apply(&self, bytes: &mut [u8]) -> bool {
-        let found = self.find(bytes);
-        for range in &found {
+        let Ok(Matches { ranges, .. }) = self.search(bytes) else {
+            bytes.split_mut(|byte| *byte == b'\n').for_each(|line| line.fill(b'*'));
+            return true;
+        };
+        for range in &ranges {
             bytes[range.clone()].fill(b'*');
         }
-        !found.is_empty()
+        !ranges.is_empty()
     }
 
-    /// Whether `json` contains a secret.
-    pub fn is_in(&self, json: &str) -> bool {
-        self.occurs_in(json.as_bytes())
+    /// Returns `text` with its secrets masked.
+    pub fn masked(&self, text: String) -> String {
+        let mut bytes = text.into_bytes();
+        self.apply(&mut bytes);
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Whether `bytes` contains a secret.
-    pub fn occurs_in(&self, bytes: &[u8]) -> bool {
-        !self.find(bytes).is_empty()
+    /// Whether `text` contains a secret.
+    pub fn is_in(&self, text: &str) -> bool {
+        !self.search(text.as_bytes()).is_ok_and(|found| found.ranges.is_empty())
     }
 
     /// Masks a JSON document in place, preserving its validity and length. Matching numbers become `null`. Returns
     /// whether anything matched.
-    pub fn apply_to_json(&self, json: &mut [u8]) -> bool {
-        let found = self.find(json);
-        if found.is_empty() {
-            return false;
-        }
-        let strings = strings(json);
-        for range in found {
-            // Find the first string that ends after the match starts.
-            let next = strings.partition_point(|string| string.end <= range.start);
-            match strings.get(next).filter(|string| string.start <= range.start) {
-                Some(string) => json[range.start..range.end.min(string.end)].fill(b'*'),
-                None => nullify_number(json, range.start),
-            }
-        }
-        true
+    pub fn apply_to_json(&self, json: &mut [u8]) -> Result<bool, TooLarge> {
+        let ranges = self.search(json)?.ranges;
+        json::mask(json, &ranges);
+        Ok(!ranges.is_empty())
     }
 
     /// Returns the length of the suffix of `tail` that could be the start of a secret.
     pub fn unfinished(&self, tail: &[u8]) -> usize {
-        let begun = |first: &[u8]| {
-            (1..first.len().min(tail.len() + 1)).rev().find(|length| tail.ends_with(&first[..*length]))
-        };
-        let words = self.secrets.iter().filter_map(|secret| begun(secret.first())).max().unwrap_or(0);
-        let mut begins = self.beginnings.find_overlapping_iter(tail);
-        let followed = begins.find(|begins| self.follow(tail, *begins, true) == MatchResult::Unfinished);
-        words.max(followed.map_or(0, |begins| tail.len() - begins.start()))
+        self.search(tail).map_or(0, |found| tail.len() - found.unfinished_from)
     }
 
     /// Masks a finished file in place. An I/O error leaves it partly masked.
     pub fn rewrite(&self, file: &File) -> io::Result<()> {
-        let length = file.metadata()?.len();
-        let mut offset = 0;
-        let mut piece = Vec::new();
-        while offset < length {
-            let wanted =
-                usize::try_from(length - offset).unwrap_or(usize::MAX).min(CHUNK_BYTES + self.margin());
-            piece.resize(wanted, 0);
-            file.read_exact_at(&mut piece, offset)?;
-            if self.apply(&mut piece) {
-                file.write_all_at(&piece, offset)?;
+        let length = usize::try_from(file.metadata()?.len()).map_err(io::Error::other)?;
+        let (margin, step) = (self.margin(), CHUNK_BYTES.max(self.margin()));
+        // The original bytes from `start` on. Asterisks in the margin would hide a match that overlaps another.
+        let (mut start, mut window) = (0, Vec::new());
+        for offset in (0..length).step_by(step) {
+            let end = length.min(offset + step);
+            window.drain(..offset.saturating_sub(margin) - start);
+            start = offset.saturating_sub(margin);
+            let known = window.len();
+            window.resize(length.min(end + margin) - start, 0);
+            file.read_exact_at(&mut window[known..], (start + known) as u64)?;
+            let mut masked = window.clone();
+            if self.apply(&mut masked) {
+                file.write_all_at(&masked[offset - start..end - start], offset as u64)?;
             }
-            offset += CHUNK_BYTES as u64;
         }
         Ok(())
-    }
-}
-
-/// Returns the ranges of a JSON document's strings, excluding quotes.
-fn strings(json: &[u8]) -> Vec<Range<usize>> {
-    let mut strings = Vec::new();
-    let mut open = None;
-    let mut escaped = false;
-    for (at, byte) in json.iter().enumerate() {
-        match (open, byte) {
-            (Some(_), _) if escaped => escaped = false,
-            (Some(_), b'\\') => escaped = true,
-            (Some(start), b'"') => {
-                strings.push(start..at);
-                open = None;
-            }
-            (None, b'"') => open = Some(at + 1),
-            _ => {}
-        }
-    }
-    strings
-}
-
-/// Replaces the number containing offset `at` with `null`, if that fits.
-fn nullify_number(json: &mut [u8], at: usize) {
-    let of_a_number = |byte: &u8| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E');
-    let start = json[..at].iter().rposition(|byte| !of_a_number(byte)).map_or(0, |before| before + 1);
-    let end = json[at..].iter().position(|byte| !of_a_number(byte)).map_or(json.len(), |after| at + after);
-    if let Some((null, rest)) = json[start..end].split_at_mut_checked(4) {
-        null.copy_from_slice(b"null");
-        rest.fill(b' ');
     }
 }
 
@@ -199,9 +188,7 @@ mod tests {
     }
 
     fn masked(values: &[&str], text: &str) -> String {
-        let mut bytes = text.as_bytes().to_vec();
-        mask(values).apply(&mut bytes);
-        String::from_utf8(bytes).unwrap()
+        mask(values).masked(text.to_owned())
     }
 
     #[test]
@@ -283,7 +270,7 @@ mod tests {
 
     #[test]
     fn masked_json_stays_valid() {
-        let mask = mask(&["hunter2", "a\"b<c>d", "1234567"]);
+        let mask = mask(&["hunter2", "a\"b<c>d", "1234567", "nested"]);
         let table = [
             (r#"{"a":"hunter2","hunter2":1}"#, r#"{"a":"*******","*******":1}"#),
             (r#"{"a":"xhunter2x\\"}"#, r#"{"a":"x*******x\\"}"#),
@@ -293,10 +280,11 @@ mod tests {
                 r#"{"a":null   ,"b":null         ,"c":"*******"}"#,
             ),
             (r#"{"a":7}"#, r#"{"a":7}"#),
+            (r#"["é\nested"]"#, r#"["é*******"]"#),
         ];
         for (document, expected) in table {
             let mut bytes = document.as_bytes().to_vec();
-            mask.apply_to_json(&mut bytes);
+            mask.apply_to_json(&mut bytes).unwrap();
             assert_eq!(String::from_utf8(bytes).unwrap(), expected);
             serde_json::from_str::<serde_json::Value>(expected).unwrap();
         }
@@ -305,10 +293,99 @@ mod tests {
     #[test]
     fn debug_output_omits_secrets() {
         let shown = format!("{:?}", mask(&["hunter2"]));
-        assert!(shown.starts_with("Mask(of ") && !shown.contains("hunter2"), "{shown}");
+        assert!(shown.starts_with("Mask") && !shown.contains("hunter2"), "{shown}");
+    }
+
+    /// Each row is the worst case of a simpler algorithm.
+    #[test]
+    fn masks_large_and_repetitive_secrets() {
+        let lines = |line: fn(usize) -> String| Vec::from_iter((0..2_000).map(line));
+        let table = [
+            vec!["a".repeat(70_000)],
+            vec!["abc".repeat(25_000)],
+            vec!["7".repeat(70_000)],
+            vec!["ab ".repeat(3_000)],
+            vec!["a\n".repeat(3_000)],
+            vec!["}\n".repeat(3_000)],
+            vec!["-\n".repeat(3_000)],
+            vec![format!("- {}x", "-".repeat(4_000))],
+            vec![lines(|number| format!("export KEY={number}")).join("\n")],
+            lines(|number| format!("token {number:04}")),
+            (6..300).chain([70_000]).map(|length| "a".repeat(length)).collect(),
+        ];
+        for (row, secrets) in table.into_iter().enumerate() {
+            let mask = Mask::of(&secrets).unwrap();
+            let text = format!("<{}>", secrets.concat().repeat(2));
+            let masked = mask.masked(text.clone());
+            let inside = &masked[1..masked.len() - 1];
+            assert!(masked.starts_with('<') && inside.chars().all(|c| "* \n".contains(c)), "{row}");
+            assert!(mask.unfinished(&text.as_bytes()[..5]) == 4, "{row}");
+            let mut json = serde_json::to_vec(&[&text]).unwrap();
+            assert!(Mask::occurring(secrets.clone(), &json).unwrap() == secrets, "{row}");
+            assert_eq!(mask.apply_to_json(&mut json), Ok(true), "{row}");
+            serde_json::from_slice::<[String; 1]>(&json).unwrap();
+        }
+    }
+
+    #[test]
+    fn undecided_matches_are_masked() {
+        let text = format!("before {} {}after", "-".repeat(4_000), "=".repeat(2_000));
+        let masked = masked(&["- hunter2"], &text);
+        assert!(masked.starts_with("before ---") && masked.contains("***") && masked.ends_with("==after"));
+    }
+
+    #[test]
+    fn oversized_secrets_withhold_all_text() {
+        let secrets = vec!["a".repeat(MAX_PATTERN_BYTES + 1)];
+        let mask = Mask::of(&secrets).unwrap();
+        assert_eq!(mask.masked("any\ntext".to_owned()), "***\n****");
+        assert!(mask.is_in("text"));
+        assert_eq!(mask.apply_to_json(&mut [b'1']), Err(TooLarge));
+        assert_eq!(Mask::occurring(secrets, b"text"), Err(TooLarge));
+    }
+
+    #[test]
+    fn finds_occurring_secrets() {
+        let texts = ["hunter2", "my-hunter2", "two words", "hunter3", "two wolves"].map(str::to_owned);
+        assert_eq!(Mask::occurring(texts.to_vec(), b"my-hunter2, two\nwords").unwrap(), texts[..3]);
+    }
+
+    #[test]
+    fn masks_overlapping_matches_across_file_chunks() {
+        let file = tempfile::tempfile().unwrap();
+        let mut content = [vec![b'x'; CHUNK_BYTES - 20], vec![b'a'; 20]].concat();
+        let mask = mask(&["aaaaaaaa"]);
+        content.extend(vec![b'a'; mask.margin() + 3]);
+        file.write_all_at(&content, 0).unwrap();
+        mask.rewrite(&file).unwrap();
+        file.read_exact_at(&mut content, 0).unwrap();
+        assert!(!content.contains(&b'a'));
     }
 
     proptest! {
+        /// Every occurrence is masked, and what a growing log has released never changes.
+        #[test]
+        fn masks_every_occurrence(
+            text in "[ab \n-]{0,60}",
+            values in prop::collection::vec("[ab-]{1,3}[ab \n-]{0,3}[ab]{5}", 1..4),
+            at in 0_usize..60,
+        ) {
+            let values: Vec<&str> = values.iter().map(String::as_str).collect();
+            let mask = mask(&values);
+            let (before, after) = text.split_at(at.min(text.len()));
+            let text = [before, values[0], after].concat();
+            let whole = mask.masked(text.clone());
+            for value in &values {
+                for start in (0..text.len()).filter(|start| text[*start..].starts_with(value)) {
+                    prop_assert!(!whole[start..start + value.len()].contains(['a', 'b']), "{}", whole);
+                }
+            }
+            for end in 0..text.len() {
+                let released = end - mask.unfinished(&text.as_bytes()[..end]);
+                prop_assert_eq!(&mask.masked(text[..end].to_owned())[..released], &whole[..released]);
+            }
+        }
+
         /// Masking in chunks is equivalent to masking the whole log.
         #[test]
         fn matches_across_chunk_boundaries(

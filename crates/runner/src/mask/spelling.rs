@@ -1,11 +1,18 @@
 //! The forms in which Terraform may print a value.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 
-use super::{MIN_SECRET_BYTES, length};
+/// The minimum length of a masked value or line, excluding whitespace.
+pub(super) const MIN_SECRET_BYTES: usize = 6;
+
+/// The maximum number of lines that are joined into one part. The whole value covers longer runs of generic lines.
+const MAX_JOINED_LINES: usize = 16;
 
 /// The minimum number of alphanumeric characters for a line to be matched alone. Lines such as `}` and `---` are too
 /// common.
@@ -16,19 +23,24 @@ const URL_ESCAPE_SET: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').re
 
 /// Returns the raw, JSON-quoted, HCL-quoted, base64 and URL-encoded forms of `text`. Also includes its lines and, for
 /// JSON, its leaves, because Terraform prints those separately.
-pub(super) fn spellings(text: &str) -> Vec<String> {
+pub(super) fn spellings(text: &str) -> BTreeSet<String> {
     let mut texts = vec![text.to_owned()];
     if let Ok(value @ (Value::Array(_) | Value::Object(_))) = serde_json::from_str(text) {
         leaves(&value, &mut texts);
     }
-    let mut all = Vec::new();
+    let mut all = BTreeSet::new();
     // Skip short values even if their encodings would be long enough.
     for text in texts.iter().filter(|text| length(text) >= MIN_SECRET_BYTES) {
-        all.extend(parts(text).iter().flat_map(|part| quoted(part)));
+        all.extend(BTreeSet::from_iter(parts(text)).iter().flat_map(|part| quoted(part)));
         all.extend(quoted(text.trim()));
         all.extend(encoded(text));
     }
     all
+}
+
+/// Counts the non-whitespace bytes in `text`.
+fn length(text: &str) -> usize {
+    text.split_ascii_whitespace().map(str::len).sum()
 }
 
 /// Collects every string and number in `value`.
@@ -44,14 +56,21 @@ pub fn leaves(value: &Value, texts: &mut Vec<String>) {
 
 /// Splits `text` into lines, joining those that are too generic with their neighbours.
 fn parts(text: &str) -> Vec<String> {
-    let tells = |part: &str| {
-        length(part) >= MIN_SECRET_BYTES
-            && part.chars().filter(|char| char.is_alphanumeric()).count() >= MIN_ALPHANUMERIC_CHARS
-    };
     let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    // The bytes and the alphanumeric characters before each line.
+    let mut totals = vec![(0, 0)];
+    for (at, line) in lines.iter().enumerate() {
+        let alphanumeric = line.chars().filter(|char| char.is_alphanumeric()).count();
+        totals.push((totals[at].0 + length(line), totals[at].1 + alphanumeric));
+    }
+    let is_distinctive = |part: &Range<usize>| {
+        let (before, after) = (totals[part.start], totals[part.end]);
+        after.0 - before.0 >= MIN_SECRET_BYTES && after.1 - before.1 >= MIN_ALPHANUMERIC_CHARS
+    };
     let joined = |at: usize| {
-        let behind = (at + 1..=lines.len()).map(|end| lines[at..end].join("\n")).find(|part| tells(part));
-        behind.or_else(|| (0..at).rev().map(|start| lines[start..=at].join("\n")).find(|part| tells(part)))
+        let forward = (at + 1..=lines.len()).take(MAX_JOINED_LINES).map(|end| at..end);
+        let backward = (0..=at).rev().take(MAX_JOINED_LINES).map(|start| start..at + 1);
+        forward.chain(backward).find(is_distinctive).map(|part| lines[part].join("\n"))
     };
     (0..lines.len()).filter_map(joined).collect()
 }

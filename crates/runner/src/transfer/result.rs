@@ -204,12 +204,12 @@ impl Executed {
 
 /// The secrets of this machine that the daemon receives anyway, as part of the plan, and has to mask.
 fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
-    let mut texts = secret_files::read_all(run_dir);
+    let texts = secret_files::read_all(run_dir);
     if texts.is_empty() {
         return Ok(None);
     }
     let plan = read_bytes(&run_dir.plan_json())?.unwrap_or_default();
-    texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&plan)));
+    let texts = Mask::occurring(texts, &plan)?;
     Ok(Some(serde_json::Value::from(texts).to_string()))
 }
 
