@@ -1,7 +1,8 @@
 //! Ties an audit event to the write that it describes.
 //!
 //! The first successful write inside [`audited`] stores the event in its own transaction. No crash, full disk or closed
-//! connection can then separate a change from its entry, and the entry costs no extra wait for the disk.
+//! connection can then separate a change from its entry, and the entry costs no extra wait for the disk. Entries never change,
+//! so a later write that creates records stores a further entry, which names them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,35 +30,51 @@ pub async fn audited<F: Future>(event: AuditEvent, work: F) -> (F::Output, Optio
     (output, (!pending.is_stored.load(Ordering::Acquire)).then(|| pending.event.clone()))
 }
 
+/// Runs bookkeeping that a request triggers but did not ask for. Its writes store no event.
+pub fn unaudited<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    CURRENT.scope(None, work)
+}
+
 /// Keeps `work` inside the caller's [`audited`] scope when it is spawned.
 pub fn with_current_audit<F: Future>(work: F) -> impl Future<Output = F::Output> {
     CURRENT.scope(Pending::current(), work)
 }
 
 impl Pending {
-    /// The event that the next write has to store.
     pub(crate) fn current() -> Option<Arc<Self>> {
-        let current = CURRENT.try_with(Clone::clone).ok().flatten();
-        current.filter(|pending| !pending.is_stored.load(Ordering::Acquire))
+        CURRENT.try_with(Clone::clone).ok().flatten()
     }
 
-    /// Looks up the names before the write, which may delete them.
-    pub(crate) fn begin<'t>(&self, tx: &'t mut Tx) -> Job<'t, Result<AuditEvent, Error>> {
-        let mut event = self.event.clone();
+    /// Returns the event with its names if no earlier write has stored it. Call it before the write, which may delete them.
+    pub(crate) fn begin<'t>(&'t self, tx: &'t mut Tx) -> Job<'t, Result<Option<AuditEvent>, Error>> {
         Box::pin(async move {
-            let named = std::mem::take(&mut event.resources);
-            sql::audit::describe(tx.sql(), &mut event.resources, named).await?;
-            Ok(event)
+            if self.is_stored.load(Ordering::Acquire) { Ok(None) } else { self.described(tx).await.map(Some) }
         })
     }
 
-    /// Stores the result of [`begin`](Self::begin), with the records that the write has created.
-    pub(crate) fn finish(mut event: AuditEvent, tx: &mut Tx) -> Job<'_, Result<(), Error>> {
+    /// Stores the result of [`begin`](Self::begin), or a further entry, with the records that the write has created.
+    pub(crate) fn finish<'t>(
+        &'t self,
+        first: Option<AuditEvent>,
+        tx: &'t mut Tx,
+    ) -> Job<'t, Result<(), Error>> {
         Box::pin(async move {
-            let created = tx.take_created().into_iter().map(AuditResource::new).collect();
+            let created = Vec::from_iter(tx.take_created().into_iter().map(AuditResource::new));
+            let mut event = match first {
+                Some(event) => event,
+                None if created.is_empty() => return Ok(()),
+                None => self.described(tx).await?,
+            };
             sql::audit::describe(tx.sql(), &mut event.resources, created).await?;
             sql::audit::insert(tx.sql(), &[event], Timestamp::now()).await
         })
+    }
+
+    async fn described(&self, tx: &mut Tx) -> Result<AuditEvent, Error> {
+        let mut event = self.event.clone();
+        let named = std::mem::take(&mut event.resources);
+        sql::audit::describe(tx.sql(), &mut event.resources, named).await?;
+        Ok(event)
     }
 
     pub(crate) fn committed(&self) {

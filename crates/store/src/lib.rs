@@ -63,7 +63,7 @@ mod transition;
 mod wal;
 mod writer;
 
-pub use audit_scope::{audited, with_current_audit};
+pub use audit_scope::{audited, unaudited, with_current_audit};
 pub use backup::{BackupReport, Manifest, back_up};
 pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, ReencryptStats, Scratch, SweepStats};
 pub use bucket::BucketSettings;

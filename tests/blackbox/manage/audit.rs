@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{WITH_SECRET, fails, ok};
 use crate::maintenance::run_with_config_ok;
-use crate::support::{Setup, World, terraform, wait_for};
+use crate::support::{Setup, World, http, terraform, wait_for};
 
 fn entries(world: &World, options: &str) -> Vec<Value> {
     let lines = ok(world, &format!("audit{options}"));
@@ -60,6 +60,34 @@ async fn download_entries_survive_crash_and_restore() {
     world.start_daemon();
     assert_eq!(entries(&world, "")[..5], all);
     fails(&world, "owner", &format!("audit{lost}"), 1, "a backup was restored");
+}
+
+#[tokio::test]
+async fn entries_name_the_run_that_a_request_queues() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).workspace_without_source("uploaded").start();
+    let naming = |id: &str| {
+        let mut all = entries(&world, "");
+        all.retain(|entry| {
+            entry["resources"].as_array().unwrap().iter().any(|resource| resource["id"] == id)
+        });
+        Vec::from_iter(all.iter().map(|entry| entry["action"].as_str().unwrap().to_owned()))
+    };
+    // The first run also records the workspace's source.
+    for _ in 0..2 {
+        assert_eq!(naming(&world.queue("net").await.id), ["POST /api/v2/runs"]);
+    }
+    // An upload is stored before its run is queued.
+    let workspace = &world.workspace("uploaded").await.id;
+    let body = json!({ "data": { "attributes": { "auto-queue-runs": true } } });
+    let (_, version) =
+        world.api("owner", "POST", &format!("workspaces/{workspace}/configuration-versions"), body).await;
+    let mut tar = std::process::Command::new("tar");
+    let archive = tar.arg("-czC").arg(world.source("net")).arg("main.tf").output().unwrap().stdout;
+    let url = version["data"]["attributes"]["upload-url"].as_str().unwrap();
+    http().build().unwrap().put(url).body(archive).send().await.unwrap().error_for_status().unwrap();
+    let (_, runs) = world.api("owner", "GET", &format!("workspaces/{workspace}/runs"), Value::Null).await;
+    let actions = naming(runs["data"][0]["id"].as_str().unwrap());
+    assert!(matches!(&actions[..], [action] if action.starts_with("PUT ")), "{actions:?}");
 }
 
 #[tokio::test]

@@ -59,7 +59,7 @@ pub(crate) async fn create_stages(
     workspace: &Workspace,
 ) -> Result<(), DriverError> {
     for stage in TaskStage::ALL.into_iter().filter(|stage| run.facts.tasks.has(*stage)) {
-        create_stage(context, run, workspace, stage).await?;
+        store::unaudited(create_stage(context, run, workspace, stage)).await?;
     }
     Ok(())
 }

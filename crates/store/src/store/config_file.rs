@@ -68,7 +68,7 @@ impl Store {
                 return Ok(report);
             }
         }
-        let written = self.write(move |tx| {
+        let written = self.write_unaudited(move |tx| {
             Box::pin(async move {
                 let report = Box::pin(store_workspaces(tx, &file, surveys, now)).await?;
                 let declared = declare(&ids(&sql::identity::all(tx.sql()).await?));

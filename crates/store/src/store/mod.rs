@@ -203,6 +203,16 @@ impl Store {
         Box::pin(self.write_audited(Box::new(work)))
     }
 
+    /// Like [`Self::write`], for a write that prepares a change or belongs to none, and so must not take its audit event.
+    fn write_unaudited<T, E, F>(&self, work: F) -> Job<'_, Result<T, E>>
+    where
+        T: Send + 'static,
+        E: From<Error> + Send + 'static,
+        F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
+    {
+        Box::pin(crate::unaudited(self.write(work)))
+    }
+
     async fn write_audited<T, E>(&self, work: Work<T, E>) -> Result<T, E>
     where
         T: Send + 'static,
@@ -213,13 +223,13 @@ impl Store {
         let in_write = audit.clone();
         let done = self.writer.write::<T, E>(Box::new(move |tx| {
             Box::pin(async move {
-                let event = match in_write {
-                    Some(audit) => Some(audit.begin(tx).await?),
+                let first = match &in_write {
+                    Some(audit) => audit.begin(tx).await?,
                     None => None,
                 };
                 let done = work(tx).await?;
-                if let Some(event) = event {
-                    Pending::finish(event, tx).await?;
+                if let Some(audit) = &in_write {
+                    audit.finish(first, tx).await?;
                 }
                 Ok(done)
             })

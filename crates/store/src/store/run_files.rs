@@ -6,7 +6,7 @@ use crate::{Error, RunFile, sql};
 impl Store {
     /// Records these files, in place of earlier ones with the same names.
     pub async fn put_run_files(&self, files: Vec<RunFile>) -> Result<(), Error> {
-        self.write(move |tx| {
+        self.write_unaudited(move |tx| {
             Box::pin(async move {
                 tx.invalidate_nothing();
                 for file in &files {

@@ -45,7 +45,7 @@ impl Store {
         let source = source.to_string();
         if !sql::workspaces::has_source(&mut self.reader().await?, id, &source).await? {
             let source = source.clone();
-            self.write(move |tx| {
+            self.write_unaudited(move |tx| {
                 Box::pin(async move { sql::workspaces::set_source(tx.sql(), id, &source).await })
             })
             .await?;

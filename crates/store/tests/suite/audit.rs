@@ -1,7 +1,9 @@
 //! The audit log.
 
 use jiff::Timestamp;
-use store::{AuditEvent, AuditResource, Error, NewWorkspace, Store, audited, with_current_audit};
+use store::{
+    AuditEvent, AuditResource, Digest, Error, NewWorkspace, Store, audited, unaudited, with_current_audit,
+};
 
 fn event(action: &str) -> AuditEvent {
     AuditEvent { actor: "ada".to_owned(), action: action.to_owned(), ..AuditEvent::default() }
@@ -15,18 +17,24 @@ pub(crate) async fn event_commits_with_first_successful_write(store: Store) {
     create("taken").await.unwrap();
     let (refused, unrecorded) = audited(event("refused"), create("taken")).await;
     assert!(refused.is_err() && unrecorded == Some(event("refused")));
-    let (app, unrecorded) = audited(event("create"), async {
+    let (created, unrecorded) = audited(event("create"), async {
         create("taken").await.unwrap_err();
+        // Bookkeeping neither takes the event nor adds an entry.
+        let prepared = unaudited(create("prepared")).await.unwrap();
+        store.record_source(prepared.id, Digest::of(b"source")).await.unwrap();
+        store.put_run_files(Vec::new()).await.unwrap();
         let app = tokio::spawn(with_current_audit(create("app"))).await.unwrap().unwrap();
-        create("other").await.unwrap();
-        app
+        store.untrack(Vec::new()).await.unwrap();
+        [app, create("other").await.unwrap()]
     })
     .await;
     assert_eq!(unrecorded, None);
-    let resources = vec![AuditResource { name: Some("app".to_owned()), ..AuditResource::new(app.id) }];
+    let expected = created.map(|workspace| AuditEvent {
+        resources: vec![AuditResource { name: Some(workspace.name), ..AuditResource::new(workspace.id) }],
+        ..event("create")
+    });
     let entries = store.audit_log(None, None, 10).await.unwrap();
-    let events: Vec<_> = entries.into_iter().map(|entry| entry.event).collect();
-    assert_eq!(events, [AuditEvent { resources, ..event("create") }]);
+    assert_eq!(Vec::from_iter(entries.into_iter().map(|entry| entry.event)), expected);
 }
 
 pub(crate) async fn cursors_survive_entry_expiry(store: Store) {
