@@ -1,5 +1,8 @@
 """Features that only OpenTofu has."""
 
+from contextlib import closing
+
+from harness.agent import Machine
 from harness.aws import STATE_BUCKET
 
 TWO = 'resource "terraform_data" "a" {}\nresource "terraform_data" "b" {}\n'
@@ -74,3 +77,57 @@ def test_encrypted_state(daemon, tofu):
     tofu.env["TF_VAR_passphrase"] = passphrase
     tofu(source, "init")
     assert tofu.outputs(source) == {"content": "two"}
+
+
+def encryption(method, fallback=None):
+    """The body of an `encryption` block. The methods are `aes_gcm.a`, `aes_gcm.b` and `unencrypted.none`."""
+    text = 'method "unencrypted" "none" {}\n'
+    for key in "ab":
+        text += f'key_provider "pbkdf2" "{key}" {{\npassphrase = "{key * 20}"\niterations = 200000\n}}\n'
+        text += f'method "aes_gcm" "{key}" {{ keys = key_provider.pbkdf2.{key} }}\n'
+    fallback = f"fallback {{ method = method.{fallback} }}" if fallback else ""
+    return text + f"state {{\nmethod = method.{method}\n{fallback}\n}}\n"
+
+
+def test_the_logs_advice_changes_the_states_encryption(daemon):
+    source = daemon.workspace("app", {"main.tf": TWO}, engine="tofu")
+    daemon.start()
+    assert "--allow-empty-apply" not in daemon.apply("app").log()
+
+    def configure(*methods):
+        (source / "encryption.tf").write_text(f"terraform {{\nencryption {{\n{encryption(*methods)}}}\n}}\n")
+
+    for method, fallback, warning, content in [
+        ("aes_gcm.a", "unencrypted.none", "is still unencrypted", "pbkdf2.a"),
+        ("aes_gcm.b", "aes_gcm.a", "may still be encrypted with the former key", "pbkdf2.b"),
+        ("unencrypted.none", "aes_gcm.b", "is still encrypted", "terraform_data"),
+    ]:
+        configure(method, fallback)
+        log = daemon.run("app").expect("No Changes").log()
+        assert f"Warning: the state {warning}" in log
+        assert "`signalbox run start app --allow-empty-apply`" in log
+        assert content not in daemon.cli("state", "pull", "app").stdout
+        assert daemon.apply("app", "--allow-empty-apply").show()["error"] is None
+        assert content in daemon.cli("state", "pull", "app").stdout
+        assert not daemon.is_locked("app")
+        configure(method)
+        assert "--allow-empty-apply" not in daemon.run("app").expect("No Changes").log()
+
+
+def test_encryption_from_the_environment_reaches_a_backend_on_an_agent(daemon, moto, tmp_path):
+    files = {"main.tf": TWO, "backend.tf": moto.backend(bucket=STATE_BUCKET, key="app")}
+
+    def declare(**variables):
+        daemon.workspace("app", files, engine="tofu", agent_pool="private", environment=moto.env | variables)
+
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        declare()
+        daemon.start()
+        machine.start("pod")
+        daemon.apply("app")
+        daemon.stop()
+        declare(TF_ENCRYPTION=encryption("aes_gcm.a", "unencrypted.none"))
+        daemon.start()
+        assert "the state may still be unencrypted" in daemon.run("app").expect("No Changes").log()
+        assert daemon.apply("app", "--allow-empty-apply").show()["error"] is None
+    assert b"encrypted_data" in moto.client("s3").get_object(Bucket=STATE_BUCKET, Key="app")["Body"].read()

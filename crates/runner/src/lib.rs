@@ -30,6 +30,7 @@ pub mod run_files;
 pub mod secret_files;
 mod secrets;
 mod stage_settings;
+pub mod state_encryption;
 mod state_files;
 pub mod steps;
 pub mod supervisor;

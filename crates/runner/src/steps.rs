@@ -10,6 +10,8 @@ pub const FETCH: &str = "take-configuration";
 pub const PREPARE_UNIT: &str = "prepare-unit";
 /// Finds the backend and the variables of that module.
 pub const INSPECT_UNIT: &str = "inspect-unit";
+/// Warns if OpenTofu has yet to rewrite the state with another encryption.
+pub const CHECK_ENCRYPTION: &str = "check-state-encryption";
 /// Creates the plan.
 pub const PLAN: &str = "terraform plan";
 pub(crate) const PROVIDERS: &str = "install-providers";

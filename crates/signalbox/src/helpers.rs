@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use runner::{exports, steps, terragrunt};
+use runner::{exports, state_encryption, steps, terragrunt};
 
 /// The entry point of a helper process that takes one path argument.
 type Helper = fn(&Path) -> ExitCode;
@@ -18,6 +18,7 @@ pub(crate) fn run() -> Option<ExitCode> {
     match arguments.next()?.to_str()? {
         "confine" => Some(executor::confine(arguments)),
         exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
+        steps::CHECK_ENCRYPTION => Some(state_encryption::run_check()),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
         name => match (helper(name)?, arguments.next()?, arguments.next()) {
             (part, argument, None) => Some(part(Path::new(&argument))),

@@ -208,15 +208,20 @@ async fn store_file(
     };
     if let Some(known) = context.store.state_version_with(run.workspace, blob.digest).await? {
         let current = context.store.current_state(run.workspace).await?;
-        return Ok(match of(known) {
-            Collected::Unchanged if current.is_some_and(|current| current.digest != blob.digest) => {
-                Collected::NeedsRecovery(format!(
+        match (of(known), current.filter(|current| current.digest != blob.digest)) {
+            // Turning OpenTofu's encryption off can reproduce the very file from before it was turned on.
+            (Collected::Unchanged, Some(current))
+                if current.meta.is_encrypted()
+                    && !meta.is_encrypted()
+                    && current.meta.serial == meta.serial => {}
+            (Collected::Unchanged, Some(_)) => {
+                return Ok(Collected::NeedsRecovery(format!(
                     "{name} is older than the state that terraform was given, so later changes are only in the \
                      current state; check the resources, then unlock the workspace"
-                ))
+                )));
             }
-            found => found,
-        });
+            (found, _) => return Ok(found),
+        }
     }
     let new = NewStateVersion {
         id: StateVersionId::generate(),

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use executor::{Spec, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
+use versions::Engine;
 
 use super::commands::Commands;
 use super::environment::{self, Environment};
@@ -18,7 +19,7 @@ use crate::owner::Owner;
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
-use crate::steps::SHOW;
+use crate::steps::{CHECK_ENCRYPTION, SHOW};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
 
@@ -139,6 +140,11 @@ fn terraform_steps(
             step = without_hashing(step, providers::show_environment_file(&run_dir.providers()));
         }
         steps.push(confined(step, &stages.environment));
+    }
+    if stages.terraform().engine == Engine::Tofu {
+        let check = Step::new(CHECK_ENCRYPTION, runner.program()).arguments([CHECK_ENCRYPTION]);
+        let check = Step { working_dir: Some(stages.root.clone()), optional: true, ..check };
+        steps.push(confined(check, &stages.environment));
     }
     steps.extend(hooks.at(HookPoint::AfterPlan));
     steps

@@ -1,0 +1,179 @@
+//! Warns in a plan's log that a change to OpenTofu's state encryption has not reached the state yet.
+//!
+//! OpenTofu rewrites the state only in an apply, and plans no change for it. It can read a state of another method or key only
+//! through a `fallback`, so a fallback marks every such migration.
+
+use std::fs::File;
+use std::io::{self, BufReader, Write as _};
+use std::path::Path;
+use std::process::ExitCode;
+
+use hcl_reader::Body;
+use hcl_reader::json::Node;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use source::Dialect;
+
+use crate::state_files::local_states;
+
+/// The body of an `encryption` block, which overrides the configuration's.
+const VARIABLE: &str = "TF_ENCRYPTION";
+const MAX_FILE_BYTES: u64 = 16 << 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Unencrypted,
+    Encrypted,
+}
+
+/// The methods of the `state` block.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Methods {
+    primary: Option<Form>,
+    fallback: Option<Form>,
+}
+
+/// Runs in the root module, with the environment of the plan.
+pub fn run_check() -> ExitCode {
+    let root = Path::new(".");
+    let mut methods = Methods::default();
+    for name in source::terraform_files(root, Dialect::OpenTofu).unwrap_or_default() {
+        let bytes =
+            File::open(&name).ok().and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES).ok());
+        methods.add_file(&String::from_utf8_lossy(&bytes.unwrap_or_default()));
+    }
+    methods.add_variable(&std::env::var(VARIABLE).unwrap_or_default());
+    if let Some(problem) = methods.problem(|| stored_form(root)) {
+        let workspace = std::env::var("TFC_WORKSPACE_NAME").unwrap_or_default();
+        let _ = writeln!(
+            io::stderr(),
+            "\nWarning: {problem}, because OpenTofu rewrites it only in an apply. If this plan has no changes, apply with \
+             `signalbox run start {workspace} --allow-empty-apply`. Remove the `fallback` block only after an apply."
+        );
+    }
+    ExitCode::SUCCESS
+}
+
+/// The form of the state that Signalbox stores; `None` if there is none, as with another backend.
+fn stored_form(root: &Path) -> Option<Form> {
+    #[derive(Deserialize)]
+    struct State {
+        encrypted_data: Option<IgnoredAny>,
+    }
+    let state: State = local_states(root)
+        .into_iter()
+        .find_map(|path| serde_json::from_reader(BufReader::new(File::open(path).ok()?)).ok())?;
+    Some(if state.encrypted_data.is_some() { Form::Encrypted } else { Form::Unencrypted })
+}
+
+impl Methods {
+    /// Describes how the state differs from what the next apply would write.
+    fn problem(&self, stored: impl FnOnce() -> Option<Form>) -> Option<&'static str> {
+        use Form::{Encrypted, Unencrypted};
+        match (self.primary?, self.fallback?, stored()) {
+            (Encrypted, _, Some(Unencrypted)) => Some("the state is still unencrypted"),
+            (Encrypted, Unencrypted, None) => Some("the state may still be unencrypted"),
+            (Encrypted, Encrypted, _) => Some("the state may still be encrypted with the former key"),
+            (Unencrypted, _, Some(Encrypted)) => Some("the state is still encrypted"),
+            (Unencrypted, Encrypted, None) => Some("the state may still be encrypted"),
+            (Encrypted, Unencrypted, Some(Encrypted))
+            | (Unencrypted, _, Some(Unencrypted))
+            | (Unencrypted, Unencrypted, None) => None,
+        }
+    }
+
+    /// Adds a configuration file in either syntax. Later files override earlier ones.
+    fn add_file(&mut self, text: &str) {
+        if let Ok(json) = serde_json::from_str::<Node>(text) {
+            let blocks = properties(&json, "terraform").flat_map(|block| properties(block, "encryption"));
+            return blocks.for_each(|block| self.add_json(block));
+        }
+        for fragment in hcl_reader::extract_blocks(text, "terraform") {
+            let Ok(document) = hcl_reader::parse(fragment.text, fragment.text.len()) else { continue };
+            let found = blocks(&document.body, "terraform").flat_map(|block| blocks(block, "encryption"));
+            found.for_each(|block| self.add_native(block, fragment.text));
+        }
+    }
+
+    fn add_variable(&mut self, text: &str) {
+        if let Ok(json) = serde_json::from_str::<Node>(text) {
+            self.add_json(&json);
+        } else if let Ok(document) = hcl_reader::parse(text, text.len()) {
+            self.add_native(&document.body, text);
+        }
+    }
+
+    fn add_native(&mut self, encryption: &Body<'_>, text: &str) {
+        let method = |body: &Body<'_>| text.get(body.attribute("method")?.value.span.clone()).map(form_of);
+        for state in blocks(encryption, "state") {
+            self.primary = method(state).or(self.primary);
+            self.fallback = blocks(state, "fallback").find_map(method).or(self.fallback);
+        }
+    }
+
+    fn add_json(&mut self, encryption: &Node) {
+        let method = |body: &Node| match properties(body, "method").next()? {
+            Node::String(reference) => Some(form_of(reference)),
+            _ => None,
+        };
+        for state in properties(encryption, "state") {
+            self.primary = method(state).or(self.primary);
+            self.fallback = properties(state, "fallback").find_map(method).or(self.fallback);
+        }
+    }
+}
+
+fn blocks<'a, 't>(body: &'a Body<'t>, kind: &'a str) -> impl Iterator<Item = &'a Body<'t>> {
+    body.blocks.iter().filter(move |block| block.kind.as_str() == kind).map(|block| &block.body)
+}
+
+fn properties<'a>(node: &'a Node, name: &'a str) -> impl Iterator<Item = &'a Node> {
+    node.properties().filter(move |(key, _)| key == name).map(|(_, value)| value)
+}
+
+/// Classifies a reference such as `method.aes_gcm.new`.
+fn form_of(reference: &str) -> Form {
+    let mut names =
+        reference.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|name| !name.is_empty());
+    if names.nth(1) == Some("unencrypted") { Form::Unencrypted } else { Form::Encrypted }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Form::{Encrypted, Unencrypted};
+    use super::*;
+
+    #[test]
+    fn reads_both_syntaxes_from_files_and_the_variable() {
+        let native =
+            "state {\nmethod = method.aes_gcm.unencrypted\nfallback { method = method.unencrypted.old }\n}";
+        let json = r#"{"state": {"method": "method.aes_gcm.a", "fallback": [{"method": "${method.unencrypted.b}"}]}}"#;
+        let expected = Methods { primary: Some(Encrypted), fallback: Some(Unencrypted) };
+        for (file, variable) in [
+            (format!("locals {{}}\nterraform {{\nencryption {{\n{native}\n}}\n}}"), ""),
+            (format!(r#"{{"terraform": {{"encryption": {json}}}}}"#), ""),
+            (String::new(), native),
+            ("terraform {\nencryption {\nstate { method = method.unencrypted.a }\n}\n}".to_owned(), json),
+        ] {
+            let mut methods = Methods::default();
+            methods.add_file(&file);
+            methods.add_variable(variable);
+            assert_eq!(methods, expected, "{file} {variable}");
+        }
+    }
+
+    #[test]
+    fn warns_unless_the_state_is_known_to_be_rewritten() {
+        for (primary, fallback, stored, expected) in [
+            (Encrypted, None, None, None),
+            (Encrypted, Some(Unencrypted), Some(Unencrypted), Some("the state is still unencrypted")),
+            (Encrypted, Some(Unencrypted), None, Some("the state may still be unencrypted")),
+            (Encrypted, Some(Unencrypted), Some(Encrypted), None),
+            (Unencrypted, Some(Encrypted), Some(Encrypted), Some("the state is still encrypted")),
+            (Unencrypted, Some(Encrypted), None, Some("the state may still be encrypted")),
+            (Unencrypted, Some(Encrypted), Some(Unencrypted), None),
+        ] {
+            assert_eq!(Methods { primary: Some(primary), fallback }.problem(|| stored), expected);
+        }
+    }
+}
