@@ -63,7 +63,9 @@ async fn git_source_requires_valid_ref() {
 async fn rejects_escaping_symlinks_and_fifos() {
     let world =
         Setup::new().workspace("link", terraform::SIMPLE).workspace("pipe", terraform::SIMPLE).start();
-    symlink("/etc/passwd", world.source("link").join("stolen.txt")).unwrap();
+    let outside = world.path().join("outside.txt");
+    std::fs::write(&outside, "private").unwrap();
+    symlink(outside, world.source("link").join("stolen.txt")).unwrap();
     assert!(
         std::process::Command::new("mkfifo")
             .arg(world.source("pipe").join("x.tf"))

@@ -208,7 +208,7 @@ async fn apply_finishes_despite_replaced_log() {
         .workspace_with_script(
             "link",
             terraform::SIMPLE,
-            &tampering_script("apply", "rm apply/log; ln -s / apply/log"),
+            &tampering_script("apply", "rm apply/log; ln -s \"$HOME\" apply/log"),
         )
         .start();
     for name in ["pipe", "link"] {

@@ -163,10 +163,12 @@ async fn concurrent_installs_share_one_download() {
 
 #[tokio::test]
 async fn malicious_archive_leaves_no_files() {
-    type Files = &'static [(&'static str, &'static [u8])];
-    let hostile: [(&str, Files); 4] = [
-        ("leads out of it", &[("terraform", PROGRAM), ("../../evil", b"x")]),
-        ("leads out of it", &[("terraform", PROGRAM), ("/tmp/evil", b"x")]),
+    type Files<'a> = &'a [(&'a str, &'a [u8])];
+    let outside = tempfile::tempdir().unwrap();
+    let absolute = outside.path().join("evil");
+    let hostile: [(&str, Files<'_>); 4] = [
+        ("leads out of it", &[("terraform", PROGRAM), ("../evil", b"x")]),
+        ("leads out of it", &[("terraform", PROGRAM), (absolute.to_str().unwrap(), b"x")]),
         ("is not a file", &[("terraform/", b"")]),
         ("there is no \"terraform\" in it", &[("elsewhere/terraform", PROGRAM)]),
     ];
@@ -177,6 +179,7 @@ async fn malicious_archive_leaves_no_files() {
         // `terraform/` does not match the name `terraform`.
         assert!(error.contains(why) || error.contains("there is no"), "{error}");
         assert_eq!(place.files(), [""; 0]);
+        assert!(!absolute.exists());
     }
 }
 

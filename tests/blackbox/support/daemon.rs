@@ -56,10 +56,9 @@ impl Daemon {
         }
         let directory = config.parent().expect("it lies in a directory");
         let binary = directory.join("signalbox");
-        // Put the binary where `nobody` can execute it.
-        if std::fs::hard_link(self::binary(), &binary).is_err() && !binary.exists() {
-            std::fs::copy(self::binary(), &binary).expect("a copy");
-        }
+        // Copy the binary to where `nobody` can execute it. With a hard link, `chown` would give away the build's own file.
+        let copied = Command::new("install").arg(self::binary()).arg(&binary).status();
+        assert!(copied.expect("install is there").success());
         let owner = format!("{NOBODY}:{NOBODY}");
         let given = Command::new("chown").args(["-R", &owner]).arg(directory).status();
         assert!(given.expect("chown is there").success());

@@ -31,6 +31,7 @@ class Network:
     """Create it before any server, in a process that `owns_network`."""
 
     def __init__(self):
+        assert owns_network(), "this would reconfigure the network of the host"
         self._hosts = []
         script = f"""
         ip link set lo up

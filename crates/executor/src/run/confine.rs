@@ -369,6 +369,31 @@ mod tests {
         assert_eq!(found.visible, named.visible);
     }
 
+    /// Checks the rules, because no test may attempt these accesses.
+    #[test]
+    fn no_rule_grants_host_devices_or_system_writes() {
+        let (read, all) = (AccessFs::from_read(LANDLOCK_ABI), AccessFs::from_all(LANDLOCK_ABI));
+        let confinement = Confinement { writable: vec!["/tmp".into()], ..Confinement::default() };
+        for has_mounts in [true, false] {
+            let rules = allowed(&confinement, has_mounts, read, all);
+            let granted = |path: &str| -> BitFlags<AccessFs> {
+                rules
+                    .iter()
+                    .filter(|(rule, _)| Path::new(path).starts_with(rule))
+                    .map(|(_, access)| *access)
+                    .collect()
+            };
+            for device in ["/dev/sda", "/dev/nvme0n1", "/dev/mem"] {
+                assert!(granted(device).is_empty(), "{device}");
+            }
+            for file in
+                ["/etc/passwd", "/usr/bin/env", "/proc/sysrq-trigger", "/proc/sys/kernel/core_pattern"]
+            {
+                assert_eq!(granted(file), read, "{file}");
+            }
+        }
+    }
+
     #[test]
     fn excludes_path_by_listing_siblings() {
         let directory = tempfile::tempdir().unwrap();

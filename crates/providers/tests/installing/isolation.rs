@@ -82,7 +82,7 @@ fn writes_stay_inside_working_directory() {
     let run = fixture.run(Via::Registry, &[USES_A]);
     symlink(outside.join("lock"), run.path(LOCK_FILE)).unwrap();
     run.fetches();
-    for name in ["../../../../../../outside/x", outside.join("x").to_str().unwrap()] {
+    for name in ["../../x", outside.join("x").to_str().unwrap()] {
         fixture.release("a", "1.0.0", &zip(&[(name, "")]));
         fixture.run(Via::Registry, &[USES_A]).assert_bypassed("unsupported entry");
     }

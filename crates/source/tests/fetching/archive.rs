@@ -115,13 +115,15 @@ fn forbidden_entries_are_rejected_with_path() {
             "{error}"
         );
     }
-    for name in ["../evil.tf", "/etc/evil", "a/../../evil", "a/.."] {
+    let outside = tempfile::tempdir().unwrap();
+    let absolute = outside.path().join("evil");
+    for name in ["../evil.tf", absolute.to_str().unwrap(), "a/../../evil", "a/.."] {
         let place = Fixture::new();
         let error = refused(&upload(&place, |builder| file(builder, name, "")));
         assert!(matches!(&error, Error::EntryEscapes { path } if path == Path::new(name)), "{error}");
-        assert!(!place.path("run/evil.tf").exists());
+        assert!(!place.path("run/evil.tf").exists() && !absolute.exists());
     }
-    for (name, target) in [("l", "/etc"), ("l", ".."), ("d/l", "../../x")] {
+    for (name, target) in [("l", outside.path().to_str().unwrap()), ("l", ".."), ("d/l", "../../x")] {
         let place = Fixture::new();
         let error = refused(&upload(&place, |builder| add(builder, EntryType::Symlink, name, target, b"")));
         assert!(matches!(&error, Error::LinkEscapes { path, .. } if path == Path::new(name)), "{error}");

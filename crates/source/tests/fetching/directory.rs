@@ -149,8 +149,9 @@ fn special_files_are_rejected_with_path() {
 
 #[test]
 fn escaping_symlink_is_rejected_with_target() {
+    let outside = tempfile::NamedTempFile::new().unwrap();
     for (name, target) in [
-        ("passwd", "/etc/passwd"),
+        ("absolute", outside.path().to_str().unwrap()),
         ("up", ".."),
         ("x/module", "../../modules/x"),
         ("x/main.tf", "/proc/self/environ"),
@@ -176,8 +177,9 @@ fn escaping_symlink_is_rejected_with_target() {
     assert!(matches!(refused(&place.directory()), Error::LinkEscapes { .. }));
     // Excluded symlinks are not checked.
     let place = Fixture::with_main();
-    place.link(".terraform/x", "/etc");
-    place.link("y", "/etc");
+    let outside = tempfile::tempdir().unwrap();
+    place.link(".terraform/x", outside.path().to_str().unwrap());
+    place.link("y", outside.path().to_str().unwrap());
     place.write(".terraformignore", "/y\n");
     fetch_ok(&place.directory());
 }

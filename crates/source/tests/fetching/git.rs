@@ -219,7 +219,8 @@ fn rejects_git_option_injection() {
 
 #[test]
 fn rejects_symlink_escaping_repository() {
-    for target in ["/etc/passwd", "../../secret"] {
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    for target in [outside.path().to_str().unwrap(), "../../secret"] {
         let (place, _) = repository();
         place.link("network/secret.tf", target);
         commit(&place, "Malicious");
