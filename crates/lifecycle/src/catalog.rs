@@ -90,7 +90,7 @@ catalog! {
         RecordingPush: "recording-push", Daemon, "a push to many workspaces is being recorded",
             "Wait a few seconds.";
         Agent: "agent", Daemon, "no agent has started the stage",
-            "Wait, or start another agent in the pool.";
+            "Wait, or start an agent in the pool.";
         Slot: "slot", Daemon, "all slots are in use",
             "Wait, or raise `max_concurrent_runs`, `max_concurrent_fetches` or `max_concurrent_policy_checks`.";
     }

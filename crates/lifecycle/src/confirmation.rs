@@ -23,6 +23,7 @@ pub enum Reason {
     Destroys,
     Commit(Objection),
     NotAccepted,
+    RejectedUpload,
     /// With the newer commit's hash.
     NewerCommit(String),
     /// With the pull request's number.
@@ -97,7 +98,7 @@ impl Reason {
             Self::Commit(Objection::Unreviewed) => ReasonKind::Unreviewed,
             Self::Commit(Objection::Unverified) => ReasonKind::Unverified,
             Self::Commit(Objection::Superseded) => ReasonKind::Superseded,
-            Self::NotAccepted => ReasonKind::NotAccepted,
+            Self::NotAccepted | Self::RejectedUpload => ReasonKind::NotAccepted,
             Self::NewerCommit(_) => ReasonKind::NewerCommit,
             Self::DiffersFromReview(_) => ReasonKind::DiffersFromReview,
         }
@@ -136,6 +137,7 @@ impl fmt::Display for Reason {
             Self::Destroys => "the plan destroys every resource",
             Self::Commit(objection) => return objection.fmt(f),
             Self::NotAccepted => "no user with write access has accepted the uploaded configuration",
+            Self::RejectedUpload => "no user with write access has accepted the uploaded configuration, and a run of it was discarded or canceled",
             Self::NewerCommit(sha) => return write!(f, "the newer commit {sha:.10} changes this workspace"),
             Self::DiffersFromReview(number) => {
                 return write!(f, "it differs from the plan of pull request #{number}");

@@ -4,7 +4,7 @@ use super::commits;
 use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
-use crate::revision::Objection;
+use crate::revision::{Arrival, Objection};
 use crate::{Consent, RunCause, State, gate};
 
 /// Returns no reason if the run's consent covers the plan. Otherwise it returns all, even those that its consent would have
@@ -85,20 +85,23 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let is_unreviewed_push = lacks_review && depends_on_review(workspace, run);
     let objection = commits::objection(workspace, run, lacks_review)
         .filter(|objection| !(is_unreviewed_push && *objection == Objection::Unreviewed));
-    let is_accepted = match plan.upload {
-        None | Some(Upload::Accepted) => true,
+    let of_upload = match plan.upload {
+        None | Some(Upload::Accepted) => None,
         // No user is present when a trigger fires, so the upload's own run must have been accepted.
-        Some(Upload::Undecided { uploader_may_apply }) => {
-            uploader_may_apply && run.facts.cause != RunCause::Trigger
-        }
-        Some(Upload::Rejected) => false,
+        Some(Upload::Undecided { uploader_may_apply: true }) if run.facts.cause != RunCause::Trigger => None,
+        Some(Upload::Undecided { .. }) => Some(Reason::NotAccepted),
+        Some(Upload::Rejected) => Some(Reason::RejectedUpload),
     };
+    // Another objection hides a rollback, which the approver must still know about.
+    let hides_rollback = objection.is_some_and(|objection| objection != Objection::Rollback)
+        && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
     let destroys = run.facts.destroy || plan.destroys_all;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
         objection.map(Reason::Commit),
-        (!is_accepted).then_some(Reason::NotAccepted),
+        hides_rollback.then_some(Reason::Commit(Objection::Rollback)),
+        of_upload,
     ];
     reasons.into_iter().flatten().collect()
 }

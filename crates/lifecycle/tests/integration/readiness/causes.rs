@@ -189,6 +189,15 @@ fn rejected_code_concerns_every_cause_that_can_apply() {
 }
 
 #[test]
+fn rejected_rollback_has_both_reasons() {
+    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
+    withhold(ReasonKind::Rollback, &mut workspace, &mut run);
+    workspace.baseline.verdicts.reject("1");
+    let kinds: Vec<_> = readiness::of(&workspace, &run).warnings().map(|reason| reason.kind()).collect();
+    assert_eq!(kinds, [ReasonKind::Rejected, ReasonKind::Rollback]);
+}
+
+#[test]
 fn confirmation_in_advance_covers_code_but_not_state() {
     use ReasonKind::{
         Destroys, DiffersFromReview, NewExternalState, NewerCommit, NotAccepted, NotReviewed, Off, Rejected,
