@@ -9,6 +9,7 @@ shows! {
     [Cloud Remote] confirmation_prompt: "apply, answered yes", "apply, answered no", "destroy, answered yes", "apply -input=false";
     [Cloud Remote] interrupt_during_apply: "apply, Ctrl-C once", "apply, Ctrl-C twice";
     [Cloud Remote] unattended_apply_says_how_to_confirm: "apply -auto-approve, of a plan that needs confirmation";
+    [Cloud Remote] unattended_apply_cannot_confirm_after_state_rm: "apply -auto-approve after state rm, left waiting";
     [Cloud Remote] policy_override_prompt: "apply with a failed policy, answered override";
 }
 
@@ -44,6 +45,23 @@ async fn unattended_apply_says_how_to_confirm(block: Block) {
     terminal.shows(&format!("signalbox run confirm {}", run.id), 1).await;
     world.act("owner", &run, client::RunAction::Apply).await.unwrap();
     assert!(terminal.ends().await.success(), "{}", terminal.screen());
+}
+
+async fn unattended_apply_cannot_confirm_after_state_rm(block: Block) {
+    let world = Setup::new().workspace_without_source("net").start();
+    let desk = TerraformClient::init_net(&world, block, terraform::SIMPLE).await;
+    desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
+    desk.terraform(&["state", "rm", "terraform_data.thing"]).await.exits(0);
+    let mut terminal = desk.at_terminal(&["apply", "-auto-approve"]);
+    terminal.shows("this plan needs confirmation", 1).await;
+    if matches!(block, Block::Remote) {
+        terminal.shows("cannot confirm this plan", 1).await;
+    }
+    let run = newest(&world).await;
+    assert_eq!(run.state_name(), "Needs Confirmation");
+    world.act("owner", &run, client::RunAction::Discard).await.unwrap();
+    terminal.ends().await;
+    assert_eq!(world.resources("net").await.len(), 0);
 }
 
 async fn interrupt_during_apply(block: Block) {

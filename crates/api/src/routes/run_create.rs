@@ -25,7 +25,7 @@ pub(super) struct ValidatedRun {
 pub(super) const CONFIGURATION_VERSION: &str = "/data/relationships/configuration-version/data/id";
 
 /// The source of runs that terraform starts with `backend "remote"`.
-const REMOTE_BACKEND: &str = "terraform";
+pub(super) const REMOTE_BACKEND: &str = "terraform";
 
 /// Validates the request body.
 ///

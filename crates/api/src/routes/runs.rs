@@ -1,10 +1,11 @@
 //! Runs, run actions and run events.
 
-use engine::RunAction;
+use engine::{Refusal, RunAction};
 use jiff::Timestamp;
+use lifecycle::confirmation::Force;
 use wire::{Comment, CreateRun, Document, Included, Many, One, RunAttributes, RunEventAttributes};
 
-use super::run_create::{source, validate_run};
+use super::run_create::{REMOTE_BACKEND, source, validate_run};
 use super::{configuration_versions, run_list};
 use crate::compound::RUN_INCLUDES;
 use crate::document::run_event::TimelineEntry;
@@ -27,7 +28,7 @@ pub(super) fn operations() -> Vec<Operation> {
         post("/api/v2/runs/{run}/actions/apply", Action::Apply)
             .summary("Confirms the plan of a run.")
             .conflicts()
-            .to(|on, request| act(on, request, RunAction::Apply)),
+            .to(confirm),
         post("/api/v2/runs/{run}/actions/discard", Action::Discard)
             .summary("Discards a run.")
             .conflicts()
@@ -90,6 +91,22 @@ async fn act(on: OnRun, request: AuthorizedRequest<Comment>, action: RunAction) 
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     engine.act(user, on.run.id, action, request.body.comment).await?;
     Ok(Accepted)
+}
+
+/// With `backend "remote"`, Terraform sends the same request for `-auto-approve` as for a typed `yes`. It therefore cannot confirm
+/// a plan that must never be applied unattended.
+async fn confirm(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
+    if source(&request.headers) == REMOTE_BACKEND {
+        let readiness = on.reader.readiness(&on.run, &on.workspace).await?;
+        if let Some(reason) = readiness.warnings().find(|reason| reason.kind().force() == Force::Always) {
+            return Err(Refusal::Conflict(format!(
+                "backend \"remote\" cannot confirm this plan, because {reason}; review it, then use `signalbox run confirm {}` or the web UI",
+                on.run.id
+            ))
+            .into());
+        }
+    }
+    act(on, request, RunAction::Apply).await
 }
 
 async fn force_execute(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
