@@ -63,7 +63,9 @@ impl OrgQueue {
 
     /// Returns the run's position, or 0 if it is not queued.
     pub(crate) fn position(&self, run: RunId) -> usize {
-        self.positions.get(&run).copied().unwrap_or_default()
+        let ahead = self.positions.get(&run).copied().unwrap_or_default();
+        // Terraform subtracts the running runs, and prints how many runs must finish. One of the running ones must, too.
+        ahead + usize::from(self.working > 0 && ahead >= self.working)
     }
 
     /// Returns the number of running runs.
@@ -139,7 +141,7 @@ mod tests {
         assert_eq!(ids(&queue), expected);
         assert_eq!((queue.working(), queue.waiting()), (1, 5));
         assert_eq!(queue.position(expected[0]), 0);
-        assert_eq!(queue.position(expected[2]), 2);
+        assert_eq!([1, 2].map(|index| queue.position(expected[index]) - queue.working()), [1, 2]);
         // A run awaiting confirmation has no position.
         assert_eq!(queue.position(RunId::from_entropy([5; 16])), 0);
     }

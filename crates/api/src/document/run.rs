@@ -30,7 +30,7 @@ pub(crate) struct View<'a> {
     pub(crate) now: Timestamp,
     /// Whether policy sets currently apply to the workspace.
     pub(crate) policies: bool,
-    /// The number of runs ahead in the organization's queue, including running ones.
+    /// The position in the organization's queue.
     pub(crate) position: usize,
     pub(crate) workflow: Workflow,
     /// The run's event IDs. Lists omit them and provide a link.
