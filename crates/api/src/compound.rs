@@ -258,7 +258,13 @@ impl Reader {
 
     /// What the run waits for.
     pub(crate) async fn readiness(&self, run: &Run, workspace: &Workspace) -> Result<Readiness> {
-        Ok(self.api.engine().readiness(&[(run, workspace)]).await?.pop().unwrap_or_default())
+        Ok(self
+            .api
+            .engine()
+            .readiness(self.user.principal(), &[(run, workspace)])
+            .await?
+            .pop()
+            .unwrap_or_default())
     }
 
     pub(crate) fn plan_resource(&self, run: &Run, workspace: &Workspace) -> wire::Plan {
@@ -300,7 +306,9 @@ impl Reader {
                 Err(error) => tracing::error!(%error, run = %run.id, "cannot read the run's variables"),
             }
         }
-        for (run, readiness) in all.iter().zip(self.api.engine().readiness(runs).await?) {
+        for (run, readiness) in
+            all.iter().zip(self.api.engine().readiness(self.user.principal(), runs).await?)
+        {
             let override_status = self.api.engine().pull_request_override(run).await?;
             let is_overridable = override_status == Some(engine::PullRequestOverride::Possible);
             context.workflows.insert(run.id, run::Workflow { readiness, is_overridable });

@@ -2,7 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use authz::Principal;
 use automation::Cursor;
+use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::Tracking;
 use lifecycle::rollout::Blocker;
@@ -13,9 +15,11 @@ use crate::context::Context;
 
 impl Context {
     /// The first upstream workspace and run that each of these pending, ordered runs waits for, unless it was released.
+    /// The names of workspaces that `viewer` may not read are hidden.
     pub(crate) async fn upstream_blockers(
         &self,
         runs: &[&Run],
+        viewer: Option<Principal<'_>>,
     ) -> Result<HashMap<RunId, (String, Blocker)>, store::Error> {
         if runs.is_empty() {
             return Ok(HashMap::new());
@@ -26,7 +30,16 @@ impl Context {
         if all.is_empty() {
             return Ok(HashMap::new());
         }
-        let upstream = self.store.upstream(&Vec::from_iter(all)).await?;
+        let all = Vec::from_iter(all);
+        let mut upstream = self.store.upstream(&all).await?;
+        if let Some(viewer) = viewer {
+            let workspaces = self.store.workspaces_with(&all).await?;
+            let is_readable =
+                |id| workspaces.get(id).is_some_and(|one| self.access(viewer, one).allows(Action::Read));
+            for id in all.iter().filter(|id| !is_readable(*id)) {
+                upstream.entry(*id).and_modify(|hidden| hidden.name = "(hidden)".to_owned());
+            }
+        }
         let first = |(run, ancestors): (&&Run, Vec<WorkspaceId>)| {
             let mut ancestors = ancestors.iter().filter_map(|id| upstream.get(id));
             ancestors.find_map(|one| Some((run.id, (one.name.clone(), one.blocker(run.ordered())?))))

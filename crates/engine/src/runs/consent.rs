@@ -56,7 +56,7 @@ impl Context {
     ) -> Result<Vec<Reason>, store::Error> {
         let subject = [Subject { workspace, entry: run.entry(), run: Some(run), plan: Some(plan) }];
         // The queue does not affect these reasons.
-        let readiness = self.examine(&subject, Some(&[])).await?.pop();
+        let readiness = self.examine(&subject, Some(&[]), None).await?.pop();
         Ok(readiness.map_or_else(|| vec![Reason::Off], |readiness| readiness.confirmations))
     }
 }

@@ -25,7 +25,7 @@ impl Engine {
     ) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
-        let readiness = self.context.readiness_of(&run, &workspace).await?;
+        let readiness = self.readiness(caller, &[(&run, &workspace)]).await?.pop().unwrap_or_default();
         if let Some(ending) = readiness.ending {
             return Err(Refusal::Conflict(format!("the run is about to end: {ending}")));
         }

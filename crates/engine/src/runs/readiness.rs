@@ -63,20 +63,22 @@ struct Batch {
 }
 
 impl Engine {
-    /// Returns what each run waits for.
+    /// Returns what each run waits for. The messages name only workspaces that `caller` may read.
     pub fn readiness<'a>(
         &'a self,
+        caller: Principal<'a>,
         runs: &'a [(&'a Run, &'a Workspace)],
     ) -> BoxFuture<'a, Result<Vec<Readiness>, store::Error>> {
-        Box::pin(self.context.readiness(runs))
+        Box::pin(self.context.readiness(runs, Some(caller)))
     }
 }
 
 impl Context {
     /// Returns what each run waits for. A finished run costs no query.
-    pub(crate) async fn readiness(
+    async fn readiness(
         &self,
         runs: &[(&Run, &Workspace)],
+        viewer: Option<Principal<'_>>,
     ) -> Result<Vec<Readiness>, store::Error> {
         let unfinished = runs.iter().filter(|(run, _)| !run.state.is_final());
         let subjects: Vec<_> = unfinished
@@ -85,7 +87,7 @@ impl Context {
                 Subject { workspace, entry: run.entry(), run: Some(run), plan }
             })
             .collect();
-        let mut found = self.examine(&subjects, None).await?.into_iter();
+        let mut found = self.examine(&subjects, None, viewer).await?.into_iter();
         let next = |(run, _): &(&Run, _)| if run.state.is_final() { None } else { found.next() };
         Ok(runs.iter().map(next).map(Option::unwrap_or_default).collect())
     }
@@ -95,7 +97,7 @@ impl Context {
         run: &Run,
         workspace: &Workspace,
     ) -> Result<Readiness, store::Error> {
-        Ok(self.readiness(&[(run, workspace)]).await?.pop().unwrap_or_default())
+        Ok(self.readiness(&[(run, workspace)], None).await?.pop().unwrap_or_default())
     }
 
     /// Like [`Self::readiness`], for callers that have not read the workspaces.
@@ -111,7 +113,7 @@ impl Context {
         let workspaces = self.store.workspaces_with(&ids).await?;
         let pairs: Vec<_> =
             unfinished().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-        Ok(pairs.iter().map(|(run, _)| run.id).zip(self.readiness(&pairs).await?).collect())
+        Ok(pairs.iter().map(|(run, _)| run.id).zip(self.readiness(&pairs, None).await?).collect())
     }
 
     /// Returns the blockers and endings of a workspace's whole queue, without the reasons for confirmation.
@@ -128,7 +130,7 @@ impl Context {
             let run = runs.get(&entry.run).filter(|run| run.state == entry.state);
             Subject { workspace, entry: *entry, run, plan: None }
         };
-        self.examine(&queue.iter().map(subject).collect::<Vec<_>>(), Some(queue)).await
+        self.examine(&queue.iter().map(subject).collect::<Vec<_>>(), Some(queue), None).await
     }
 
     /// What would block a run that joined the workspace's queue now.
@@ -140,11 +142,13 @@ impl Context {
         Ok(readiness::of_new_run(&WorkspaceSnapshot { queue, ..self.workspace_snapshot(workspace) }))
     }
 
-    /// `queue` is given if all subjects are in one workspace, whose queue the caller has read.
+    /// `queue` is given if all subjects are in one workspace, whose queue the caller has read. `viewer` is the user who
+    /// will see the messages, if any.
     pub(super) fn examine<'a>(
         &'a self,
         subjects: &'a [Subject<'a>],
         queue: Option<&'a [Entry]>,
+        viewer: Option<Principal<'a>>,
     ) -> BoxFuture<'a, Result<Vec<Readiness>, store::Error>> {
         Box::pin(async move {
             let mut batch = Batch::default();
@@ -165,7 +169,7 @@ impl Context {
             let ordered =
                 subjects.iter().filter(|one| one.entry.state == State::Pending && one.entry.is_ordered);
             let ordered: Vec<_> = ordered.filter_map(|subject| subject.run).collect();
-            let mut upstream = self.upstream_blockers(&ordered).await?;
+            let mut upstream = self.upstream_blockers(&ordered, viewer).await?;
             let absent = WorkspaceSnapshot::default();
             let examined = subjects.iter().map(|subject| {
                 let workspace = batch.workspaces.get(&subject.workspace.id).unwrap_or(&absent);

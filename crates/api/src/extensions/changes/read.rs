@@ -64,7 +64,7 @@ pub(super) async fn review(
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
     runs.sort_by_key(|(run, workspace)| (graph[&workspace.id].0, &workspace.name, run.seq));
-    let readiness = engine.readiness(&runs).await?;
+    let readiness = engine.readiness(reader.user.principal(), &runs).await?;
     let mut rows: Vec<_> = runs
         .iter()
         .zip(&readiness)

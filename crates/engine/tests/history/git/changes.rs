@@ -31,7 +31,8 @@ impl World {
             let mut shown = Vec::new();
             for run in engine.store().non_final_runs().await.unwrap() {
                 let workspace = engine.store().workspace(run.workspace).await.unwrap();
-                let readiness = engine.readiness(&[(&run, &workspace)]).await.unwrap().remove(0);
+                let readiness =
+                    engine.readiness(crate::OWNER, &[(&run, &workspace)]).await.unwrap().remove(0);
                 let standing = engine::ReviewStatus::of(&run, &readiness);
                 shown.push((run.id, run.state, standing.token));
             }

@@ -94,7 +94,7 @@ impl World {
         let stored = self.run(run.id);
         let (newer, reason) = self.call_engine(async |engine| {
             let workspace = engine.store().workspace(stored.workspace).await.unwrap();
-            let readiness = engine.readiness(&[(&stored, &workspace)]).await.unwrap().remove(0);
+            let readiness = engine.readiness(crate::OWNER, &[(&stored, &workspace)]).await.unwrap().remove(0);
             let upstream = readiness
                 .blockers
                 .iter()
