@@ -98,9 +98,9 @@ bench *PARTS:
 chaos KILLS="100" SEED="":
     {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test blackbox -- chaos --nocapture
 
-# Random histories with a simulated Terraform. WORLD is `machine` or `git`; by default, both run.
-histories COUNT="1000" SEED="1" WORLD="":
-    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} cargo test --workspace --test history random_{{WORLD}} -- --nocapture
+# Random histories with a simulated Terraform. FOCUS is `machine`, `git` or `mixed`; by default, all run.
+histories COUNT="1000" SEED="1" FOCUS="":
+    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} SIGNALBOX_HISTORY_FOCUS={{FOCUS}} cargo test --workspace --test history random -- --nocapture
 
 # Saves this release's data for upgrade tests. Run it once per release.
 keep-data:

@@ -11,7 +11,7 @@ use store::Store;
 use tempfile::TempDir;
 
 use crate::process::{Process, now};
-use crate::terraform::VERSION;
+use crate::simulation::state::VERSION;
 
 /// A directory, in memory if possible, in which Terraform seems to be installed.
 pub fn root() -> TempDir {

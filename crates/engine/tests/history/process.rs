@@ -64,21 +64,28 @@ impl Process {
     pub fn has_work(&self) -> bool {
         self.runtime.metrics().global_queue_depth() > 0
     }
+}
 
-    /// Whether no other thread is going to wake it. A few short pauses cost less than reading the state of every thread.
-    pub fn stays_idle(&self) -> bool {
-        let is_woken = (0..4).any(|_| {
-            std::thread::sleep(Duration::from_micros(10));
-            self.has_work()
-        });
-        !is_woken && other_threads_sleep() && !self.has_work()
+/// Whether no other thread is going to wake one of the processes. A few short pauses cost less than reading the state of every thread.
+pub fn are_idle(processes: &[&Process]) -> bool {
+    let has_work = || processes.iter().any(|process| process.has_work());
+    let is_woken = (0..4).any(|_| {
+        std::thread::sleep(Duration::from_micros(10));
+        has_work()
+    });
+    !is_woken && other_threads_sleep() && !has_work()
+}
+
+pub fn wait_for_other_threads() {
+    while !other_threads_sleep() {
+        std::thread::sleep(Duration::from_micros(10));
     }
 }
 
 /// Whether SQLite's threads and the blocking pools all sleep at once.
 ///
 /// One scan cannot show that: a thread may wake one that was already read, and then sleep or exit. Two equal scans can.
-pub fn other_threads_sleep() -> bool {
+fn other_threads_sleep() -> bool {
     sleeping_threads().is_some_and(|first| sleeping_threads() == Some(first))
 }
 

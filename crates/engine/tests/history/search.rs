@@ -1,30 +1,111 @@
-//! Runs random histories, and shrinks the first one that fails.
+//! Runs random histories, and shrinks the first one that shows each violation.
 
-use std::cell::RefCell;
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::Once;
 
-use proptest::strategy::Strategy;
-use proptest::test_runner::{Config, TestError, TestRunner};
+use crate::generate::{self, History};
+use crate::oracle::facts::Counts;
+use crate::world::World;
 
-/// How often each situation occurred.
-pub type Counts = BTreeMap<&'static str, usize>;
+/// How many smaller histories are tried for one violation.
+const SHRINK_ATTEMPTS: u64 = 200;
 
-pub fn run<S: Strategy>(default_cases: u32, histories: &S, verify: impl Fn(S::Value) -> Counts) {
-    let cases = std::env::var("SIGNALBOX_HISTORIES").map_or(default_cases, |cases| cases.parse().unwrap());
-    let config = Config { cases, failure_persistence: None, ..Config::default() };
-    let config = Config { max_shrink_iters: config.max_shrink_iters.min(200), ..config };
-    let totals = RefCell::new(Counts::new());
-    let result = TestRunner::new(config).run(histories, |history| {
-        for (situation, count) in verify(history).into_iter().chain([("histories", 1)]) {
-            *totals.borrow_mut().entry(situation).or_default() += count;
+fn setting(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap())
+}
+
+pub fn run(default_count: u64) {
+    let count = setting("SIGNALBOX_HISTORIES").unwrap_or(default_count);
+    let first = setting("SIGNALBOX_FIRST_HISTORY").unwrap_or(1);
+    let seed = setting("PROPTEST_RNG_SEED").unwrap_or(1);
+    let only = std::env::var("SIGNALBOX_HISTORY_FOCUS").unwrap_or_default();
+    let histories = (first..).map(|number| (number, generate::history(seed, number)));
+    assert!(["", "machine", "git", "mixed"].contains(&only.as_str()), "{only} is not a focus");
+    let histories =
+        histories.filter(|(_, (focus, _))| format!("{focus:?}").to_lowercase().starts_with(&only));
+    let (mut totals, mut failures) = (Counts::new(), BTreeMap::<String, Vec<u64>>::new());
+    for (number, (_, history)) in histories.take(count as usize) {
+        *totals.entry("histories").or_default() += 1;
+        match verify(&history) {
+            Ok(counts) => {
+                counts.into_iter().for_each(|(name, count)| *totals.entry(name).or_default() += count)
+            }
+            Err(report) => {
+                let numbers = failures.entry(violation(&report)).or_default();
+                if numbers.is_empty() {
+                    let (History { setup, actions }, report) = shrink(history, report);
+                    eprintln!("History {number} of seed {seed} fails:\n{setup:?}\n{actions:?}\n{report}\n");
+                }
+                numbers.push(number);
+            }
         }
-        Ok(())
-    });
-    for (situation, count) in totals.into_inner() {
+    }
+    for (situation, count) in totals {
         eprintln!("{count:>8} {situation}");
     }
-    match result {
-        Err(TestError::Fail(why, history)) => panic!("{history:?}\n{why}"),
-        other => other.unwrap(),
+    assert!(failures.is_empty(), "the failing histories of seed {seed}, by violation: {failures:?}");
+}
+
+/// The error is the panic's message.
+fn verify(history: &History) -> Result<Counts, String> {
+    thread_local!(static IS_SEARCHING: Cell<bool> = const { Cell::new(false) });
+    static SILENCE: Once = Once::new();
+    SILENCE.call_once(|| {
+        let print = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
+            // `World::fail` reports violations, which the search prints once they are shrunk.
+            if !(IS_SEARCHING.get()
+                && info.location().is_some_and(|at| at.file().ends_with("history/world.rs")))
+            {
+                print(info);
+            }
+        }));
+    });
+    IS_SEARCHING.set(true);
+    let result = panic::catch_unwind(AssertUnwindSafe(|| {
+        let mut world = World::new(history.setup.clone());
+        world.perform(&history.actions).recover_and_verify();
+        world.oracle.counts.clone()
+    }));
+    IS_SEARCHING.set(false);
+    result.map_err(|payload| match payload.downcast::<String>() {
+        Ok(message) => *message,
+        Err(payload) => payload.downcast_ref::<&str>().unwrap_or(&"a panic").to_string(),
+    })
+}
+
+/// The report's first line, without the words that differ between histories.
+fn violation(report: &str) -> String {
+    let words = report.lines().next().unwrap_or_default().split(' ');
+    Vec::from_iter(words.filter(|word| word.chars().all(|c| c.is_ascii_lowercase() || ",'".contains(c))))
+        .join(" ")
+}
+
+/// Removes actions, features and agents for as long as the violation remains.
+fn shrink(history: History, report: String) -> (History, String) {
+    let mut attempts = 0..setting("SIGNALBOX_SHRINK_ATTEMPTS").unwrap_or(SHRINK_ATTEMPTS);
+    let mut best = (history, report);
+    let mut adopt = |best: &mut (History, String), change: &dyn Fn(&mut History)| {
+        let mut candidate = best.0.clone();
+        change(&mut candidate);
+        let report = attempts.next().and_then(|_| verify(&candidate).err());
+        let same = report.filter(|report| violation(report) == violation(&best.1));
+        same.map(|report| *best = (candidate, report)).is_some()
+    };
+    if best.0.setup.agents > 0 {
+        adopt(&mut best, &|history| history.setup.agents = 0);
     }
+    for length in [8, 3, 1] {
+        let mut end = best.0.actions.len();
+        while end >= length {
+            adopt(&mut best, &|history| drop(history.actions.drain(end - length..end)));
+            end -= length;
+        }
+    }
+    for feature in best.0.setup.features.clone() {
+        adopt(&mut best, &|history| history.setup.features.retain(|other| *other != feature));
+    }
+    best
 }

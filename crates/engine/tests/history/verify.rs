@@ -1,130 +1,228 @@
-//! Compares Signalbox with the ledger, during a history and at its end.
+//! Shows the oracle what has happened: after each action, when the system is at rest, and at the end.
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
+use lifecycle::readiness::Readiness;
 use lifecycle::{Stage, State};
 use store::{PageRequest, Run};
 
-use crate::actions::{Action, Kind};
-use crate::terraform::{self, SECRET};
-use crate::world::{DAEMON, World};
+use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
+use crate::oracle::{drift, reports};
+use crate::settings::{Feature, Kind, Workspace};
+use crate::simulation::repository::Commit;
+use crate::simulation::state::{self, STATE_SECRET};
+use crate::world::World;
 
 impl World {
-    pub fn verify_step(&mut self, action: Action) {
-        for id in Vec::from_iter(self.hosts.iter().flat_map(|host| host.machine.applying())) {
-            let is_abandoned = self.ledger().run(id).is_abandoned;
-            if !is_abandoned
-                && self.hosts[DAEMON].process.is_some()
-                && self.find_run(id).unwrap().state.is_final()
-            {
-                self.fail(&format!("{id} ended while it was applying"));
-            }
-        }
-        let violation = self.ledger().violations.first().cloned();
-        if let Some(violation) = violation {
-            self.fail(&format!("after {action:?}, {violation}"));
+    pub fn verify_step(&mut self) {
+        if let Err(violation) = self.check_step() {
+            self.fail(&violation);
         }
     }
 
-    fn fail(&mut self, violation: &str) -> ! {
+    fn check_step(&mut self) -> Verdict {
+        require(!self.outside.has_panicked(), "the simulation panicked")?;
         let journal =
-            self.call_engine(async |engine| engine.store().journal_after(0, u32::MAX).await.unwrap());
-        let lines = journal.iter().map(|entry| format!("\n{} {:?} {:?}", entry.run, entry.to, entry.why));
-        panic!("{violation}{}", String::from_iter(lines));
-    }
-
-    /// Heals all machines, unblocks every run, and verifies the final states and logs.
-    pub fn recover_and_verify(&mut self) {
-        self.crash_after = None;
-        self.perform(&[Action::Heal]).finish_runs();
-        self.verify_states();
-        // An unattended run must be safe whatever came before.
-        self.perform(&[Action::Queue(Kind::ConfirmedInAdvance)]).finish_runs();
-        self.verify_logs();
-    }
-
-    fn finish_runs(&mut self) {
-        let (mut previous, mut unchanged) = (Vec::new(), 0);
-        for _ in 0..200 {
-            let runs = self.unfinished_runs();
-            let has_claims = self.hosts.iter().any(|host| {
-                fs::read_dir(host.machine.data_dir().join("jobs")).is_ok_and(|claims| claims.count() > 0)
-            });
-            let versions = Vec::from_iter(runs.iter().map(|run| (run.id, run.version)));
-            unchanged = if versions == previous { unchanged + 1 } else { 0 };
-            previous = versions;
-            if runs.is_empty() && !has_claims {
-                return;
-            } else if self.hosts.iter().any(|host| !host.machine.applying().is_empty()) {
-                unchanged = 0;
-                self.perform(&[Action::Ticks(1)]);
-            } else if runs.iter().any(|run| run.state.waits_for_person()) {
-                self.perform(&[Action::Discard]);
-            } else if runs.iter().all(|run| run.state == State::Pending)
-                && self.read_workspace().lock.is_some()
-            {
-                self.perform(&[Action::Unlock]);
-            } else if runs.iter().any(waits_for_lost_agent) && !has_claims {
-                self.force_cancel(waits_for_lost_agent);
-            } else if unchanged < 9 {
-                self.advance(Duration::from_secs(10));
-            } else {
-                break;
-            }
+            if self.is_up() { self.read_journal().and_then(|()| self.check_slots()) } else { Ok(()) };
+        let applying = self.applying();
+        let outside = &mut *self.outside.lock();
+        outside.ledger.violations.first().cloned().map_or(journal, Err)?;
+        outside.ledger.check_consent();
+        outside.ledger.violations.first().cloned().map_or(Ok(()), Err)?;
+        for id in applying {
+            let has_ended = !outside.ledger.run(id).is_abandoned && self.oracle.run(id).state.is_final();
+            require(!has_ended, &format!("{id} ended while it was applying"))?;
         }
-        self.fail("a run or a job neither ends nor names what it waits for");
+        self.oracle.check_effects(outside)
     }
 
-    fn verify_states(&mut self) {
-        let disks = String::from_iter(self.hosts.iter().map(|host| contents(&host.machine.directory)));
-        let objects = Vec::from_iter(
-            self.ledger().objects.iter().map(|(id, object)| (id.clone(), object.must_be_recoverable)),
-        );
-        let workspace = self.workspace;
-        let newest_first = self.call_engine(async |engine| {
-            let mut states = Vec::new();
-            for version in
-                engine.store().state_versions(workspace, PageRequest::first(100)).await.unwrap().items
-            {
-                states.push(terraform::State::parse(
-                    &engine.store().blobs().read(version.digest).await.unwrap(),
-                ));
+    fn read_journal(&mut self) -> Verdict {
+        let position = self.oracle.journal_position;
+        let journal =
+            self.call_engine(async |engine| engine.store().journal_after(position, u32::MAX).await.unwrap());
+        for entry in journal.iter().filter(|entry| entry.from.is_none()) {
+            let run = self.find_run(entry.run).unwrap();
+            let (workspace, _) = self.ids.iter().find(|(_, id)| **id == run.workspace).unwrap();
+            self.oracle.add_run(&mut self.outside.lock(), *workspace, &run)?;
+        }
+        let outside = &*self.outside.lock();
+        journal.iter().try_for_each(|entry| self.oracle.observe(outside, entry))
+    }
+
+    /// How many runs hold a slot, or queue for one.
+    fn slots_in_use(&self) -> usize {
+        let (held, waiting) = self.call_engine(async |engine| engine.slot_counts());
+        held + waiting
+    }
+
+    fn check_slots(&self) -> Verdict {
+        let in_use = self.slots_in_use();
+        let is_executing = |run: &&RunFacts| run.state.execution().is_some();
+        if in_use <= self.oracle.runs.iter().filter(is_executing).count() {
+            return Ok(());
+        }
+        let is_entitled =
+            |(run, readiness): &(Run, Readiness)| readiness.may_take_slot() && !run.state.waits_for_person();
+        require(
+            in_use <= self.readiness().into_iter().filter(is_entitled).count(),
+            "a blocked run takes a slot",
+        )
+    }
+
+    /// Whether the workspace is neither locked nor held.
+    fn is_free(&self, workspace: Workspace) -> bool {
+        let is_held = self.outside.lock().settings.workspaces[&workspace].is_held;
+        !is_held && self.read_workspace(workspace).lock.is_none()
+    }
+
+    /// Checks that all remaining runs need a user, and that every report is accurate.
+    pub fn check_rest(&self) -> Verdict {
+        for (stored, readiness) in self.readiness() {
+            let run = self.oracle.run(stored.id);
+            let newer = stored.options.commit.as_ref().map(|_| readiness.newer_commit.as_deref());
+            newer
+                .map_or(Ok(()), |newer| self.check_outdated(&run, newer))
+                .and_then(|()| self.check_waiting(&run, &readiness))
+                .map_err(|violation| format!("{} {violation}", run.id))?;
+        }
+        require(self.slots_in_use() == 0, "a slot is in use, although every run waits")?;
+        self.check_drift()?;
+        if !self.watches_git() {
+            return Ok(());
+        }
+        let has_pull_requests = self.outside.lock().forge.pull_requests.iter().any(|pull| pull.is_open);
+        let states = self.ids.keys().filter(|_| has_pull_requests);
+        let states = states.filter_map(|one| Some((*one, self.states(*one, 1).pop()?))).collect();
+        let outside = &mut *self.outside.lock();
+        require(outside.revisions.has_fetched(&outside.repository), "the last push was never fetched")?;
+        for (index, revision) in outside.revisions.all.iter().enumerate() {
+            let is_its_run = |run: &&RunFacts| run.origin == Origin::Push && run.revision == Some(index);
+            let runs = self.oracle.runs.iter().filter(is_its_run).count();
+            require(runs == usize::from(revision.starts_run), &format!("{runs} runs for {revision:?}"))?;
+        }
+        for workspace in &self.oracle.triggered {
+            let is_queued = self.oracle.runs_of(*workspace).any(|run| run.state == State::Pending);
+            require(is_queued, &format!("{workspace:?} missed a trigger"))?;
+        }
+        reports::check(&self.oracle, outside, &states)
+    }
+
+    fn check_drift(&self) -> Verdict {
+        if !self.has(Feature::DriftChecks) {
+            return Ok(());
+        }
+        let assessments = self.call_engine(async |engine| engine.assessments(None).await.unwrap());
+        self.ids.iter().try_for_each(|(workspace, id)| {
+            let is_free = self.is_free(*workspace);
+            drift::check(&self.oracle, &self.outside.lock(), *workspace, is_free, assessments.get(id))
+        })
+    }
+
+    /// `newer` is the commit that the run names as newer than its own.
+    fn check_outdated(&self, run: &RunFacts, newer: Option<&str>) -> Verdict {
+        let Some((index, commit)) = run.revision.zip(run.commit).filter(|_| run.is_full()) else {
+            return Ok(());
+        };
+        let outside = self.outside.lock();
+        let current = outside.revisions.after(index).last();
+        match newer {
+            Some(newer) => require(
+                current.is_some_and(|current| current.commits.contains(&Commit::parse(newer))),
+                "names a wrong newer commit",
+            ),
+            None => require(
+                current.is_none_or(|current| {
+                    !outside.repository.affects(run.workspace, commit, current.commits[0])
+                }),
+                "is not marked as outdated",
+            ),
+        }?;
+        let gives_way = run.origin == Origin::Push
+            && (run.state == State::Pending || outside.settings.has(Feature::Supersede));
+        require(
+            !(gives_way && outside.revisions.after(index).any(|later| later.starts_run)),
+            "was not superseded",
+        )
+    }
+
+    fn check_waiting(&self, run: &RunFacts, readiness: &Readiness) -> Verdict {
+        require(readiness.ending.is_none(), "can never continue, but has not ended")?;
+        if run.is_full() && run.state.waits_for_person() {
+            return Ok(());
+        }
+        require(!readiness.blockers.is_empty(), "has no blocker, but does not start")?;
+        if self.outside.lock().settings.workspaces[&run.workspace].is_held {
+            return Ok(());
+        }
+        require(run.is_queued() && run.state == State::Pending, "is stuck")?;
+        let first = self.oracle.runs_of(run.workspace).find(|other| other.is_queued());
+        if first.is_some_and(|first| first.id != run.id) || !self.is_free(run.workspace) {
+            return Ok(());
+        }
+        let outside = self.outside.lock();
+        let is_unsettled = |ancestor| {
+            // A destroy, or a successful retry of outdated code, settles nothing.
+            let current = outside.revisions.current(ancestor);
+            let counts = |run: &&RunFacts| {
+                let is_outdated = run.origin == Origin::Retry && run.revision != current;
+                run.is_full() && !(run.has_succeeded() && (is_outdated || run.kind == Kind::Destroy))
+            };
+            self.oracle.runs_of(ancestor).rfind(counts).is_some_and(|run| !run.has_succeeded())
+                || self.oracle.runs_of(ancestor).any(RunFacts::is_queued)
+        };
+        let may_wait = self.oracle.is_ordered(run)
+            && outside.settings.ancestors(run.workspace).into_iter().any(is_unsettled);
+        require(may_wait && readiness.is_releasable(), "waits without a reason")
+    }
+
+    /// The workspace's newest stored states, newest first.
+    fn states(&self, workspace: Workspace, limit: u32) -> Vec<state::State> {
+        self.call_engine(async |engine| {
+            let (store, mut states) = (engine.store(), Vec::new());
+            let versions =
+                store.state_versions(self.ids[&workspace], PageRequest::first(limit)).await.unwrap();
+            for version in versions.items {
+                states.push(state::State::parse(&store.blobs().read(version.digest).await.unwrap()));
             }
             states
+        })
+    }
+
+    pub fn verify_states(&self) {
+        let disks = std::cell::LazyCell::new(|| {
+            String::from_iter(self.hosts.iter().map(|host| contents(&host.machine.directory)))
         });
-        for (id, must_be_recoverable) in objects {
-            if must_be_recoverable && !disks.contains(&format!("\"id\":\"{id}\"")) {
-                self.fail(&format!("no state has {id}"));
-            }
-            if newest_first.iter().position(|state| state.resources.values().any(|known| *known == id))
-                > Some(0)
-            {
-                self.fail(&format!("a state without {id} replaced one with it"));
+        for workspace in self.ids.keys() {
+            let objects = Vec::from_iter(
+                (self.outside.lock().ledger.objects_of(*workspace))
+                    .map(|(id, object)| (id.clone(), object.must_be_recoverable, object.was_forgotten)),
+            );
+            let newest_first = if objects.is_empty() { Vec::new() } else { self.states(*workspace, 100) };
+            for (id, must_be_recoverable, was_forgotten) in objects {
+                let age = newest_first.iter().position(|state| state.has(&id));
+                if must_be_recoverable && age.is_none() && !disks.contains(&format!("\"id\":\"{id}\"")) {
+                    self.fail(&format!("no state has {id}"));
+                }
+                if age > Some(0) && !was_forgotten {
+                    self.fail(&format!("a state without {id} replaced one with it"));
+                }
             }
         }
     }
 
-    fn verify_logs(&mut self) {
-        let applied = Vec::from_iter(
-            self.ledger().runs.iter().filter(|(_, facts)| facts.was_applied).map(|(id, _)| *id),
-        );
-        for id in applied {
-            let Some(run) = self.find_run(id) else { continue };
-            let log = self.call_engine(async |engine| engine.open_log(&run, Stage::Apply).await.unwrap());
-            if log.is_some_and(|log| String::from_utf8_lossy(&log.read(0, 1 << 20).unwrap()).contains(SECRET))
-            {
-                self.fail(&format!("the log of {id} shows a state"));
+    pub fn verify_logs(&self) {
+        let mut applied = Vec::from_iter(self.oracle.runs.iter().map(|run| run.id));
+        applied.retain(|id| self.outside.lock().ledger.run(*id).applied_in.is_some());
+        let runs = self.call_engine(async |engine| engine.store().runs_with(&applied).await.unwrap());
+        for run in runs.values() {
+            let log = self.call_engine(async |engine| engine.open_log(run, Stage::Apply).await.unwrap());
+            let text = log.map(|log| log.read(0, 1 << 20).unwrap()).unwrap_or_default();
+            if String::from_utf8_lossy(&text).contains(STATE_SECRET) {
+                self.fail(&format!("the log of {} shows a state", run.id));
             }
         }
     }
-}
-
-fn waits_for_lost_agent(run: &Run) -> bool {
-    run.stall.as_ref().is_some_and(|stall| {
-        stall.machine.starts_with("agent machine-") && stall.cause.contains("force-cancel")
-    })
 }
 
 /// The text of all files below `path`, except the database's.

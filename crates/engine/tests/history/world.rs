@@ -1,58 +1,58 @@
-//! One daemon, its agents and their machines.
+//! One daemon, its agents and their machines, and the clock that moves them.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use config::{Config, SystemHost, TokenDigest};
-use engine::{Engine, NetworkConnector};
-use lifecycle::id::{RunId, WorkspaceId};
+use config::Config;
+use engine::Engine;
+use lifecycle::State;
+use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
+use lifecycle::readiness::Readiness;
 use runner::MachineSettings;
-use store::{Run, Workspace};
+use store::Run;
 use tempfile::TempDir;
 
-use crate::install;
-use crate::ledger::{Ledger, SharedLedger};
-use crate::machine::{Fault, Machine};
-use crate::network::{Address, Link, POOL_TOKEN};
-use crate::process::{Process, advance_now, lock_tests, other_threads_sleep};
+use crate::oracle::facts::Oracle;
+use crate::oracle::ledger::Ledger;
+use crate::oracle::revisions::Revisions;
+use crate::process::{Process, advance_now, are_idle, lock_tests, now, wait_for_other_threads};
+use crate::settings::{Feature, POOL_TOKEN, Settings, Setup, Source, Workspace};
+use crate::simulation::forge::Forge;
+use crate::simulation::machine::{Fault, Machine};
+use crate::simulation::network::{Address, Link};
+use crate::simulation::outside::Shared;
+use crate::{OWNER, install};
 
 /// The index of the daemon's host. The others are agents.
 pub const DAEMON: usize = 0;
-/// An apply changes one resource per tick.
+/// A gradual apply changes one resource per tick.
 pub const TICK: Duration = Duration::from_secs(5);
-
-/// A history's initial setup.
-#[derive(Debug, Clone, Copy)]
-pub struct Setup {
-    pub agents: usize,
-    pub local_backend: bool,
-}
-
-/// The workspace's block in the config file.
-pub struct Block {
-    pub name: &'static str,
-    pub renamed_from: Option<&'static str>,
-    pub source: &'static str,
-    pub terraform_workspace: Option<&'static str>,
-    pub auto_apply: bool,
-    pub on_agents: bool,
-    pub is_removed: bool,
-}
+/// Longer than the pauses between the daemon's fetches, its reports, and its looks at schedules.
+pub const PAUSE: Duration = Duration::from_millis(1010);
 
 pub struct Host {
     pub machine: Arc<Machine>,
     pub process: Option<Process>,
 }
 
+/// What the daemon knew and had reported when it was backed up.
+#[derive(Clone)]
+pub struct Snapshot {
+    pub oracle: Oracle,
+    pub revisions: Revisions,
+    pub forge: Forge,
+}
+
 pub struct World {
-    pub setup: Setup,
-    pub block: Block,
+    pub outside: Shared,
+    pub oracle: Oracle,
     pub hosts: Vec<Host>,
-    pub workspace: WorkspaceId,
+    pub ids: BTreeMap<Workspace, WorkspaceId>,
     /// A host whose process crashes and restarts after it has been woken this often.
     pub crash_after: Option<(usize, u32)>,
+    pub backup: Option<Snapshot>,
     address: Address,
-    ledger: SharedLedger,
     machines: usize,
     pub root: TempDir,
     _alone: MutexGuard<'static, ()>,
@@ -60,31 +60,27 @@ pub struct World {
 
 impl World {
     pub fn new(setup: Setup) -> Self {
+        let agents = setup.agents;
         let mut world = Self {
             _alone: lock_tests(),
-            setup,
-            block: Block {
-                name: "app",
-                renamed_from: None,
-                source: "a",
-                terraform_workspace: None,
-                auto_apply: true,
-                on_agents: setup.agents > 0,
-                is_removed: false,
-            },
+            outside: Shared::new(Settings::new(setup, now())),
+            oracle: Oracle::default(),
             hosts: Vec::new(),
-            workspace: WorkspaceId::generate(),
+            ids: BTreeMap::new(),
             crash_after: None,
+            backup: None,
             address: Address::default(),
-            ledger: SharedLedger::default(),
             machines: 0,
             root: install::root(),
         };
-        world.ledger().declared = 3;
-        for file in ["a/main.tf", "b/main.tf"] {
-            runner::run_files::replace(&world.root.path().join(file), b"").unwrap();
+        if agents > 0 && world.has(Feature::LocalBackend) {
+            world.disturb();
         }
-        for host in 0..=setup.agents {
+        std::fs::create_dir(world.root.path().join("policies")).unwrap();
+        for directory in Source::directories(Workspace::Local) {
+            std::fs::create_dir_all(world.root.path().join(directory)).unwrap();
+        }
+        for host in 0..=agents {
             let machine = world.new_machine();
             if host == DAEMON {
                 install::create_database(&machine.data_dir());
@@ -92,55 +88,76 @@ impl World {
             world.hosts.push(Host { machine, process: None });
             world.start(host);
         }
-        world.workspace = world
-            .call_engine(async |engine| engine.store().workspace_by_name("app").await.unwrap().unwrap().id);
+        world.read_ids();
         world.settle();
+        world.let_git_catch_up();
         world
     }
 
-    pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().unwrap()
+    pub fn has(&self, feature: Feature) -> bool {
+        self.outside.lock().settings.has(feature)
+    }
+
+    pub fn watches_git(&self) -> bool {
+        self.outside.lock().settings.in_git().next().is_some()
+    }
+
+    /// Notes that states may no longer match the infrastructure.
+    pub fn disturb(&self) {
+        self.outside.lock().ledger.is_disturbed = true;
     }
 
     pub fn new_machine(&mut self) -> Arc<Machine> {
         self.machines += 1;
-        Arc::new(Machine::new(self.machines, self.root.path(), self.ledger.clone(), self.setup.local_backend))
+        Arc::new(Machine::new(self.machines, self.root.path(), self.outside.clone()))
     }
 
     pub fn config(&self) -> Arc<Config> {
-        let Block { name, renamed_from, source, terraform_workspace, auto_apply, on_agents, is_removed } =
-            self.block;
-        let data_dir = self.hosts[DAEMON].machine.data_dir();
-        let [owner, pool] = ["owner", POOL_TOKEN].map(TokenDigest::of);
-        let mut text = format!(
-            "server {{\ndata_dir = {data_dir:?}\nforce_cancel_after = \"0s\"\nisolation = \"off\"\nmin_free_space = \"1 MiB\"\n}}\n\
-             organization = \"acme\"\nteam \"owners\" {{ members = [\"owner\"] }}\n\
-             user \"owner\" {{ token_sha256 = \"{owner}\" }}\nagent_pool \"pool\" {{ token_sha256 = \"{pool}\" }}\n"
-        );
-        if !is_removed {
-            text += &format!(
-                "workspace {name:?} {{\nauto_apply = {auto_apply}\nsource \"directory\" {{ path = {source:?} }}\n"
-            );
-            text.extend(renamed_from.map(|old| format!("renamed_from = {old:?}\n")));
-            text.extend(terraform_workspace.map(|name| format!("terraform_workspace = {name:?}\n")));
-            text += if on_agents { "agent_pool = \"pool\"\n}\n" } else { "}\n" };
+        self.outside.lock().settings.config(self.root.path(), &self.hosts[DAEMON].machine.data_dir())
+    }
+
+    pub fn read_ids(&mut self) {
+        let stored = self.call_engine(async |engine| engine.store().workspaces().await.unwrap());
+        let settings = &self.outside.lock().settings;
+        for workspace in settings.workspaces.keys() {
+            let found = stored.iter().find(|one| one.name == settings.name(*workspace));
+            self.ids.extend(found.map(|found| (*workspace, found.id)));
         }
-        Arc::new(Config::parse(&text, &self.root.path().join("signalbox.hcl"), &SystemHost).unwrap().config)
+    }
+
+    pub fn is_up(&self) -> bool {
+        self.hosts[DAEMON].process.is_some()
+    }
+
+    pub fn applying(&self) -> Vec<RunId> {
+        self.hosts.iter().flat_map(|host| host.machine.applying()).collect()
+    }
+
+    /// Whether an agent has a job, or a result to deliver.
+    pub fn has_claims(&self) -> bool {
+        self.hosts.iter().any(|host| {
+            std::fs::read_dir(host.machine.data_dir().join("jobs")).is_ok_and(|claims| claims.count() > 0)
+        })
+    }
+
+    /// Whether a stage is in progress, or waits for a machine.
+    pub fn has_work(&self) -> bool {
+        let blocks = &self.outside.lock().settings.workspaces;
+        self.oracle.runs.iter().any(|run| {
+            let may_work =
+                !run.state.is_final() && !run.state.waits_for_person() && run.state != State::Pending;
+            run.state.execution().is_some() || may_work && !blocks[&run.workspace].is_held
+        })
     }
 
     /// Starts the host's process, unless it is running.
     pub fn start(&mut self, index: usize) {
         let Host { machine, process: None } = &self.hosts[index] else { return };
-        let (process, executor, data_dir, program) =
-            (Process::new(), machine.clone(), machine.data_dir(), "/bin/false".into());
+        let (process, executor, data_dir) = (Process::new(), machine.clone(), machine.data_dir());
+        let outside = self.outside.clone();
         if index == DAEMON {
-            let engine = install::start_daemon(
-                &process,
-                self.root.path(),
-                self.config(),
-                executor,
-                Arc::new(NetworkConnector),
-            );
+            let engine =
+                install::start_daemon(&process, self.root.path(), self.config(), executor, Arc::new(outside));
             *self.address.lock().unwrap() = Some((process.handle().clone(), engine));
         } else {
             install::skip_reserve(&data_dir);
@@ -160,13 +177,12 @@ impl World {
                 },
                 executor,
                 data_dir,
-                program,
+                program: "/bin/false".into(),
                 host: install::host(self.root.path()),
             };
-            let ledger = self.ledger.clone();
             process.handle().spawn(async move {
                 let exit = agent::run(options, tokio::sync::mpsc::channel(1).1).await;
-                ledger.lock().unwrap().violations.push(format!("an agent exited: {exit:?}"));
+                outside.lock().ledger.violations.push(format!("an agent exited: {exit:?}"));
             });
             process.run(async {});
         }
@@ -181,43 +197,99 @@ impl World {
         }
         drop(process);
         // SQLite's threads close the database.
-        while !other_threads_sleep() {
-            std::thread::yield_now();
+        wait_for_other_threads();
+    }
+
+    fn daemon(&self) -> (&Process, Engine) {
+        let (_, engine) = self.address.lock().unwrap().clone().expect("the daemon is down");
+        (self.hosts[DAEMON].process.as_ref().unwrap(), engine)
+    }
+
+    /// Makes a call that does not wait for the clock.
+    pub fn call_engine<T>(&self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
+        let (process, engine) = self.daemon();
+        process.run(Box::pin(call(&engine)))
+    }
+
+    /// Makes a call that may wait for a poll. The daemon does not crash meanwhile.
+    pub fn request<F: Future<Output: Send> + Send + 'static>(
+        &mut self,
+        call: impl FnOnce(Engine) -> F,
+    ) -> F::Output {
+        let (process, engine) = self.daemon();
+        let task = process.handle().spawn(call(engine));
+        let crash_after = self.crash_after.take();
+        for _ in 0..120 {
+            self.run_until(|| task.is_finished());
+            if task.is_finished() {
+                self.crash_after = crash_after;
+                return self.call_engine(async |_| task.await.unwrap());
+            }
+            self.move_clocks(PAUSE);
         }
+        panic!("a request never ends");
     }
 
-    /// Calls the engine as a user would, after starting the daemon if it is down.
-    pub fn call_engine<T>(&mut self, call: impl AsyncFnOnce(&Engine) -> T) -> T {
-        self.start(DAEMON);
-        let (_, engine) = self.address.lock().unwrap().clone().unwrap();
-        self.hosts[DAEMON].process.as_ref().unwrap().run(Box::pin(call(&engine)))
+    /// Starts a poll, as a webhook does.
+    pub fn notify(&self) {
+        let Some((daemon, engine)) = self.address.lock().unwrap().clone() else { return };
+        daemon.spawn(async move { engine.sync(OWNER, OrganizationId::CONFIG_FILE).await });
     }
 
-    pub fn unfinished_runs(&mut self) -> Vec<Run> {
+    pub fn unfinished_runs(&self) -> Vec<Run> {
         self.call_engine(async |engine| engine.store().non_final_runs().await.unwrap())
     }
 
-    pub fn find_run(&mut self, id: RunId) -> Option<Run> {
+    /// The unfinished runs, with the daemon's account of what each waits for.
+    pub fn readiness(&self) -> Vec<(Run, Readiness)> {
+        if self.oracle.runs.iter().all(|run| run.state.is_final()) {
+            return Vec::new();
+        }
+        self.call_engine(async |engine| {
+            let runs = engine.store().non_final_runs().await.unwrap();
+            let ids = Vec::from_iter(self.ids.values().copied());
+            let workspaces = engine.store().workspaces_with(&ids).await.unwrap();
+            let pairs = Vec::from_iter(runs.iter().map(|run| (run, &workspaces[&run.workspace])));
+            let readiness = engine.readiness(crate::OWNER, &pairs).await.unwrap();
+            runs.into_iter().zip(readiness).collect()
+        })
+    }
+
+    pub fn find_run(&self, id: RunId) -> Option<Run> {
         self.call_engine(async |engine| engine.store().runs_with(&[id]).await.unwrap().remove(&id))
     }
 
-    pub fn read_workspace(&mut self) -> Workspace {
-        let id = self.workspace;
-        self.call_engine(async |engine| engine.store().workspace(id).await.unwrap())
+    pub fn read_workspace(&self, workspace: Workspace) -> store::Workspace {
+        self.call_engine(async |engine| engine.store().workspace(self.ids[&workspace]).await.unwrap())
+    }
+
+    /// Whether the run's page warns that its plan may duplicate or destroy resources.
+    pub fn was_warned(&self, run: &Run) -> bool {
+        run.basis().is_some_and(|basis| basis.hazard.is_some())
+            || self.read_workspace(self.oracle.run(run.id).workspace).restored_at.is_some()
+    }
+
+    pub fn fail(&self, violation: &str) -> ! {
+        let statuses = self.outside.lock().forge.statuses.clone();
+        let statuses = String::from_iter(statuses.iter().map(|status| format!("\n{status:?}")));
+        panic!("{violation}\n{}{statuses}", self.oracle.trace.join("\n"));
     }
 
     /// Runs all processes until nothing can happen without the clock.
     pub fn settle(&mut self) {
+        self.run_until(|| false);
+        self.outside.lock().ledger.moment += 1;
+    }
+
+    fn run_until(&mut self, is_done: impl Fn() -> bool) {
         let began = Instant::now();
-        let busy = |hosts: &[Host]| {
-            hosts.iter().position(|host| host.process.as_ref().is_some_and(Process::has_work))
-        };
-        loop {
+        while !is_done() {
             assert!(began.elapsed() < Duration::from_secs(120), "a task never waits");
-            let Some(host) = busy(&self.hosts) else {
-                std::thread::yield_now();
-                if busy(&self.hosts).is_none() && other_threads_sleep() && busy(&self.hosts).is_none() {
-                    break;
+            let processes = self.hosts.iter().map(|host| host.process.as_ref());
+            let Some(host) = processes.clone().position(|process| process.is_some_and(Process::has_work))
+            else {
+                if are_idle(&Vec::from_iter(processes.flatten())) {
+                    return;
                 }
                 continue;
             };
@@ -225,39 +297,49 @@ impl World {
             if let Some((_, left)) = self.crash_after.take_if(|(victim, _)| *victim == host) {
                 self.crash_after = left.checked_sub(1).map(|left| (host, left));
                 if left == 0 {
+                    self.oracle.count("crashes in the middle of work");
                     self.kill(host);
                     self.start(host);
                 }
             }
         }
-        self.ledger().moment += 1;
     }
 
-    /// Moves every clock, while applies are in the middle of a resource.
-    pub fn advance(&mut self, by: Duration) {
+    fn move_clocks(&self, by: Duration) {
         advance_now(by);
         for process in self.hosts.iter().filter_map(|host| host.process.as_ref()) {
             process.run(tokio::time::advance(by));
         }
+    }
+
+    /// Moves every clock, while applies are in the middle of a resource.
+    pub fn advance(&mut self, by: Duration) {
+        self.move_clocks(by);
         self.settle();
+    }
+
+    pub fn let_git_catch_up(&mut self) {
+        if self.watches_git() {
+            self.advance(PAUSE);
+        }
     }
 
     pub fn tick(&mut self) {
         self.hosts.iter().for_each(|host| host.machine.work());
-        let is_stable = self.crash_after.is_none() && self.hosts[DAEMON].process.is_some();
+        let is_stable = self.crash_after.is_none() && self.is_up();
         self.advance(TICK);
-        let Ledger { objects, runs, .. } = &mut *self.ledger();
         for Host { machine, process } in &self.hosts {
             let is_connected = is_stable
                 && process.is_some()
                 && matches!(machine.fault(), None | Some(Fault::DuplicatedRequests | Fault::Suspended));
+            let applying = machine.applying();
+            let Ledger { objects, runs, .. } = &mut self.outside.lock().ledger;
             for object in objects
                 .values_mut()
                 .filter(|object| object.machine == machine.number && object.connected_ticks < 2)
             {
-                let can_upload = is_connected
-                    && !runs[&object.run].is_abandoned
-                    && machine.applying().contains(&object.run);
+                let can_upload =
+                    is_connected && !runs[&object.run].is_abandoned && applying.contains(&object.run);
                 object.connected_ticks = if can_upload { object.connected_ticks + 1 } else { 0 };
             }
         }

@@ -1,0 +1,121 @@
+//! The actions. Each is legal at any time, and does nothing if it does not apply, so shrinking can remove any of them.
+
+use super::git::Change;
+use crate::settings::{Kind, Mode, Workspace};
+use crate::simulation::forge::Outage;
+use crate::simulation::machine::Fault;
+use crate::simulation::outside::Command;
+
+/// A host, chosen when the action happens.
+#[derive(Debug, Clone, Copy)]
+pub enum Target {
+    /// The one that is applying, or else the last agent.
+    Worker,
+    Daemon,
+    FirstAgent,
+}
+
+/// An edit of a workspace's block. Repeating one undoes it, except for `Rename` and `TerraformWorkspace`.
+#[derive(Debug, Clone, Copy)]
+pub enum Edit {
+    Path,
+    WorkingDirectory,
+    Ref,
+    /// The simulated configuration puts `terraform.workspace` in the names of its resources.
+    TerraformWorkspace,
+    AutoApply,
+    Pool,
+    Rename,
+    /// Removes the workspace, and adds one with the same name and another path.
+    ReuseName,
+    /// Adds a block that conflicts with the workspace's, which holds its runs.
+    Conflict,
+}
+
+/// A request to the daemon about one workspace.
+#[derive(Debug, Clone, Copy)]
+pub enum Operation {
+    Queue(Kind),
+    Confirm,
+    Discard,
+    /// Cancels the newest run in the queue that allows it.
+    Cancel,
+    /// Cancels, force-cancels, and waits for a lease to expire.
+    ForceCancel,
+    ForceExecute,
+    Release,
+    Override,
+    /// Retries a finished full run of a commit, counted from the newest.
+    Retry(usize),
+    /// Retries a finished pull request plan, counted from the newest.
+    RetryPlan(usize),
+    /// Asks for a full run of a pull request's configuration version.
+    ApplyPlan,
+    /// Approves the heads of the open untrusted pull requests.
+    Approve,
+    /// Asks for plans of the open pull requests, without approving them.
+    Replan,
+    Unlock,
+    /// Locks the workspace, pushes the current state with a higher serial, and unlocks it.
+    PushState,
+    /// Locks the workspace, rolls its state back by up to this many versions, and unlocks it.
+    RollBack(usize),
+    CheckDrift,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Action {
+    Git(Change),
+    /// Sets the number of resources in the directory source.
+    Declare(usize),
+    /// Changes a resource outside Terraform.
+    Drift(Workspace),
+
+    User(Workspace, Operation),
+    StartChange,
+    Review,
+    ConfirmReviewed,
+
+    /// Adds the workspace to the config file, or changes its mode.
+    Configure(Workspace, Mode),
+    Config(Workspace, Edit),
+    /// Adds a schedule, and waits until it is due.
+    Schedule(Workspace, Kind),
+    RotateSecret,
+    /// Restarts the daemon with a connection to the forge.
+    Connect,
+
+    Ticks(u32),
+    /// Gives an agent that loses replies the time to retry its way to an apply's launch.
+    AwaitLaunch,
+    /// More time than any timeout, in which applies work on one slow resource.
+    Hours,
+
+    /// The next such command fails.
+    Fail(Workspace, Command),
+    /// Such commands do not end until `Resume`.
+    Slow(Workspace, Command),
+    Resume,
+    /// The worker's applies fail now.
+    ProviderError,
+    Forge(Outage),
+    Inject(Target, Fault),
+    /// Ends all faults, and starts all processes.
+    Heal,
+    Stop(Target),
+    Restart(Target),
+    /// Restarts the process in the middle of later work.
+    CrashAfter(Target, u32),
+    Reboot(Target),
+    /// Replaces an agent's machine, with its disk.
+    LoseAgent,
+    /// Starts another agent with a copy of one's key and claims.
+    CopyAgent,
+    /// The backend's state is replaced by the oldest one that an apply wrote.
+    RewindBackend(Workspace),
+    Backup,
+    /// Replaces the daemon's machine, and restores the last backup.
+    Restore,
+    /// Stops the daemon. `signalbox storage adopt` is then killed after it has locked a workspace, before it ends the runs.
+    InterruptAdoption,
+}

@@ -1,0 +1,12 @@
+//! The actions in a history, and how the world performs them.
+
+mod commands;
+mod edits;
+mod faults;
+mod git;
+mod kinds;
+mod perform;
+mod users;
+
+pub use git::{Change, Edits};
+pub use kinds::{Action, Edit, Operation, Target};

@@ -1,0 +1,174 @@
+//! Performs each action, waits for its effects, and has the oracle judge them.
+
+use std::time::Duration;
+
+use lifecycle::State;
+
+use super::kinds::{Action, Operation, Target};
+use crate::oracle::facts::RunFacts;
+use crate::settings::Feature;
+use crate::simulation::forge::Outage;
+use crate::world::{DAEMON, TICK, World};
+
+/// Errors more than two minutes apart would not count as one series.
+const STEP: Duration = Duration::from_secs(115);
+const STEPS_IN_HOURS: u32 = 34;
+
+impl Action {
+    const fn needs_daemon(self) -> bool {
+        use Action::*;
+        matches!(
+            self,
+            User(..)
+                | StartChange
+                | Review
+                | ConfirmReviewed
+                | Configure(..)
+                | Config(..)
+                | Schedule(..)
+                | RotateSecret
+                | AwaitLaunch
+        )
+    }
+}
+
+impl World {
+    pub fn perform(&mut self, actions: &[Action]) -> &mut Self {
+        for action in actions {
+            if action.needs_daemon() && !self.is_up() {
+                self.perform(&[Action::Restart(Target::Daemon)]);
+            }
+            self.oracle.trace.push(format!("{action:?}"));
+            if self.begin(*action).is_some() {
+                self.settle();
+                if !matches!(action, Action::Ticks(_) | Action::Hours) {
+                    self.let_git_catch_up();
+                }
+                self.verify_step();
+                if matches!(
+                    action,
+                    Action::Git(_) | Action::User(_, Operation::Queue(_) | Operation::Confirm)
+                ) {
+                    self.repeat_lost_offers();
+                }
+            }
+        }
+        self
+    }
+
+    /// Returns `None` if no process has anything new to do.
+    fn begin(&mut self, action: Action) -> Option<()> {
+        match action {
+            Action::Git(change) => {
+                let name = change.make(&mut self.outside.lock())?;
+                self.oracle.count(name);
+                if self.outside.lock().forge.outage != Some(Outage::LostWebhooks) {
+                    self.notify();
+                }
+            }
+            Action::Declare(resources) => self.outside.lock().declared = resources,
+            Action::Drift(workspace) => {
+                self.outside.lock().ledger.objects_of(workspace).next()?.1.has_drifted = true;
+                self.disturb();
+            }
+            Action::User(workspace, operation) => self.operate(workspace, operation)?,
+            Action::StartChange => self.start_change(),
+            Action::Review => self.review(),
+            Action::ConfirmReviewed => self.confirm_reviewed(),
+            Action::Configure(workspace, mode) => self.reload(|settings| settings.configure(workspace, mode)),
+            Action::Config(workspace, edit) => self.edit(workspace, edit)?,
+            Action::Schedule(workspace, kind) => self.schedule(workspace, kind)?,
+            Action::RotateSecret => {
+                self.oracle.count("secret rotations");
+                self.reload(|settings| settings.rotations += 1);
+            }
+            Action::Connect => {
+                // A restore would make the open pull requests older than the connection.
+                self.backup.take_if(|_| self.outside.lock().settings.has(Feature::NoConnection));
+                self.outside.lock().settings.features.retain(|feature| *feature != Feature::NoConnection);
+                self.restart(DAEMON);
+            }
+            // Without work, one step of the clock has the same effect as many, and costs less.
+            Action::Ticks(ticks) if self.is_quiet() => self.advance(TICK * ticks),
+            Action::Hours if self.is_quiet() => self.advance(STEP * STEPS_IN_HOURS),
+            Action::Ticks(ticks) => (0..ticks).for_each(|_| self.tick()),
+            Action::AwaitLaunch => self.await_launch()?,
+            Action::Hours => (0..STEPS_IN_HOURS).for_each(|_| self.advance(STEP)),
+            Action::Fail(workspace, command) => self.outside.lock().failing.extend([(workspace, command)]),
+            Action::Slow(workspace, command) => self.outside.lock().slow.extend([(workspace, command)]),
+            Action::Resume => {
+                std::mem::take(&mut self.outside.lock().slow).first()?;
+                self.hosts.iter().for_each(|host| host.machine.resume());
+            }
+            Action::ProviderError => self.hosts[self.host(Target::Worker)].machine.fail_applies(),
+            Action::Forge(outage) => self.outside.lock().forge.outage = Some(outage),
+            Action::Inject(target, fault) => {
+                self.disturb();
+                self.hosts[self.host(target)].machine.set_fault(Some(fault));
+            }
+            Action::Heal => self.heal()?,
+            Action::Stop(target) => {
+                self.oracle.count("process kills");
+                self.kill(self.host(target));
+            }
+            Action::Restart(target) => self.restart(self.host(target)),
+            Action::Reboot(target) => self.reboot(self.host(target)),
+            Action::CrashAfter(target, wakes) => self.crash_after = Some((self.host(target), wakes)),
+            Action::LoseAgent => self.lose_agent()?,
+            Action::CopyAgent => self.copy_agent()?,
+            Action::RewindBackend(workspace) => self.rewind_backend(workspace)?,
+            Action::Backup => self.back_up(),
+            Action::Restore => self.restore()?,
+            Action::InterruptAdoption => self.interrupt_adoption(),
+        }
+        use Action::{Backup, CrashAfter, Declare, Drift, Fail, Forge, RewindBackend, Slow};
+        let is_unnoticed = matches!(
+            action,
+            Declare(_)
+                | Drift(_)
+                | Fail(..)
+                | Slow(..)
+                | Forge(_)
+                | CrashAfter(..)
+                | RewindBackend(_)
+                | Backup
+        );
+        (!is_unnoticed).then_some(())
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.oracle.runs.iter().all(|run| run.state.is_final() || run.state.waits_for_person())
+            && !self.has_claims()
+            && self.applying().is_empty()
+    }
+
+    /// An agent abandons its poll when a job ends. An offer that this poll had taken returns at the next reconcile.
+    fn repeat_lost_offers(&mut self) {
+        let can_claim = self.hosts.iter().all(|host| host.process.is_some() && !host.machine.loses_replies());
+        for _ in 0..3 {
+            if self.hosts.len() == 1
+                || !can_claim
+                || self.unfinished_runs().iter().all(|run| run.entry().awaits_agent().is_none())
+            {
+                return;
+            }
+            self.advance(Duration::from_secs(3));
+            self.verify_step();
+        }
+    }
+
+    fn await_launch(&mut self) -> Option<()> {
+        self.hosts[1..].iter().find(|host| host.machine.loses_replies())?;
+        let lost = self.outside.lock().lost_launch_replies;
+        let is_working = |run: &RunFacts| matches!(run.state, State::Planning(_) | State::Applying(_));
+        for _ in 0..40 {
+            let is_lost = self.outside.lock().lost_launch_replies > lost;
+            if is_lost || !self.applying().is_empty() || !self.oracle.runs.iter().any(is_working) {
+                break;
+            }
+            self.advance(Duration::from_secs(3));
+            self.verify_step();
+        }
+        Some(())
+    }
+}

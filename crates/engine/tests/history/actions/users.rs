@@ -1,0 +1,226 @@
+//! Users' requests about one workspace.
+
+use std::time::Duration;
+
+use engine::{Engine, RunAction, RunRequest, StatePush};
+use lifecycle::State;
+use lifecycle::id::RunId;
+use store::PageRequest;
+
+use super::kinds::Operation;
+use crate::OWNER;
+use crate::oracle::facts::{Origin, Request, RunFacts};
+use crate::process::now;
+use crate::settings::{Kind, Workspace};
+use crate::simulation::forge::Author;
+use crate::simulation::state;
+use crate::world::{PAUSE, World};
+
+impl World {
+    /// Returns `None` if the operation does not apply, or has changed nothing.
+    pub fn operate(&mut self, workspace: Workspace, operation: Operation) -> Option<()> {
+        let id = *self.ids.get(&workspace)?;
+        let newest = |skip: usize, matches: fn(&RunFacts) -> bool| {
+            self.oracle.runs_of(workspace).rev().filter(|run| matches(run)).nth(skip).map(|run| run.id)
+        };
+        match operation {
+            Operation::Queue(kind) => self.queue(workspace, Request { kind, ..Request::default() })?,
+            Operation::Confirm => self.confirm(newest(0, |run| run.state.waits_for_person())?),
+            Operation::Discard => {
+                self.act(workspace, RunAction::Discard, |run| run.state.waits_for_person())?;
+            }
+            Operation::Cancel => {
+                self.act(workspace, RunAction::Cancel, RunFacts::is_queued)?;
+            }
+            Operation::ForceCancel => self.force_cancel(workspace, |run| run.state.execution().is_some())?,
+            Operation::ForceExecute => {
+                let run = newest(0, |run| !run.state.is_final())?;
+                let _ = self.call_engine(async |engine| engine.force_execute(OWNER, run, None).await);
+            }
+            Operation::Override => {
+                let run = newest(0, |run| run.state == State::PolicyOverride)
+                    .or_else(|| newest(0, |run| run.state == State::PolicySoftFailed))?;
+                self.act(workspace, RunAction::OverridePolicies, |other| other.id == run)?;
+                self.oracle.overridden.insert(run);
+                self.oracle.count("policy overrides");
+            }
+            Operation::Release => {
+                let run = self
+                    .oracle
+                    .runs_of(workspace)
+                    .find(|run| run.is_queued() && run.state == State::Pending)?
+                    .id;
+                self.call_engine(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
+                self.oracle.released.insert(run);
+                self.oracle.count("releases");
+            }
+            Operation::Retry(skip) => {
+                self.retry(newest(skip, |run| run.is_full() && run.state.is_final())?, Kind::Normal)?
+            }
+            Operation::RetryPlan(skip) => self.retry(
+                newest(skip, |run| is_of_pull_request(run) && run.state.is_final())?,
+                Kind::PlanOnly,
+            )?,
+            Operation::ApplyPlan => self.retry(newest(0, is_of_pull_request)?, Kind::Normal)?,
+            Operation::Approve => self.plan_pull_requests(workspace, true)?,
+            Operation::Replan => self.plan_pull_requests(workspace, false)?,
+            Operation::Unlock => {
+                self.outside.lock().ledger.locked.remove(&workspace);
+                self.call_engine(async |engine| engine.unlock_workspace(OWNER, id).await).ok()?;
+            }
+            Operation::PushState => self.push_state(workspace)?,
+            Operation::RollBack(versions) => self.roll_back(workspace, versions)?,
+            Operation::CheckDrift => {
+                let at = now();
+                self.call_engine(async |engine| engine.request_drift_check(OWNER, id).await).ok()?;
+                self.oracle.check_requests.insert(workspace, at);
+                self.oracle.count("requested drift checks");
+                self.advance(PAUSE);
+            }
+        }
+        Some(())
+    }
+
+    fn retry(&mut self, original: RunId, kind: Kind) -> Option<()> {
+        let RunFacts { workspace, commit, .. } = self.oracle.run(original);
+        // Without a commit, a retry is an upload, which may replace the source's resources.
+        commit?;
+        self.queue(workspace, Request { kind, retries: Some(original), command: None })
+    }
+
+    fn queue(&mut self, workspace: Workspace, asked: Request) -> Option<()> {
+        let mut request = RunRequest {
+            auto_apply: (asked.kind == Kind::ConfirmedInAdvance).then_some(true),
+            destroy: asked.kind == Kind::Destroy,
+            save_plan: asked.kind == Kind::Saved,
+            plan_only: asked.kind == Kind::PlanOnly,
+            ..RunRequest::default()
+        };
+        if let Some(original) = asked.retries {
+            request.configuration_version = Some(self.find_run(original)?.configuration_version?);
+        }
+        let id = self.ids[&workspace];
+        match self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await }) {
+            Ok(run) => self.oracle.requests.extend([(run.id, asked)]),
+            Err(refusal) if workspace == Workspace::Local => {
+                self.fail(&format!("a run was refused: {refusal}"))
+            }
+            Err(refusal) => self.oracle.trace.push(format!("  refused: {refusal}")),
+        }
+        Some(())
+    }
+
+    /// Acts on the newest run that matches and allows it.
+    fn act(
+        &self,
+        workspace: Workspace,
+        action: RunAction,
+        matches: impl Fn(&RunFacts) -> bool,
+    ) -> Option<RunId> {
+        let mut runs = self.oracle.runs_of(workspace).rev().filter(|run| matches(run)).map(|run| run.id);
+        runs.find(|run| self.call_engine(async |engine| engine.act(OWNER, *run, action, None).await.is_ok()))
+    }
+
+    fn confirm(&mut self, run: RunId) {
+        // The apply may begin before the reply arrives.
+        self.outside.lock().ledger.run(run).is_confirmed = true;
+        if self.was_warned(&self.find_run(run).unwrap()) {
+            self.outside.lock().ledger.write_off_unknown_objects(run);
+        }
+        match self.call_engine(async |engine| engine.act(OWNER, run, RunAction::Apply, None).await) {
+            Ok(_) => self.oracle.confirmed.extend([run]),
+            Err(refusal) => {
+                self.oracle.trace.push(format!("  refused: {refusal}"));
+                self.outside.lock().ledger.retract_confirmation(run);
+            }
+        }
+    }
+
+    pub fn force_cancel(&mut self, workspace: Workspace, matches: impl Fn(&RunFacts) -> bool) -> Option<()> {
+        let canceled = self.act(workspace, RunAction::Cancel, &matches);
+        let Some(run) = self.act(workspace, RunAction::ForceCancel, &matches) else {
+            return canceled.map(drop);
+        };
+        self.outside.lock().ledger.run(run).is_abandoned = true;
+        self.oracle.count("force-cancels");
+        self.disturb();
+        self.settle();
+        for _ in 0..8 {
+            if self.find_run(run).is_none_or(|run| run.state.is_final()) {
+                break;
+            }
+            self.advance(Duration::from_secs(11));
+        }
+        Some(())
+    }
+
+    fn plan_pull_requests(&mut self, workspace: Workspace, approves: bool) -> Option<()> {
+        let mut pulls = self.outside.lock().forge.pull_requests.clone();
+        pulls.retain(|pull| pull.is_open && !(approves && pull.author == Author::Member));
+        for pull in &pulls {
+            let (id, number, head) = (self.ids[&workspace], pull.number, pull.head());
+            let planned = self.request(|engine| async move {
+                engine.plan_pull_request(OWNER, id, number, Some(&head.hash()), approves).await
+            });
+            match planned {
+                Ok(_) if approves => {
+                    self.oracle.approved.insert((workspace, head));
+                    self.oracle.count("approvals");
+                }
+                Ok(_) => {}
+                Err(refusal) => self.oracle.trace.push(format!("  refused: {refusal}")),
+            }
+        }
+        pulls.first().map(drop)
+    }
+
+    /// Writes a state under the workspace's lock, unless that is refused.
+    fn write_state(&self, workspace: Workspace, write: impl AsyncFnOnce(&Engine)) -> Option<()> {
+        let id = self.ids[&workspace];
+        self.call_engine(async |engine| {
+            engine.lock_workspace(OWNER, id, String::new()).await.ok()?;
+            write(engine).await;
+            engine.unlock_workspace(OWNER, id).await.ok()
+        })?;
+        let ledger = &mut self.outside.lock().ledger;
+        ledger.pushed_at.push((workspace, ledger.moment));
+        Some(())
+    }
+
+    fn push_state(&self, workspace: Workspace) -> Option<()> {
+        let id = self.ids[&workspace];
+        let current = self.call_engine(async |engine| engine.store().current_state(id).await.unwrap())?;
+        self.write_state(workspace, async |engine| {
+            let state = engine.store().blobs().open(current.digest).await.unwrap();
+            let push =
+                StatePush { state, serial: Some(current.meta.serial + 1), lineage: None, force: false };
+            engine.push_state(OWNER, id, push).await.unwrap();
+        })
+    }
+
+    fn roll_back(&mut self, workspace: Workspace, versions: usize) -> Option<()> {
+        let id = self.ids[&workspace];
+        let (version, state) = self.call_engine(async |engine| {
+            let newest_first =
+                engine.store().state_versions(id, PageRequest::first(100)).await.unwrap().items;
+            let earlier = newest_first.into_iter().skip(1).take(versions).next_back()?;
+            Some((
+                earlier.id,
+                state::State::parse(&engine.store().blobs().read(earlier.digest).await.unwrap()),
+            ))
+        })?;
+        self.write_state(workspace, async |engine| {
+            engine.roll_back_state(OWNER, id, version).await.unwrap();
+        })?;
+        self.oracle.count("state rollbacks");
+        self.disturb();
+        for (id, object) in self.outside.lock().ledger.objects_of(workspace) {
+            object.was_forgotten |= !state.has(id);
+        }
+        Some(())
+    }
+}
+
+fn is_of_pull_request(run: &RunFacts) -> bool {
+    !run.is_full() && matches!(run.origin, Origin::PullRequest | Origin::Retry)
+}

@@ -1,0 +1,136 @@
+//! Decides whether a run may start, execute its code, and be applied unattended.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use lifecycle::id::RunId;
+
+use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use crate::settings::{Feature, Kind, Workspace};
+use crate::simulation::forge::Author;
+use crate::simulation::outside::Outside;
+use crate::simulation::repository::Commit;
+
+impl Oracle {
+    pub fn check_apply(&mut self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Verdict {
+        let proposal = run.commit.and_then(|commit| outside.repository.get(commit).proposal);
+        require(proposal.is_none(), "unmerged code was applied")?;
+        require(!outside.settings.workspaces[&run.workspace].is_held, "a held run was applied")?;
+        if !outside.ledger.runs[&run.id].is_confirmed && self.has_new_source(run) {
+            return Err(format!("{} was applied unattended, although the source has changed", run.id));
+        }
+        if self.confirmed.contains(&run.id) {
+            self.count("applies with a confirmation");
+            return Ok(());
+        }
+        let needs_review = outside.settings.needs_review(run.workspace);
+        self.count(if needs_review { "applies by auto_apply_reviewed" } else { "applies by auto_apply" });
+        self.objection(outside, run, at)
+            .map_or(Ok(()), |why| Err(format!("{} was applied, but should be {why}", run.id)))
+    }
+
+    /// A retry has the ref of the original run, so only the ledger judges it.
+    pub fn has_new_source(&self, run: &RunFacts) -> bool {
+        run.origin != Origin::Retry
+            && self.sources.get(&run.workspace).is_some_and(|known| !known.contains(&run.source))
+    }
+
+    /// Why no setting may apply the run.
+    pub fn objection(&self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Option<&'static str> {
+        let Outside { settings, revisions, .. } = outside;
+        let needs_review = settings.needs_review(run.workspace);
+        if !settings.may_auto_apply(run.workspace, run.origin == Origin::Push) {
+            return Some("withheld: auto-apply is off");
+        }
+        if run.kind == Kind::Destroy {
+            return Some("withheld: destroy");
+        }
+        let Some(index) = run.revision else { return needs_review.then_some("withheld: not reviewed") };
+        let (revision, accepted) = (&revisions.all[index], self.accepted.get(&run.workspace).copied());
+        let is_accepted = self.maybe_accepted.contains(&index)
+            || accepted
+                .is_some_and(|accepted| revisions.all[accepted].commits.contains(&revision.commits[0]));
+        // A retry that precedes a push in the queue rolls nothing back. A push in the same tick may have come after the decision.
+        let at = if run.origin == Origin::Retry { run.queued_at } else { at };
+        let is_outdated = revisions.after(index).any(|later| later.seen_at + Duration::from_millis(500) < at)
+            && revisions.find(run.workspace, run.commit?) != revisions.current(run.workspace);
+        let objections = [
+            (self.rejected.contains(&index) && !is_accepted, "withheld: rejected"),
+            (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
+            (is_outdated && run.origin == Origin::Retry, "withheld: outdated retry"),
+            (
+                is_outdated && run.origin == Origin::Push && settings.has(Feature::Supersede),
+                "withheld: superseded",
+            ),
+            (
+                needs_review && revision.starts_run && !is_accepted && !self.was_reviewed(outside, run),
+                "withheld: not reviewed",
+            ),
+        ];
+        objections.into_iter().find_map(|(applies, why)| applies.then_some(why))
+    }
+
+    /// Whether each change was in a plan of a pull request's last head before its merge.
+    fn was_reviewed(&self, outside: &Outside, run: &RunFacts) -> bool {
+        let history = outside.repository.history(run.commit.unwrap());
+        let mut reviewed = BTreeSet::new();
+        for pull in &outside.forge.pull_requests {
+            let Some((_, merged_at)) = pull.merged.filter(|(commit, _)| history.contains(commit)) else {
+                continue;
+            };
+            let plans = self
+                .plans_of(outside, run.workspace, pull.head())
+                .filter_map(|run| outside.plans.get(&run.id));
+            reviewed.extend(
+                plans
+                    .filter(|plan| !plan.has_failed && plan.ended_at <= merged_at)
+                    .flat_map(|plan| plan.changes()),
+            );
+        }
+        outside.plans[&run.id].changes().into_iter().all(|change| reviewed.contains(&change))
+    }
+
+    pub fn is_ordered(&self, run: &RunFacts) -> bool {
+        matches!(run.origin, Origin::Push | Origin::Trigger | Origin::Schedule)
+            || self.requests.get(&run.id).is_some_and(|request| request.command.is_some())
+    }
+
+    /// A run of an ancestor that this one must wait for.
+    pub fn obstacle(&self, outside: &Outside, run: &RunFacts) -> Option<RunId> {
+        let command = |run: &RunFacts| self.requests.get(&run.id)?.command;
+        if !self.is_ordered(run) || self.released.contains(&run.id) {
+            return None;
+        }
+        let push = |run: &RunFacts| run.revision.map(|index| outside.revisions.all[index].push);
+        outside.settings.ancestors(run.workspace).into_iter().find_map(|ancestor| {
+            let newest_first = self.runs_of(ancestor).rev().filter(|other| other.is_full());
+            let found = newest_first
+                .take_while(|other| !other.has_succeeded() || other.kind == Kind::Destroy)
+                .find(|other| match other.origin {
+                    Origin::Push if command(run).is_some() || run.origin == Origin::Schedule => {
+                        other.queued_at < run.queued_at
+                    }
+                    Origin::Push => {
+                        push(other) <= push(run)
+                            || other.queued_at < run.queued_at
+                                && other.commit == run.commit
+                                && run.origin == Origin::Trigger
+                    }
+                    Origin::Trigger => other.exists && !other.state.is_final(),
+                    _ => command(run).is_some() && command(other) == command(run),
+                });
+            found.map(|other| other.id)
+        })
+    }
+
+    pub fn may_plan(&self, outside: &Outside, workspace: Workspace, head: Commit) -> bool {
+        let pull = outside.forge.pull_requests.iter().find(|pull| pull.heads.contains(&head)).unwrap();
+        let is_trusted = match pull.author {
+            Author::Member => true,
+            Author::Fork => false,
+            Author::Dependabot | Author::Renovate => !outside.settings.has(Feature::DistrustBots),
+        };
+        is_trusted || self.approved.contains(&(workspace, head))
+    }
+}

@@ -1,0 +1,133 @@
+//! What the oracle knows about runs and users' decisions. A restore returns it to the time of the backup.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use lifecycle::State;
+use lifecycle::id::{ChangeId, RunId};
+
+use crate::settings::{Kind, Source, Workspace};
+use crate::simulation::outside::Outside;
+use crate::simulation::repository::Commit;
+
+/// How often each situation occurred.
+pub type Counts = BTreeMap<&'static str, usize>;
+
+/// The error describes a violation.
+pub type Verdict = Result<(), String>;
+
+pub fn require(holds: bool, violation: &str) -> Verdict {
+    if holds { Ok(()) } else { Err(violation.to_owned()) }
+}
+
+/// How a user queued a run.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Request {
+    pub kind: Kind,
+    pub retries: Option<RunId>,
+    pub command: Option<ChangeId>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Origin {
+    Push,
+    Trigger,
+    PullRequest,
+    User,
+    Retry,
+    Schedule,
+    DriftCheck,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct RunFacts {
+    pub id: RunId,
+    pub workspace: Workspace,
+    pub origin: Origin,
+    pub kind: Kind,
+    /// The source, when the run was queued.
+    pub source: Source,
+    /// Whether the workspace had been renamed by then.
+    pub is_renamed: bool,
+    pub commit: Option<Commit>,
+    /// An index into the revisions.
+    pub revision: Option<usize>,
+    pub state: State,
+    /// False until the journal has been read up to its creation.
+    pub exists: bool,
+    pub queued_at: Timestamp,
+    /// Whether the forge was connected when it was queued.
+    pub is_reported: bool,
+}
+
+impl RunFacts {
+    pub fn is_full(&self) -> bool {
+        self.kind != Kind::PlanOnly
+    }
+
+    /// Whether it has a place in its workspace's queue.
+    pub fn is_queued(&self) -> bool {
+        !self.state.is_final()
+            && self.is_full()
+            && (self.kind != Kind::Saved || matches!(self.state, State::Applying(_)))
+    }
+
+    pub const fn has_succeeded(&self) -> bool {
+        matches!(self.state, State::Applied | State::NoChanges | State::PlannedAndFinished)
+    }
+}
+
+#[derive(Default, Clone)]
+pub struct Oracle {
+    /// Oldest first.
+    pub runs: Vec<RunFacts>,
+    pub requests: BTreeMap<RunId, Request>,
+    pub confirmed: BTreeSet<RunId>,
+    /// The runs of the last review, with their states and tokens.
+    pub reviewed: Vec<(RunId, State, String)>,
+    pub released: BTreeSet<RunId>,
+    pub overridden: BTreeSet<RunId>,
+    pub approved: BTreeSet<(Workspace, Commit)>,
+    /// Workspaces in which no run has left the queue since a parent's apply triggered them.
+    pub triggered: BTreeSet<Workspace>,
+    pub rejected: BTreeSet<usize>,
+    /// The revision that each workspace accepted last.
+    pub accepted: BTreeMap<Workspace, usize>,
+    /// Merges without changes, which count as accepted if their pull requests had none either.
+    pub maybe_accepted: BTreeSet<usize>,
+    /// The source of each workspace's last complete apply, and any that later runs may have established.
+    pub sources: BTreeMap<Workspace, BTreeSet<Source>>,
+    /// Each workspace's last run that was applied, or had no changes.
+    pub last_success: BTreeMap<Workspace, RunId>,
+    /// The run whose configuration each drift check must plan.
+    pub checked: BTreeMap<RunId, RunId>,
+    /// When users last requested drift checks.
+    pub check_requests: BTreeMap<Workspace, Timestamp>,
+    pub journal_position: i64,
+    pub trace: Vec<String>,
+    pub counts: Counts,
+}
+
+impl Oracle {
+    pub fn count(&mut self, situation: &'static str) {
+        *self.counts.entry(situation).or_default() += 1;
+    }
+
+    pub fn run(&self, id: RunId) -> RunFacts {
+        *self.runs.iter().find(|run| run.id == id).unwrap()
+    }
+
+    pub fn runs_of(&self, workspace: Workspace) -> impl DoubleEndedIterator<Item = &RunFacts> {
+        self.runs.iter().filter(move |run| run.workspace == workspace)
+    }
+
+    pub fn plans_of(
+        &self,
+        outside: &Outside,
+        workspace: Workspace,
+        head: Commit,
+    ) -> impl Iterator<Item = &RunFacts> {
+        let is_of_head = move |commit| outside.repository.get(commit).proposal == Some(head);
+        self.runs_of(workspace).filter(move |run| run.commit.is_some_and(is_of_head))
+    }
+}

@@ -1,0 +1,9 @@
+//! Judges what Signalbox did by what was pushed and what users decided. It uses none of Signalbox's own rules.
+
+mod consent;
+pub mod drift;
+pub mod facts;
+pub mod ledger;
+pub mod reports;
+pub mod revisions;
+mod runs;

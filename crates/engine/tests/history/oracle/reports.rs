@@ -1,0 +1,214 @@
+//! Checks the forge's statuses and comments once all faults have ended.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lifecycle::{Stage, State};
+use vcs::StatusState::{self, Canceled, Failure, Pending, Success};
+
+use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use crate::settings::Workspace;
+use crate::simulation::forge::{PullRequest, Status};
+use crate::simulation::outside::Outside;
+use crate::simulation::repository::Commit;
+use crate::simulation::state;
+
+/// The current states that the daemon stores.
+pub type States = BTreeMap<Workspace, state::State>;
+
+pub fn check(oracle: &Oracle, outside: &mut Outside, states: &States) -> Verdict {
+    for pull in outside.forge.pull_requests.clone() {
+        require(pull.comments.len() <= 1, "a pull request has two comments")?;
+        if pull.is_open {
+            let merged = outside.repository.merge(outside.repository.main, pull.head());
+            let checked = Reports { oracle, outside, states }.check_pull_request(&pull, merged);
+            checked
+                .map_err(|violation| format!("#{}: {violation}\n{}", pull.number, pull.comments.concat()))?;
+        }
+    }
+    let reports = Reports { oracle, outside, states };
+    reports.check_pushes()?;
+    reports.check_applies_in_comments()?;
+    reports.check_pending()
+}
+
+struct Reports<'a> {
+    oracle: &'a Oracle,
+    outside: &'a Outside,
+    states: &'a States,
+}
+
+impl Reports<'_> {
+    fn expected(&self, run: &RunFacts) -> StatusState {
+        match run.state {
+            _ if run.has_succeeded() => Success,
+            State::PolicySoftFailed if self.oracle.overridden.contains(&run.id) => Success,
+            State::Discarded(_) | State::Canceled(_) => Canceled,
+            state if state.is_final() => Failure,
+            _ => Pending,
+        }
+    }
+
+    fn status(&self, head: Commit, workspace: Workspace) -> Option<&Status> {
+        self.outside.forge.status(head, &format!("signalbox/{}", self.outside.settings.name(workspace)))
+    }
+
+    fn check_pull_request(&self, pull: &PullRequest, merged: Option<Commit>) -> Verdict {
+        let Outside { settings, repository, forge, .. } = self.outside;
+        let summary = forge.status(pull.head(), "signalbox").ok_or("no summary status")?.state;
+        let Some(merged) = merged else { return require(summary == Failure, "a conflict is not a failure") };
+        let (comment, mut states) = (pull.comments.concat(), Vec::new());
+        for &workspace in settings.workspaces.keys().filter(|one| settings.plans_pull_requests(**one)) {
+            // A user can ask for the plan of an unaffected workspace.
+            let is_listed = comment.contains(&format!("`{}`", settings.name(workspace)));
+            if is_listed || repository.affects(workspace, repository.main, merged) {
+                let status = self
+                    .status(pull.head(), workspace)
+                    .ok_or_else(|| format!("no status of {workspace:?}"))?;
+                require(is_listed, "the comment omits a workspace")
+                    .and_then(|()| self.check_plan(pull, merged, workspace, status))
+                    .map_err(|violation| format!("{workspace:?}: {violation}"))?;
+                states.push(status.state);
+            }
+        }
+        let worst = [Failure, Canceled, Pending].into_iter().find(|state| states.contains(state));
+        require(summary == worst.unwrap_or(Success), "the summary is not the worst status")
+    }
+
+    fn check_plan(
+        &self,
+        pull: &PullRequest,
+        merged: Commit,
+        workspace: Workspace,
+        status: &Status,
+    ) -> Verdict {
+        let (Self { oracle, outside, states }, head) = (self, pull.head());
+        if !oracle.may_plan(outside, workspace, head) {
+            return require(status.state == Pending, "an unapproved commit is not pending");
+        }
+        let run = oracle.run(status.run.ok_or("not planned")?);
+        let plan = outside.plans.get(&run.id).ok_or("the plan never ran")?;
+        require(
+            !outside.repository.affects(workspace, run.commit.unwrap(), merged),
+            "the plan is not of the merge result",
+        )?;
+        require(
+            run.source == outside.settings.workspaces[&workspace].source,
+            "the plan is of another source",
+        )?;
+        require(
+            states.get(&workspace).is_none_or(|state| *state == plan.prior),
+            "the plan predates a state",
+        )?;
+        if !outside.ledger.is_disturbed {
+            require(plan.before == outside.ledger.resources(workspace), "the plan predates an apply")?;
+            require(plan.after["t.main"] == outside.input(workspace), "the plan predates an upstream apply")?;
+        }
+        require(!self.was_retried(&run), "the status ignores a retry")?;
+        let has_changes = |ancestor| {
+            let run = self.status(head, ancestor).and_then(|status| status.run);
+            let listed = run.filter(|run| pull.comments[0].contains(&run.to_string()));
+            listed
+                .and_then(|run| outside.plans.get(&run))
+                .is_some_and(|plan| !plan.has_failed && !plan.changes().is_empty())
+        };
+        let is_pending = |ancestor| self.status(head, ancestor).is_some_and(|status| status.state == Pending);
+        let ancestors = || outside.settings.ancestors(workspace).into_iter();
+        let expected = match run.state {
+            State::PlanErrored(Stage::Plan) if ancestors().any(has_changes) => Success,
+            State::PlanErrored(Stage::Plan) if ancestors().any(is_pending) => Pending,
+            _ => self.expected(&run),
+        };
+        require(
+            status.state == expected && expected != Canceled,
+            &format!("{status:?} for {:?}", run.state),
+        )?;
+        require(pull.comments[0].contains(&run.id.to_string()), "the comment shows another run")?;
+        let planned =
+            plan.changes().into_iter().map(|(address, after)| (without_key(address), after.is_none()));
+        require(
+            plan.has_failed
+                || listed_changes(&pull.comments[0], &outside.settings.name(workspace)) == planned.collect(),
+            "the comment lists other changes than the plan",
+        )
+    }
+
+    fn was_retried(&self, run: &RunFacts) -> bool {
+        self.oracle.requests.values().any(|request| request.retries == Some(run.id))
+    }
+
+    fn check_pushes(&self) -> Verdict {
+        for push in self.oracle.runs.iter().filter(|run| run.origin == Origin::Push && run.is_reported) {
+            let suffix = if push.is_renamed { "-renamed" } else { "" };
+            let context = format!("signalbox/{}{suffix} (apply)", push.workspace.name());
+            let status = self.outside.forge.status(push.commit.unwrap(), &context);
+            let status = status.ok_or_else(|| format!("{} has no status", push.id))?;
+            let shown = self.oracle.run(status.run.ok_or("a push's status has no run")?);
+            let is_later = self
+                .oracle
+                .runs_of(push.workspace)
+                .skip_while(|run| run.id != push.id)
+                .any(|run| run.id == shown.id);
+            require(
+                is_later
+                    && !self.outside.repository.affects(
+                        push.workspace,
+                        shown.commit.unwrap(),
+                        push.commit.unwrap(),
+                    ),
+                &format!("{status:?} is not about {}", push.id),
+            )?;
+            require(status.state == self.expected(&shown), &format!("{status:?} for {:?}", shown.state))?;
+            let is_current = push.revision == self.outside.revisions.current(push.workspace);
+            require(
+                !(is_current && !shown.has_succeeded() && self.was_retried(&shown)),
+                "a push's status ignores a retry",
+            )?;
+        }
+        Ok(())
+    }
+
+    fn check_applies_in_comments(&self) -> Verdict {
+        let comments = self.outside.forge.pull_requests.iter().flat_map(|pull| &pull.comments);
+        for row in comments.flat_map(|comment| comment.lines()).filter(|line| line.starts_with('|')) {
+            let Some(run) =
+                self.oracle.runs.iter().find(|run| run.is_full() && row.contains(&run.id.to_string()))
+            else {
+                continue;
+            };
+            let expected = match self.expected(run) {
+                Success => "✅",
+                Pending if run.state.waits_for_person() => "⏳ Waiting",
+                Pending => "⏳",
+                Canceled => "🚫",
+                Failure => "❌",
+            };
+            require(row.contains(expected), &format!("{row} for {:?}", run.state))?;
+        }
+        Ok(())
+    }
+
+    /// A status stays pending only for an unfinished run or an open pull request.
+    fn check_pending(&self) -> Verdict {
+        let forge = &self.outside.forge;
+        for ((commit, context), status) in forge.statuses.iter().filter(|(_, status)| status.state == Pending)
+        {
+            let is_waiting = status.run.is_some_and(|run| !self.oracle.run(run).state.is_final())
+                || forge.pull_requests.iter().any(|pull| pull.is_open && pull.head() == *commit);
+            require(is_waiting, &format!("{context} stays pending on {commit:?}"))?;
+        }
+        Ok(())
+    }
+}
+
+fn without_key(address: &str) -> &str {
+    address.split('[').next().unwrap()
+}
+
+/// The addresses in a workspace's part of a comment, and whether each is destroyed.
+fn listed_changes<'c>(comment: &'c str, workspace: &str) -> BTreeSet<(&'c str, bool)> {
+    let is_heading = |line: &str| line.starts_with("**") && line.contains(&format!("`{workspace}`"));
+    let lines = comment.lines().skip_while(|line| !is_heading(line)).take_while(|line| *line != "```");
+    lines
+        .filter_map(|line| Some((without_key(&line[line.find(" t.")? + 1..]), line.starts_with('-'))))
+        .collect()
+}

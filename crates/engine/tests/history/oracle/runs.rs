@@ -1,0 +1,213 @@
+//! Judges each transition of a run, and the code that it executed.
+
+use lifecycle::{State, Work};
+use store::{Actor, JournalEntry, Run};
+
+use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use crate::settings::{FULL_CREDENTIALS, Feature, Kind, Link, SECRET, WEAK_CREDENTIALS, Workspace};
+use crate::simulation::outside::{Checkout, Outside};
+use crate::simulation::repository::Commit;
+
+impl Oracle {
+    pub fn add_run(&mut self, outside: &mut Outside, workspace: Workspace, run: &Run) -> Verdict {
+        let request = self.requests.get(&run.id).copied();
+        let original = request.and_then(|request| request.retries).map(|id| self.run(id));
+        let (origin, name) = match (request, original) {
+            (_, Some(_)) => (Origin::Retry, "runs: retries"),
+            (Some(_), _) => (Origin::User, "runs of users"),
+            _ if run.options.message.starts_with("Scheduled by") => (Origin::Schedule, "runs of schedules"),
+            _ if run.options.message.starts_with("Drift check") => (Origin::DriftCheck, "runs: drift checks"),
+            _ if run.facts.plan_only => (Origin::PullRequest, "runs of pull requests"),
+            _ if run.options.triggered_by.is_some() => (Origin::Trigger, "runs of triggers"),
+            _ => (Origin::Push, "runs of pushes"),
+        };
+        self.count(name);
+        let block = &outside.settings.workspaces[&workspace];
+        let kind = match origin {
+            Origin::User | Origin::Retry => request.unwrap().kind,
+            Origin::Schedule => block.schedule.ok_or("a run has no schedule")?.1,
+            Origin::DriftCheck | Origin::PullRequest => Kind::PlanOnly,
+            Origin::Push | Origin::Trigger => Kind::Normal,
+        };
+        let has_options =
+            (run.facts.plan_only, run.facts.destroy) == (kind == Kind::PlanOnly, kind == Kind::Destroy);
+        require(has_options, &format!("{} has other options than were asked for", run.id))?;
+        self.confirmed.extend((kind == Kind::ConfirmedInAdvance).then_some(run.id));
+        let record = outside.ledger.run(run.id);
+        record.kind = kind;
+        record.was_queued_with_auto_apply =
+            outside.settings.may_auto_apply(workspace, origin == Origin::Push);
+        let pinned =
+            run.options.commit.as_ref().map(|commit| {
+                Commit::parse(commit.merge.as_ref().map_or(&commit.sha, |merge| &merge.commit))
+            });
+        let commit = original.map_or(pinned, |original| original.commit);
+        self.runs.push(RunFacts {
+            id: run.id,
+            workspace,
+            origin,
+            kind,
+            source: block.source,
+            is_renamed: block.is_renamed,
+            commit,
+            revision: commit.and_then(|commit| outside.revisions.find(workspace, commit)),
+            state: State::Pending,
+            exists: false,
+            queued_at: run.created_at,
+            is_reported: !outside.settings.has(Feature::NoConnection),
+        });
+        Ok(())
+    }
+
+    pub fn observe(&mut self, outside: &Outside, entry: &JournalEntry) -> Verdict {
+        self.journal_position = entry.seq;
+        let run = self.runs.iter_mut().find(|run| run.id == entry.run).unwrap();
+        let checkout = outside.checkouts.get(&run.id).and_then(|checkout| checkout.code.commit());
+        (run.state, run.exists, run.commit) = (entry.to, true, run.commit.or(checkout));
+        run.revision = run.revision.or_else(|| outside.revisions.find(run.workspace, run.commit?));
+        let run @ RunFacts { id, workspace, origin, commit, state, .. } = *run;
+        if state.execution().is_none() && !matches!(state, State::Planning(_)) {
+            let why = entry.why.as_deref().unwrap_or_default();
+            self.trace.push(format!("  {id} {workspace:?} {origin:?} {commit:?}: {state:?} {why}"));
+        }
+        require(checkout.is_none() || checkout == commit, "a run fetched another commit than its own")?;
+        if origin == Origin::DriftCheck && entry.from.is_none() {
+            let applied =
+                self.last_success.get(&workspace).ok_or("a workspace without an apply is checked")?;
+            self.checked.insert(id, *applied);
+        }
+        if !run.is_full() {
+            return Ok(());
+        }
+        self.track_source(&run);
+        if entry.from == Some(State::Pending) && state != State::Pending {
+            self.triggered.remove(&workspace);
+            if !state.is_final()
+                && let Some(upstream) = self.obstacle(outside, &run)
+            {
+                return Err(format!("{id} did not wait for {upstream}"));
+            }
+        }
+        if matches!(entry.by, Actor::User(_))
+            && (state.is_final() || state.execution().is_some())
+            && run.kind != Kind::Destroy
+            && let Some(revision) = run.revision
+            && self.accepted.get(&workspace) != Some(&revision)
+        {
+            self.count("rejections");
+            self.rejected.insert(revision);
+        }
+        match state {
+            State::Applying(Work::Queued) if !matches!(entry.from, Some(State::Applying(_))) => {
+                self.check_apply(outside, &run, entry.at)?
+            }
+            State::Pending if self.obstacle(outside, &run).is_some() => {
+                self.count("runs that waited for an ancestor")
+            }
+            State::NeedsConfirmation | State::PolicyChecked => {
+                if let Some(objection) = self.objection(outside, &run, entry.at) {
+                    self.count(objection);
+                } else if self.has_new_source(&run) {
+                    self.count("withheld: changed source");
+                }
+            }
+            State::Applied => {
+                self.accept(&run);
+                let settings = &outside.settings;
+                let children =
+                    settings.workspaces.keys().filter(|child| settings.parents(**child).contains(&workspace));
+                self.triggered.extend(children.filter(|_| settings.link == Link::Triggers));
+            }
+            State::NoChanges if self.confirmed.contains(&id) => self.accept(&run),
+            State::NoChanges
+                if origin == Origin::Push
+                    && outside.forge.pull_requests.iter().any(|pull| pull.merged.is_some()) =>
+            {
+                self.maybe_accepted.extend(run.revision)
+            }
+            State::PlanErrored(_) => self.count("failed plans"),
+            State::ApplyErrored => {
+                self.count("failed applies");
+                self.accept(&run);
+            }
+            State::Discarded(_)
+                if entry.by == Actor::System
+                    && entry.from.is_some_and(State::waits_for_person)
+                    && outside.ledger.may_be_outdated(id, workspace) =>
+            {
+                self.count("discarded plans of older states")
+            }
+            State::Discarded(_) if entry.by == Actor::System && origin == Origin::User => {
+                self.count("abandoned runs of commands");
+                let command = |id| self.requests.get(&id)?.command;
+                let upstream = outside.settings.ancestors(workspace);
+                let has_failed = |other: &RunFacts| {
+                    upstream.contains(&other.workspace)
+                        && command(other.id) == command(id)
+                        && other.state.is_final()
+                        && !other.has_succeeded()
+                };
+                require(
+                    command(id).is_some() && self.runs.iter().any(has_failed),
+                    "a user's run was discarded",
+                )?;
+            }
+            State::Discarded(_) if entry.by == Actor::System => {
+                self.count("superseded runs");
+                let may_discard =
+                    entry.from == Some(State::Pending) || outside.settings.has(Feature::Supersede);
+                let is_outdated = run.revision != outside.revisions.current(workspace);
+                require(may_discard && is_outdated, "a run was discarded without a reason")?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn track_source(&mut self, run: &RunFacts) {
+        if run.has_succeeded() {
+            self.last_success.insert(run.workspace, run.id);
+        }
+        if run.state == State::Applied && run.origin != Origin::Retry {
+            self.sources.insert(run.workspace, [run.source].into());
+        } else if run.has_succeeded()
+            && let Some(known) = self.sources.get_mut(&run.workspace)
+        {
+            known.insert(run.source);
+        }
+    }
+
+    fn accept(&mut self, run: &RunFacts) {
+        if let Some(revision) = run.revision.filter(|_| run.kind != Kind::Destroy) {
+            self.rejected.remove(&revision);
+            self.accepted.insert(run.workspace, revision);
+        }
+    }
+
+    /// Checks the code that was executed, and the texts that were sent to the forge.
+    pub fn check_effects(&mut self, outside: &mut Outside) -> Verdict {
+        for (run, credentials) in std::mem::take(&mut outside.executed) {
+            let Checkout { workspace, code, .. } = outside.checkouts[&run];
+            if let Some(applied) = self.checked.get(&run) {
+                let is_applied = outside.checkouts[applied].code == code;
+                require(is_applied, "a drift check planned another configuration than the applied one")?;
+            }
+            let Some(commit) = code.commit() else { continue };
+            let head = outside.repository.get(commit).proposal;
+            require(
+                head.is_none_or(|head| self.may_plan(outside, workspace, head)),
+                "untrusted code ran unapproved",
+            )?;
+            let expected = if head.is_some() { WEAK_CREDENTIALS } else { FULL_CREDENTIALS };
+            require(credentials == expected, &format!("{run} got {credentials:?} instead of {expected:?}"))?;
+        }
+        self.counts.insert("failed forge requests", outside.forge.failed_requests);
+        for text in outside.forge.received.drain(..) {
+            require(!text.contains(SECRET), &format!("a secret reached the forge: {text}"))?;
+            if text.contains("t.keyed") {
+                self.count("comments with a masked key");
+            }
+        }
+        Ok(())
+    }
+}

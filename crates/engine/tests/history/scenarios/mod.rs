@@ -1,0 +1,6 @@
+//! Fixed histories, so that each rule is exercised whatever the seed. The oracle checks them like any other history.
+
+mod expect;
+mod git;
+mod machines;
+mod upkeep;

@@ -1,0 +1,105 @@
+//! Everything outside the machines, and what Signalbox has done to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use lifecycle::id::RunId;
+use serde::{Deserialize, Serialize};
+
+use super::forge::Forge;
+use super::plan::Plan;
+use super::repository::{Commit, Repository};
+use crate::oracle::ledger::Ledger;
+use crate::oracle::revisions::Revisions;
+use crate::settings::{Link, Settings, Workspace};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Command {
+    Plan,
+    Apply,
+}
+
+/// The content of a configuration version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Code {
+    Commit(Commit),
+    Directory { is_moved: bool, resources: usize },
+}
+
+impl Code {
+    pub const fn commit(self) -> Option<Commit> {
+        match self {
+            Self::Commit(commit) => Some(commit),
+            Self::Directory { .. } => None,
+        }
+    }
+}
+
+/// The configuration that a run fetched.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Checkout {
+    pub workspace: Workspace,
+    pub code: Code,
+    /// The prefix of its resource names, which depends on the directory and on `terraform.workspace`.
+    pub source: String,
+}
+
+pub struct Outside {
+    pub settings: Settings,
+    pub repository: Repository,
+    /// How many resources the directory source declares.
+    pub declared: usize,
+    pub forge: Forge,
+    pub revisions: Revisions,
+    pub ledger: Ledger,
+    pub checkouts: BTreeMap<RunId, Checkout>,
+    pub plans: BTreeMap<RunId, Plan>,
+    /// The credentials of the Terraform commands that the oracle has not seen yet.
+    pub executed: Vec<(RunId, String)>,
+    /// Commands that do not end until they are resumed.
+    pub slow: BTreeSet<(Workspace, Command)>,
+    /// Commands that fail once.
+    pub failing: BTreeSet<(Workspace, Command)>,
+    /// How often an agent did not learn that it may launch an apply.
+    pub lost_launch_replies: usize,
+}
+
+impl Outside {
+    /// The value of `t.main`, which every commit has. With run triggers, it reads the parents' outputs.
+    pub fn input(&self, workspace: Workspace) -> usize {
+        let parents =
+            self.settings.parents(workspace).into_iter().filter(|_| self.settings.link == Link::Triggers);
+        parents.flat_map(|parent| self.ledger.resources(parent).into_values()).sum()
+    }
+}
+
+#[derive(Clone)]
+pub struct Shared(Arc<Mutex<Outside>>);
+
+impl Shared {
+    pub fn new(settings: Settings) -> Self {
+        Self(Arc::new(Mutex::new(Outside {
+            settings,
+            repository: Repository::new(),
+            declared: 3,
+            forge: Forge::default(),
+            revisions: Revisions::default(),
+            ledger: Ledger::default(),
+            checkouts: BTreeMap::new(),
+            plans: BTreeMap::new(),
+            executed: Vec::new(),
+            slow: BTreeSet::new(),
+            failing: BTreeSet::new(),
+            lost_launch_replies: 0,
+        })))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, Outside> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The engine would survive a panic in the simulation, and hide it.
+    pub fn has_panicked(&self) -> bool {
+        self.0.is_poisoned()
+    }
+}

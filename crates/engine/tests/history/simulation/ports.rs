@@ -1,0 +1,204 @@
+//! Connects the engine to the simulated repository and forge.
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use engine::{Connector, ForgeApi, Git};
+use forge::PullRequestState;
+use mirror::Access;
+use vcs::{Connection, Refs, Secret, Tree};
+
+use super::forge::{Author, Forge, Outage, PullRequest, Status};
+use super::outside::{Outside, Shared};
+use super::repository::Commit;
+use crate::process::now;
+use crate::settings::{SECRET, Source};
+
+impl Connector for Shared {
+    fn git(&self, _: PathBuf, _: String) -> Arc<dyn Git> {
+        Arc::new(self.clone())
+    }
+
+    fn forge(&self, _: &Connection, _: &str, _: Option<webhooks::EgressPolicy>) -> Arc<dyn ForgeApi> {
+        Arc::new(self.clone())
+    }
+}
+
+impl Shared {
+    fn reach_git(&self) -> Result<(), mirror::Error> {
+        let forge = &mut self.lock().forge;
+        if forge.outage != Some(Outage::GitDown) {
+            return Ok(());
+        }
+        forge.failed_requests += 1;
+        Err(mirror::Error::Failed("connection refused".to_owned()))
+    }
+
+    /// `written` is the text that the request publishes.
+    fn request<T>(
+        &self,
+        written: Option<&str>,
+        serve: impl FnOnce(&mut Forge) -> T,
+    ) -> Result<T, forge::Error> {
+        let forge = &mut self.lock().forge;
+        forge.received.extend(written.map(str::to_owned));
+        let error = match (forge.outage, written) {
+            (Some(Outage::ApiDown), _) => forge::Error::Unreachable("connection refused".to_owned()),
+            (Some(Outage::RateLimit), _) => forge::Error::RateLimited(now() + Duration::from_secs(5)),
+            (Some(Outage::RefusedWrites), Some(_)) => {
+                forge::Error::Status { request: "POST".to_owned(), status: 500, message: String::new() }
+            }
+            (Some(Outage::LostReplies), Some(_)) => {
+                serve(forge);
+                forge::Error::Unreachable("timed out".to_owned())
+            }
+            _ => return Ok(serve(forge)),
+        };
+        forge.failed_requests += 1;
+        Err(error)
+    }
+}
+
+#[async_trait]
+impl Git for Shared {
+    async fn fetch(&self, _: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error> {
+        self.reach_git()?;
+        let Outside { repository, forge, revisions, settings, .. } = &mut *self.lock();
+        revisions.record_fetch(repository, settings);
+        let mut refs =
+            Refs { default_branch: with_default_branch.then(|| "main".to_owned()), ..Refs::default() };
+        refs.add("refs/heads/main", &repository.main.hash());
+        refs.add("refs/heads/stable", &repository.main.hash());
+        for pull in forge.pull_requests.iter().filter(|pull| pull.is_open && pull.author != Author::Fork) {
+            refs.add(&format!("refs/heads/{}", pull.branch()), &pull.head().hash());
+        }
+        for (version, commit) in &repository.tags {
+            refs.add(&format!("refs/tags/v{version}.0.0"), &commit.hash());
+        }
+        Ok(refs)
+    }
+
+    async fn fetch_commits(&self, _: &Access, _: &str) -> Result<(), mirror::Error> {
+        self.reach_git()
+    }
+
+    async fn compact(&self) -> Result<(), mirror::Error> {
+        Ok(())
+    }
+
+    async fn has_commit(&self, _: &str) -> Result<bool, mirror::Error> {
+        Ok(true)
+    }
+
+    async fn subject(&self, _: &str) -> Result<String, mirror::Error> {
+        Ok("Change".to_owned())
+    }
+
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
+        let changed = self.lock().repository.changed(Commit::parse(from), Commit::parse(to));
+        Ok(changed
+            .iter()
+            .flat_map(|(workspace, file)| {
+                Source::directories(*workspace).map(|directory| format!("{directory}/{}.tf", file.name()))
+            })
+            .collect())
+    }
+
+    async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
+        Some(self.lock().repository.merge_base(Commit::parse(one), Commit::parse(other)).hash())
+    }
+
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error> {
+        Ok(self.lock().repository.merge(Commit::parse(base), Commit::parse(head)).map(Commit::hash))
+    }
+
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error> {
+        Ok(self.commits(from, to).await?.len() as u64)
+    }
+
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error> {
+        let [from, to] = [from, to].map(|hash| self.lock().repository.history(Commit::parse(hash)));
+        Ok(to.difference(&from).map(|commit| commit.hash()).collect())
+    }
+
+    /// No configuration refers to another directory.
+    async fn tree(&self, _: &str) -> Result<Tree, mirror::Error> {
+        Ok(Tree::default())
+    }
+
+    async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, mirror::Error> {
+        unreachable!("histories have no registry modules")
+    }
+
+    async fn export(&self, _: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
+        Err(mirror::Error::Failed(format!("{directory} is not a policy set")))
+    }
+}
+
+fn document(pull: &PullRequest) -> forge::PullRequest {
+    forge::PullRequest {
+        number: pull.number,
+        title: "Change".to_owned(),
+        author: if pull.author == Author::Dependabot { "dependabot[bot]" } else { "ada" }.to_owned(),
+        head: pull.head().hash(),
+        head_branch: pull.branch(),
+        base: "main".to_owned(),
+        same_repository: pull.author != Author::Fork,
+        draft: false,
+        state: match pull.merged {
+            Some((commit, at)) => PullRequestState::Merged { commit: Some(commit.hash()), at: Some(at) },
+            None if pull.is_open => PullRequestState::Open,
+            None => PullRequestState::Closed,
+        },
+    }
+}
+
+#[async_trait]
+impl ForgeApi for Shared {
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+        Ok(("git", Secret::new(&format!("{SECRET}-token")).unwrap()))
+    }
+
+    async fn forget_git_login(&self) {}
+
+    async fn open_pull_requests(&self) -> Result<Vec<forge::PullRequest>, forge::Error> {
+        self.request(None, |forge| {
+            forge.was_listed = true;
+            forge.pull_requests.iter().filter(|pull| pull.is_open).map(document).collect()
+        })
+    }
+
+    async fn pull_request(&self, number: u64) -> Result<Option<forge::PullRequest>, forge::Error> {
+        self.request(None, |forge| forge.get(number).map(|pull| document(pull)))
+    }
+
+    async fn set_status(&self, status: forge::Status<'_>) -> Result<(), forge::Error> {
+        let forge::Status { commit, context, outcome, url, .. } = status;
+        let run = url.rsplit('/').next().and_then(|id| id.parse().ok());
+        self.request(Some(&format!("{context} {url} {}", outcome.description)), |forge| {
+            let status = Status { state: outcome.state, description: outcome.description.clone(), run };
+            forge.statuses.insert((Commit::parse(commit), context.to_owned()), status);
+        })
+    }
+
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error> {
+        self.request(None, |forge| {
+            forge.get(number)?.comments.iter().position(|body| body.starts_with(marker)).map(|id| id as u64)
+        })
+    }
+
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error> {
+        self.request(Some(body), |forge| {
+            let comments = &mut forge.get(number).unwrap().comments;
+            comments.push(body.to_owned());
+            comments.len() as u64 - 1
+        })
+    }
+
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error> {
+        self.request(Some(body), |forge| forge.get(number).unwrap().comments[id as usize] = body.to_owned())
+    }
+}
