@@ -55,6 +55,9 @@ impl Reports<'_> {
     fn check_pull_request(&self, pull: &PullRequest, merged: Option<Commit>) -> Verdict {
         let Outside { settings, repository, forge, .. } = self.outside;
         let summary = forge.status(pull.head(), "signalbox").ok_or("no summary status")?.state;
+        if !settings.in_git().any(|workspace| settings.plans_pull_requests(workspace)) && settings.in_git().any(|workspace| settings.has_pull_requests_block(workspace)) {
+            return require(summary == Success, "a pull request for an unwatched branch is not a success");
+        }
         let Some(merged) = merged else { return require(summary == Failure, "a conflict is not a failure") };
         let (comment, mut states) = (pull.comments.concat(), Vec::new());
         for &workspace in settings.workspaces.keys().filter(|one| settings.plans_pull_requests(**one)) {
@@ -86,6 +89,9 @@ impl Reports<'_> {
             return require(status.state == Pending, "an unapproved commit is not pending");
         }
         let run = oracle.run(status.run.ok_or("not planned")?);
+        if outside.settings.workspaces[&workspace].is_held && !run.state.is_final() {
+            return require(status.state == Pending, "a held plan is not pending");
+        }
         let plan = outside.plans.get(&run.id).ok_or("the plan never ran")?;
         require(
             !outside.repository.affects(workspace, run.commit.unwrap(), merged),
