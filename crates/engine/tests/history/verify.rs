@@ -139,11 +139,9 @@ impl World {
             ),
         }?;
         let gives_way = run.origin == Origin::Push
-            && (run.state == State::Pending || outside.settings.has(Feature::Supersede));
-        require(
-            !(gives_way && outside.revisions.after(index).any(|later| later.starts_run)),
-            "was not superseded",
-        )
+            && (run.state == State::Pending
+                || run.state.waits_for_person() && outside.settings.has(Feature::Supersede));
+        require(!(gives_way && outside.revisions.is_superseded(index)), "was not superseded")
     }
 
     fn check_waiting(&self, run: &RunFacts, readiness: &Readiness) -> Verdict {

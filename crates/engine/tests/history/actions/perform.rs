@@ -74,6 +74,7 @@ impl World {
             Action::User(workspace, operation) => self.operate(workspace, operation)?,
             Action::StartChange => self.start_change(),
             Action::Review => self.review(),
+            Action::ConfirmReviewed if self.oracle.reviewed.is_empty() => return None,
             Action::ConfirmReviewed => self.confirm_reviewed(),
             Action::Configure(workspace, mode) => self.reload(|settings| settings.configure(workspace, mode)),
             Action::Config(workspace, edit) => self.edit(workspace, edit)?,
@@ -121,10 +122,11 @@ impl World {
             Action::Restore => self.restore()?,
             Action::InterruptAdoption => self.interrupt_adoption(),
         }
-        use Action::{Backup, CrashAfter, Declare, Drift, Fail, Forge, RewindBackend, Slow};
+        use Action::{Backup, CrashAfter, Declare, Drift, Fail, Forge, Review, RewindBackend, Slow};
         let is_unnoticed = matches!(
             action,
             Declare(_)
+                | Review
                 | Drift(_)
                 | Fail(..)
                 | Slow(..)

@@ -55,7 +55,9 @@ impl Reports<'_> {
     fn check_pull_request(&self, pull: &PullRequest, merged: Option<Commit>) -> Verdict {
         let Outside { settings, repository, forge, .. } = self.outside;
         let summary = forge.status(pull.head(), "signalbox").ok_or("no summary status")?.state;
-        if !settings.in_git().any(|workspace| settings.plans_pull_requests(workspace)) && settings.in_git().any(|workspace| settings.has_pull_requests_block(workspace)) {
+        if !settings.in_git().any(|workspace| settings.plans_pull_requests(workspace))
+            && settings.in_git().any(|workspace| settings.has_pull_requests_block(workspace))
+        {
             return require(summary == Success, "a pull request for an unwatched branch is not a success");
         }
         let Some(merged) = merged else { return require(summary == Failure, "a conflict is not a failure") };

@@ -18,6 +18,8 @@ pub struct Revision {
     pub seen_at: Timestamp,
     /// False for the commit at which a workspace starts to watch, and for the tag that a deletion uncovers.
     pub starts_run: bool,
+    /// Whether the workspace started to watch its ref here.
+    is_first: bool,
     pub is_rollback: bool,
 }
 
@@ -64,6 +66,7 @@ impl Revisions {
                 push: self.fetches,
                 seen_at: now(),
                 starts_run: was_watching && (is_new_tag || !follows_tags),
+                is_first: !was_watching,
                 is_rollback: old.is_some_and(|(old_version, old)| {
                     version < old_version || commit != old && repository.history(old).contains(&commit)
                 }),
@@ -86,6 +89,11 @@ impl Revisions {
         self.all
             .iter()
             .rposition(|revision| revision.workspace == workspace && revision.commits.contains(&commit))
+    }
+
+    /// Whether a later push has started a run, and the workspace has not changed its ref since.
+    pub fn is_superseded(&self, index: usize) -> bool {
+        self.after(index).fold(false, |before, later| later.starts_run || before && !later.is_first)
     }
 
     /// The later revisions of the same workspace.
