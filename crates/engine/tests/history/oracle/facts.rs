@@ -86,6 +86,8 @@ pub struct Oracle {
     /// The runs of the last review, with their states and tokens.
     pub reviewed: Vec<(RunId, State, String)>,
     pub released: BTreeSet<RunId>,
+    /// Plan-only runs that a user or a restore canceled.
+    pub canceled: BTreeSet<RunId>,
     pub overridden: BTreeSet<RunId>,
     pub approved: BTreeSet<(Workspace, Commit)>,
     /// Workspaces in which no run has left the queue since a parent's apply triggered them.

@@ -94,6 +94,29 @@ impl Reports<'_> {
         if outside.settings.workspaces[&workspace].is_held && !run.state.is_final() {
             return require(status.state == Pending, "a held plan is not pending");
         }
+        let has_changes = |ancestor| {
+            let run = self.status(head, ancestor).and_then(|status| status.run);
+            let listed = run.filter(|run| {
+                pull.comments[0].contains(&run.to_string()) && !self.was_cut_short(&oracle.run(*run))
+            });
+            listed
+                .and_then(|run| outside.plans.get(&run))
+                .is_some_and(|plan| !plan.has_failed && !plan.changes().is_empty())
+        };
+        let is_pending = |ancestor| self.status(head, ancestor).is_some_and(|status| status.state == Pending);
+        let ancestors = || outside.settings.ancestors(workspace).into_iter();
+        let expected = match run.state {
+            State::PlanErrored(Stage::Plan) if ancestors().any(has_changes) => Success,
+            State::PlanErrored(Stage::Plan) if ancestors().any(is_pending) => Pending,
+            _ => self.expected(&run),
+        };
+        if self.was_cut_short(&run) {
+            let is_reported = status.state == expected || status.state == self.expected(&run);
+            return require(
+                is_reported && !self.was_retried(&run),
+                &format!("{status:?} for {:?}", run.state),
+            );
+        }
         let plan = outside.plans.get(&run.id).ok_or("the plan never ran")?;
         require(
             !outside.repository.affects(workspace, run.commit.unwrap(), merged),
@@ -112,20 +135,6 @@ impl Reports<'_> {
             require(plan.after["t.main"] == outside.input(workspace), "the plan predates an upstream apply")?;
         }
         require(!self.was_retried(&run), "the status ignores a retry")?;
-        let has_changes = |ancestor| {
-            let run = self.status(head, ancestor).and_then(|status| status.run);
-            let listed = run.filter(|run| pull.comments[0].contains(&run.to_string()));
-            listed
-                .and_then(|run| outside.plans.get(&run))
-                .is_some_and(|plan| !plan.has_failed && !plan.changes().is_empty())
-        };
-        let is_pending = |ancestor| self.status(head, ancestor).is_some_and(|status| status.state == Pending);
-        let ancestors = || outside.settings.ancestors(workspace).into_iter();
-        let expected = match run.state {
-            State::PlanErrored(Stage::Plan) if ancestors().any(has_changes) => Success,
-            State::PlanErrored(Stage::Plan) if ancestors().any(is_pending) => Pending,
-            _ => self.expected(&run),
-        };
         require(
             status.state == expected && expected != Canceled,
             &format!("{status:?} for {:?}", run.state),
@@ -138,6 +147,16 @@ impl Reports<'_> {
                 || listed_changes(&pull.comments[0], &outside.settings.name(workspace)) == planned.collect(),
             "the comment lists other changes than the plan",
         )
+    }
+
+    /// Whether a user, a restore or a machine's fault ended the plan, and not Terraform.
+    fn was_cut_short(&self, run: &RunFacts) -> bool {
+        let has_failed = self.outside.plans.get(&run.id).is_some_and(|plan| plan.has_failed);
+        match run.state {
+            State::Canceled(_) => self.oracle.canceled.contains(&run.id),
+            State::PlanErrored(_) => self.outside.ledger.is_disturbed && !has_failed,
+            _ => false,
+        }
     }
 
     fn was_retried(&self, run: &RunFacts) -> bool {

@@ -77,6 +77,7 @@ impl Oracle {
             self.checked.insert(id, *applied);
         }
         if !run.is_full() {
+            self.canceled.extend((matches!(entry.by, Actor::User(_)) && entry.from.is_some()).then_some(id));
             return Ok(());
         }
         self.track_source(&run);

@@ -1,6 +1,7 @@
-//! Changes of source, state rollbacks, destroys, schedules and drift checks in workspaces that follow Git.
+//! Changes of source, state rollbacks, restores, destroys, schedules and drift checks in workspaces that follow Git.
 
 use lifecycle::State::{Applied, NeedsConfirmation, Pending};
+use vcs::StatusState;
 
 use super::expect::{net, world};
 use crate::actions::Action::{self, *};
@@ -12,6 +13,8 @@ use crate::settings::Kind;
 use crate::settings::Link::Independent;
 use crate::settings::Mode::*;
 use crate::settings::Workspace::*;
+use crate::simulation::forge::Author;
+use crate::simulation::outside::Command;
 use crate::simulation::repository::File::*;
 use crate::world::World;
 
@@ -82,4 +85,20 @@ fn held_workspace_takes_no_slot() {
     assert!(world.oracle.check_requests.contains_key(&App));
     assert_eq!(drifted(&world), 1);
     world.after(&[Config(App, Edit::Conflict)]).expect_runs(App, &[Applied, Applied]);
+}
+
+#[test]
+fn restore_cancels_pull_request_plan() {
+    net(Auto, &[])
+        .perform(&[
+            Slow(Net, Command::Plan),
+            Git(Open(Author::Member, 0, &[(Net, A)])),
+            Backup,
+            Restore,
+            Resume,
+        ])
+        .converge()
+        .expect_summary(StatusState::Canceled)
+        .after(&[User(Net, RetryPlan(0))])
+        .expect_summary(StatusState::Success);
 }
