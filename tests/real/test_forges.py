@@ -344,7 +344,7 @@ def test_a_pending_gitlab_status_follows_its_run(daemon, gitlab, scratch):
     resource = f'resource "terraform_data" "x" {{\nprovisioner "local-exec" {{ command = "{gate}" }}\n}}\n'
     sha = gitlab.clone.push({"envs/prod/gate.tf": resource})
     deliver(daemon, *gitlab.delivery())
-    await_status(gitlab, sha, "pending", APPLY, "Queued")
+    await_status(gitlab, sha, "pending", APPLY, "Waiting: the workspace is locked")
     daemon.cli("workspace", "unlock", "prod")
     await_status(gitlab, sha, "pending", APPLY, "Waiting for confirmation")
     run_of(daemon, "prod", sha).confirm()

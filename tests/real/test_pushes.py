@@ -199,7 +199,7 @@ def test_a_push_after_a_restore_is_not_auto_applied(daemon, clone, tmp_path):
     again = run_of(daemon, "prod", sha)
     wait_for("the timeline", lambda: "not auto-applied" in str(again.show()["events"]))
     assert again.show()["state"] == "Needs Confirmation"
-    assert "restored from a backup" in daemon.cli("change", "confirm", sha, "--yes", status=1).stderr
+    assert "a backup was restored" in daemon.cli("change", "confirm", sha, "--yes", status=1).stderr
 
 
 def test_a_policy_set_comes_from_the_current_commit(daemon, clone):

@@ -17,7 +17,7 @@ const WITH_SYSTEM_PROGRAMS: &str = "export PATH=$PATH:/usr/sbin:/sbin";
 
 /// Bypasses the test harness, which hides the output of a test that passes.
 fn report_skip(what: &str) {
-    writeln!(std::io::stderr(), "skipped: {what}").unwrap();
+    std::io::stderr().write_all(format!("skipped: {what}\n").as_bytes()).unwrap();
 }
 
 fn require_programs(programs: &[&str]) {
