@@ -159,6 +159,7 @@ pub(super) async fn update_baseline(
     } else if effect.is_some() {
         baseline.record_partial(run.id, run.basis());
     }
+    baseline.has_accepted_plan |= is_empty_preview(run);
     if let Some(effect) = effect {
         baseline.rollout.last_apply = Some(run.id);
         baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
@@ -176,6 +177,18 @@ fn is_accepted(run: &Run, rule: Rule) -> bool {
     let has_no_changes =
         rule == Rule::T5 && !facts.destroy && !facts.plan_only && facts.queued_with_apply_right;
     !run.is_partial() && (rule == Rule::T18 || has_no_changes)
+}
+
+/// Whether a plan-only run found that the whole configuration matches the state, as after a correct migration. That counts as the
+/// workspace's first plan, but clears no hazard.
+fn is_empty_preview(run: &Run) -> bool {
+    let is_merged = run.options.commit.as_ref().is_none_or(|commit| commit.pull_request().is_none());
+    let is_whole = !run.facts.destroy && !run.is_partial();
+    run.state == State::NoChanges
+        && run.facts.plan_only
+        && run.facts.queued_with_apply_right
+        && is_merged
+        && is_whole
 }
 
 async fn started_runs(db: &mut Db, workspace: WorkspaceId, except: RunId) -> Result<Vec<RunId>, Error> {
