@@ -98,7 +98,7 @@ struct WorkspaceContext {
     configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
     settings: HashMap<WorkspaceId, PublicSettings>,
     tags: HashMap<String, BTreeMap<String, String>>,
-    assessments: HashMap<WorkspaceId, engine::Assessment>,
+    assessments: HashMap<WorkspaceId, watcher::Assessment>,
 }
 
 impl Reader {
@@ -341,7 +341,7 @@ impl Reader {
             configurations.extend(version.map(|version| (*id, version)));
         }
         let assessments = match settings.values().any(|settings| settings.assessments_enabled) {
-            true => self.api.engine().assessments(Some(&ids)).await?,
+            true => self.api.watcher().assessments(Some(&ids)).await?,
             false => HashMap::new(),
         };
         let tags = store.tags_of_kind(store::TagKind::Name, &ids).await?;

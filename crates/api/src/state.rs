@@ -89,6 +89,10 @@ impl ApiState {
         &self.0.admin
     }
 
+    pub(crate) fn watcher(&self) -> watcher::Watcher {
+        watcher::Watcher::new(&self.0.engine)
+    }
+
     pub(crate) fn store(&self) -> &Records {
         self.0.engine.store()
     }

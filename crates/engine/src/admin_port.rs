@@ -10,7 +10,7 @@ use webhooks::{DeliveryResult, EgressPolicy};
 use crate::context::Context;
 use crate::workspaces::declare::FileManaged;
 use crate::workspaces::sync;
-use crate::{Engine, Refusal, follow_up, run_tasks};
+use crate::{Engine, Refusal, notifications, run_tasks};
 
 /// Privileged access to a running engine. No method checks permissions.
 #[derive(Clone, Copy)]
@@ -79,8 +79,8 @@ impl<'a> AdminPort<'a> {
         id: NotificationId,
         notification: &Notification,
     ) -> Result<(String, DeliveryResult), store::Error> {
-        let body = follow_up::verification().body(id, notification.destination);
-        let response = follow_up::send(self.0, notification, &body).await?;
+        let body = notifications::verification().body(id, notification.destination);
+        let response = notifications::send(self.0, notification, &body).await?;
         Ok((body, response))
     }
 

@@ -20,11 +20,10 @@ use url::{Host, Url};
 use webhooks::EgressPolicy;
 
 use crate::agents::board::Board;
-use crate::automation::ports::Connector;
-use crate::automation::watched::Watched;
 use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
+use crate::repositories::{Connector, Watched};
 use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};

@@ -6,7 +6,7 @@
 //!                                       supervisor  slots      queue     one driver
 //!                                                                          │
 //!  drive                       reads one run, does the work that is due, and records the result
-//!  automation                  runs for pushes, pull requests, schedules and drift detection
+//!  repositories                watched repositories and dependencies, which the `watcher` crate keeps current
 //!  agents                      plans and applies on other machines
 //!  stage                       prepares each stage, and interprets its result
 //! ```
@@ -28,47 +28,50 @@ mod actors;
 mod admin_port;
 mod agents;
 mod audit;
-mod automation;
 mod context;
 mod drive;
 mod engine;
 mod fault;
-mod follow_up;
 mod identity;
 mod local;
 mod logs;
 mod measure;
+mod notifications;
 mod refusal;
+pub mod repositories;
 mod run_tasks;
 mod runs;
 mod stage;
 mod start;
 mod state;
 mod upkeep;
+mod watcher_port;
 mod workspaces;
 
-pub use crate::automation::{
-    Assessment, ConnectionCheck, Connector, Explanation, ForgeApi, Git, NetworkConnector,
-    PullRequestOverride, PullRequestStatus, RegistryModule, Synced, check_repositories,
-    check_trigger_settings,
-};
+pub use actors::{STOP_GRACE, supervise};
 pub use admin_port::AdminPort;
 pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;
 pub use engine::Engine;
 pub use logs::watch::LogTail;
+pub use notifications::slack_escaped;
 pub use refusal::Refusal;
 pub use runner::{HostEnvironment, Log, Mask, RunDir};
 pub use runs::act::RunAction;
+pub use runs::pinning::restrict_for_pull_request;
+pub use runs::queue::Submission;
 pub use runs::request::RunRequest;
 pub use runs::request::check_text;
 pub use runs::selection::{ReviewStatus, Selected};
+pub use runs::stored_plan::PlanVariables;
+pub use runs::waivers::PullRequestOverride;
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use state::push::{StatePush, StateUploadRequest};
 pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, cancel_unfinished_runs};
 pub use upkeep::retention::Removed;
+pub use watcher_port::WatcherPort;
 pub use workspaces::declare::{FileManaged, variable_text};
 pub use workspaces::layers::{Layers, layers};
 pub use workspaces::settings::PublicSettings;

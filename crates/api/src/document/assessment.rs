@@ -1,7 +1,7 @@
 //! The results of drift checks.
 
-use engine::Assessment;
 use lifecycle::id::{AssessmentId, WorkspaceId};
+use watcher::Assessment;
 use wire::{
     AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus, Identifier, Relationship,
     RunAttributes, WorkspaceAttributes,

@@ -34,7 +34,7 @@ pub(crate) struct View<'a> {
     pub(crate) settings: Option<&'a PublicSettings>,
     pub(crate) current_run: Option<&'a Run>,
     /// The result of the last drift check.
-    pub(crate) assessment: Option<&'a engine::Assessment>,
+    pub(crate) assessment: Option<&'a watcher::Assessment>,
     /// The current configuration version.
     pub(crate) configuration: Option<lifecycle::id::ConfigurationVersionId>,
 }

@@ -13,7 +13,8 @@ pub(super) async fn list(on: OnOrganization, _: AuthorizedRequest) -> Result<Pla
         return Ok(Plain(modules));
     }
     for name in engine.config().modules.keys() {
-        let module = Box::pin(engine.module_for(on.reader.user.principal(), &on.name, name)).await?;
+        let module =
+            Box::pin(on.reader.api.watcher().module_for(on.reader.user.principal(), &on.name, name)).await?;
         let releases = module.releases().await?;
         let mut served = releases.iter().filter(|one| one.published.is_some() && !one.is_withdrawn);
         modules.push(RegistryModule {

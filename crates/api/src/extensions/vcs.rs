@@ -1,6 +1,6 @@
 //! Polling, explanations and pull request plans.
 
-use engine::{Explanation, Synced};
+use watcher::{Explanation, Synced};
 use wire::{
     One, PullRequestPlan, PullRequestPlanRequest, RunAttributes, SyncedRepository, TriggerPath,
     VcsExplanation,
@@ -11,7 +11,7 @@ use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, Created, InOrganization, OnWorkspace, Plain};
 
 pub(super) async fn sync(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<SyncedRepository>>> {
-    let synced = on.reader.api.engine().sync(on.reader.user.principal(), on.id).await?;
+    let synced = on.reader.api.watcher().sync(on.reader.user.principal(), on.id).await?;
     Ok(Plain(
         synced
             .into_iter()
@@ -30,7 +30,7 @@ pub(super) async fn explain(on: OnWorkspace, _: AuthorizedRequest) -> Result<Pla
         decision,
         trigger_paths,
         pull_requests,
-    } = on.reader.api.engine().explain(&on.workspace).await?;
+    } = on.reader.api.watcher().explain(&on.workspace).await?;
     let trigger_paths =
         trigger_paths.into_iter().map(|(path, reason)| TriggerPath { path, reason }).collect();
     let plans = pull_requests.into_iter().map(|one| PullRequestPlan {
@@ -57,7 +57,10 @@ pub(super) async fn plan<const APPROVES: bool>(
     request: AuthorizedRequest<PullRequestPlanRequest>,
 ) -> Result<Created<One<RunAttributes>>> {
     let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), request.body);
-    let run = engine
+    let run = on
+        .reader
+        .api
+        .watcher()
         .plan_pull_request(on.reader.user.principal(), on.workspace.id, number, commit.as_deref(), APPROVES)
         .await?;
     Ok(Created(

@@ -34,12 +34,12 @@ async fn read(on: OnAssessment, _: AuthorizedRequest) -> Result<One<AssessmentAt
 
 async fn current(on: OnWorkspace, _: AuthorizedRequest) -> Result<One<AssessmentAttributes>> {
     let id = on.workspace.id;
-    let assessment = on.reader.api.engine().assessments(Some(&[id])).await?.remove(&id);
+    let assessment = on.reader.api.watcher().assessments(Some(&[id])).await?.remove(&id);
     Ok(resource(id, &assessment.ok_or_else(|| ApiError::absent("this workspace has had no drift check"))?)
         .into())
 }
 
 async fn assess(on: OnWorkspace, _: AuthorizedRequest) -> Result<NoContent> {
-    on.reader.api.engine().request_drift_check(on.reader.user.principal(), on.workspace.id).await?;
+    on.reader.api.watcher().request_drift_check(on.reader.user.principal(), on.workspace.id).await?;
     Ok(NoContent)
 }

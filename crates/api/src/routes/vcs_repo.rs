@@ -50,7 +50,7 @@ impl RepositoryPatch {
                 settings.vcs_repo = Some(repository);
             }
         }
-        engine::check_trigger_settings(settings)
+        engine::repositories::check_trigger_settings(settings)
     }
 
     fn merge(

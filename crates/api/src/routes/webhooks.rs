@@ -51,6 +51,6 @@ async fn receive(on: OnConnection, request: AuthorizedRequest<Upload>) -> Result
         refused("the signature is missing or wrong; give the webhook the connection's secret")
     })?;
     metrics::counter!("signalbox_vcs_webhooks_total", "result" => "accepted").increment(1);
-    api.engine().handle_webhook_hint(&connection, &hint);
+    api.watcher().handle_webhook_hint(&connection, &hint);
     Ok(Accepted)
 }

@@ -27,11 +27,11 @@
 mod messages;
 mod root;
 mod run;
-pub(crate) mod supervise;
+pub mod supervise;
 mod workspace;
 mod workspaces;
 
 pub(crate) use root::Root;
 
 /// How long a supervisor waits for its children to stop before it stops itself.
-const STOP_GRACE: std::time::Duration = std::time::Duration::from_secs(5);
+pub const STOP_GRACE: std::time::Duration = std::time::Duration::from_secs(5);

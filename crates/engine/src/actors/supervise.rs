@@ -13,22 +13,22 @@ use tokio::time::Instant;
 
 /// A restart limit and backoff.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Policy {
+pub struct Policy {
     /// The maximum number of restarts within [`Policy::window`].
-    pub(crate) max_restarts: usize,
+    pub max_restarts: usize,
     /// How far back failures count.
-    pub(crate) window: Duration,
+    pub window: Duration,
     /// The pause before the first restart; it doubles with each failure in the window.
-    pub(crate) initial_backoff: Duration,
+    pub initial_backoff: Duration,
     /// The upper bound of the backoff.
-    pub(crate) max_backoff: Duration,
+    pub max_backoff: Duration,
     /// The action once the restart limit is exceeded.
-    pub(crate) exhausted: Exhausted,
+    pub exhausted: Exhausted,
 }
 
 /// The action to take when a child exceeds its restart limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Exhausted {
+pub enum Exhausted {
     /// Fail the supervisor too.
     Escalate,
     /// Restart the child in last-resort mode from now on.
@@ -97,7 +97,7 @@ fn failed(event: &SupervisionEvent) -> Option<(ActorId, bool, String)> {
 
 /// A delayed restart, ignored if the child's generation has changed.
 #[derive(Debug)]
-pub(crate) struct Restart<K> {
+pub struct Restart<K> {
     key: K,
     generation: u64,
 }
@@ -120,7 +120,7 @@ impl<M> Default for Child<M> {
 type ChildFactory<K, A> = Box<dyn Fn(&K, Option<&str>) -> (A, <A as Actor>::Arguments) + Send + Sync>;
 
 /// The children of a supervisor, which are all of one kind: starts them, and restarts those that fail.
-pub(crate) struct Children<K, A: Actor> {
+pub struct Children<K, A: Actor> {
     /// The actor kind for log messages, such as "run actor".
     name: &'static str,
     policy: Policy,
@@ -134,7 +134,8 @@ where
     K: Clone + Eq + Hash + fmt::Debug + Send + Sync + 'static,
     A: Actor,
 {
-    pub(crate) fn new(
+    /// `make` builds a child and its arguments.
+    pub fn new(
         name: &'static str,
         policy: Policy,
         make: impl Fn(&K, Option<&str>) -> (A, A::Arguments) + Send + Sync + 'static,
@@ -161,7 +162,7 @@ where
     ///
     /// # Errors
     /// Fails if a failed start triggers [`Exhausted::Escalate`].
-    pub(crate) async fn ensure<S: Message + From<Restart<K>>>(
+    pub async fn ensure<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
         key: &K,
@@ -176,7 +177,7 @@ where
     ///
     /// # Errors
     /// See [`Children::ensure`].
-    pub(crate) async fn restart<S: Message + From<Restart<K>>>(
+    pub async fn restart<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
         Restart { key, generation }: Restart<K>,
@@ -208,7 +209,7 @@ where
     ///
     /// # Errors
     /// Fails if the exit triggers [`Exhausted::Escalate`].
-    pub(crate) fn ended<S: Message + From<Restart<K>>>(
+    pub fn ended<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
         event: &SupervisionEvent,
@@ -262,7 +263,7 @@ where
 }
 
 /// Returns a random number in 0..=1.
-pub(crate) fn jitter() -> f64 {
+pub fn jitter() -> f64 {
     let mut byte = [0_u8];
     // Without randomness there is no jitter, which is harmless.
     let _ = getrandom::fill(&mut byte);

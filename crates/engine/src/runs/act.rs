@@ -10,7 +10,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
-use crate::automation::pinning::queue_current;
+use crate::runs::pinning::queue_current;
 use crate::runs::queue::Submission;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal, RunRequest};

@@ -20,15 +20,19 @@ use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
 
 /// A new run's ID, cause, creator, permissions and priority.
-pub(crate) struct Submission<'a> {
+pub struct Submission<'a> {
     /// The new run's ID, which must not exist yet.
-    pub(crate) id: RunId,
-    pub(crate) cause: RunCause,
-    pub(crate) by: Principal<'a>,
-    pub(crate) permissions: WorkspacePermissionSet,
-    pub(crate) priority: Priority,
+    pub id: RunId,
+    /// What queues it.
+    pub cause: RunCause,
+    /// Its creator.
+    pub by: Principal<'a>,
+    /// The creator's permissions.
+    pub permissions: WorkspacePermissionSet,
+    /// Its priority for a slot.
+    pub priority: Priority,
     /// Written in the same transaction as the run.
-    pub(crate) progress: Vec<TrackedWrite>,
+    pub progress: Vec<TrackedWrite>,
 }
 
 impl<'a> Submission<'a> {
@@ -44,7 +48,7 @@ impl<'a> Submission<'a> {
     }
 
     /// For a run that the workspace's settings call for.
-    pub(crate) const fn by_daemon(id: RunId, cause: RunCause) -> Self {
+    pub const fn by_daemon(id: RunId, cause: RunCause) -> Self {
         Self {
             id,
             cause,
@@ -57,20 +61,6 @@ impl<'a> Submission<'a> {
 }
 
 impl Context {
-    /// Queues a run with the workspace's current settings. The caller has checked permissions.
-    ///
-    /// # Errors
-    /// [`Refusal`] if the request is invalid or conflicts with the workspace, or [`store::Error::Exists`] for a
-    /// duplicate run ID.
-    pub(crate) async fn queue(
-        &self,
-        workspace: &Workspace,
-        submission: Submission<'_>,
-        request: &RunRequest,
-    ) -> Result<Run, Refusal> {
-        self.queue_with(workspace, self.settings_to_queue(workspace).await?, submission, request).await
-    }
-
     pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
         // A run must not miss a run task or a variable set that the running configuration has.
         sync::sync(self).await?;
@@ -85,6 +75,10 @@ impl Context {
     }
 
     /// Queues a run with these settings. The caller has checked permissions.
+    ///
+    /// # Errors
+    /// [`Refusal`] if the request is invalid or conflicts with the workspace, or [`store::Error::Exists`] for a
+    /// duplicate run ID.
     pub(crate) fn queue_with<'a>(
         &'a self,
         workspace: &'a Workspace,

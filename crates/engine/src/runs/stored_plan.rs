@@ -12,11 +12,11 @@ use crate::context::Context;
 
 /// The root module's variables in a plan, by name.
 #[derive(Default)]
-pub(crate) struct PlanVariables {
+pub struct PlanVariables {
     /// The planned values, each an object with a `value`.
-    pub(crate) planned: BTreeMap<String, Json>,
+    pub planned: BTreeMap<String, Json>,
     /// The variable declarations.
-    pub(crate) declared: BTreeMap<String, Json>,
+    pub declared: BTreeMap<String, Json>,
 }
 
 impl Context {

@@ -113,7 +113,12 @@ impl Engine {
         let permissions = self.access(user, &workspace);
         match self
             .context
-            .queue(&workspace, Submission::by_user(id, user, permissions), &run_of(version))
+            .queue_with(
+                &workspace,
+                self.context.settings_to_queue(&workspace).await?,
+                Submission::by_user(id, user, permissions),
+                &run_of(version),
+            )
             .await
         {
             // A concurrent upload may have queued the run.

@@ -14,9 +14,9 @@ use store::{
 };
 use vcs::GitName;
 
-use crate::automation::remote::mirror_path;
-use crate::automation::sources::clone_url;
 use crate::context::Context;
+use crate::repositories::mirror_path;
+use crate::repositories::sources::clone_url;
 use crate::state::terraform_workspace;
 
 /// Builds the fetch request, and records the plan's prior state version in [`RunDir::planned_on`].

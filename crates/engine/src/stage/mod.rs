@@ -15,6 +15,7 @@ mod policy_check;
 mod policy_sets;
 mod provider_schemas;
 mod recover;
+mod reviewed;
 mod verify;
 
 pub(crate) use apply::conclude_late;

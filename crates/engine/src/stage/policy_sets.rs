@@ -10,8 +10,8 @@ use lifecycle::id::PolicySetId;
 use policy::{EnforcementLevel, Parameter, SetRequest, SetSettings};
 use store::{Digest, Link, Object, ObjectFilter, Policy, PolicyKind, PolicySet, PolicySetVersion, Variable};
 
-use crate::automation::sources;
 use crate::context::Context;
+use crate::repositories::sources;
 use lifecycle::StageError;
 use runner::RunDir;
 use runner::run_files::write_private_text;

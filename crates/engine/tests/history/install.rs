@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use config::Config;
-use engine::{Connector, Engine, HostEnvironment, Parts};
+use engine::repositories::Connector;
+use engine::{Engine, HostEnvironment, Parts};
 use executor::Executor;
 use store::Store;
 use tempfile::TempDir;
@@ -72,5 +73,7 @@ pub fn start_daemon(
         listening_since: now(),
         clock: now,
     };
-    process.run(Engine::start(parts)).unwrap().0
+    let engine = process.run(Engine::start(parts)).unwrap().0;
+    process.run(watcher::Watcher::start(&engine)).unwrap();
+    engine
 }

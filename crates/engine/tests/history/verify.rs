@@ -112,7 +112,8 @@ impl World {
         if !self.has(Feature::DriftChecks) {
             return Ok(());
         }
-        let assessments = self.call_engine(async |engine| engine.assessments(None).await.unwrap());
+        let assessments =
+            self.call_engine(async |engine| watcher::Watcher::new(engine).assessments(None).await.unwrap());
         self.ids.iter().try_for_each(|(workspace, id)| {
             let is_free = self.is_free(*workspace);
             drift::check(&self.oracle, &self.outside.lock(), *workspace, is_free, assessments.get(id))

@@ -233,7 +233,9 @@ impl World {
     /// Starts a poll, as a webhook does.
     pub fn notify(&self) {
         let Some((daemon, engine)) = self.address.lock().unwrap().clone() else { return };
-        daemon.spawn(async move { engine.sync(OWNER, OrganizationId::CONFIG_FILE).await });
+        daemon.spawn(
+            async move { watcher::Watcher::new(&engine).sync(OWNER, OrganizationId::CONFIG_FILE).await },
+        );
     }
 
     pub fn unfinished_runs(&self) -> Vec<Run> {

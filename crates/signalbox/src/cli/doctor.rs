@@ -98,8 +98,8 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
 }
 
 async fn check_repositories(config: &Config, findings: &mut Findings) {
-    for engine::ConnectionCheck { repository, result } in
-        engine::check_repositories(config, &HostEnvironment::from_env(None)).await
+    for watcher::ConnectionCheck { repository, result } in
+        watcher::check_repositories(config, &HostEnvironment::from_env(None)).await
     {
         match result {
             Ok(found) => findings.good("repository", format!("{repository}: {found}")),

@@ -141,7 +141,7 @@ async fn update_gauges(engine: &Engine) -> Result<String, store::Error> {
         gauge!("signalbox_agents", "status" => status.as_str()).set(count(number as u64));
     }
     gauge!("signalbox_agent_jobs_queued").set(count(pools.iter().map(|pool| pool.queued_jobs as u64).sum()));
-    let assessments = engine.assessments(None).await?;
+    let assessments = watcher::Watcher::new(engine).assessments(None).await?;
     for status in wire::DriftStatus::ALL {
         let number = assessments
             .values()

@@ -164,10 +164,11 @@ impl Daemon {
             public_url: public_url.clone(),
             clock: jiff::Timestamp::now,
             sweeps: true,
-            connector: Arc::new(engine::NetworkConnector),
+            connector: Arc::new(engine::repositories::NetworkConnector),
             listening_since: jiff::Timestamp::now(),
         })
         .await?;
+        watcher::Watcher::start(&engine).await.inspect_err(|_| engine.stop())?;
         let state = ApiState::new(engine.clone(), shutdown.clone()).inspect_err(|_| engine.stop())?;
         let router = api::router(state.clone());
         let site = Site::new(client.in_process(router.clone()), Arc::new(ConfigAccounts(engine.clone())));

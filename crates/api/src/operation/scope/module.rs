@@ -1,9 +1,9 @@
 //! Registry modules, and their archives.
 
-use engine::RegistryModule;
 use jiff::Timestamp;
 use lifecycle::id::ModuleVersionId;
 use store::{Digest, ModuleVersion};
+use watcher::RegistryModule;
 
 use super::super::permission::{SecretInPath, Visible};
 use super::organization::organization_variable;
@@ -20,7 +20,8 @@ pub(crate) struct OnModule {
 
 async fn module(reader: &Reader, names: &mut PathValues) -> Result<RegistryModule> {
     let (organization, name) = (names.name()?, format!("{}/{}", names.name()?, names.name()?));
-    let found = Box::pin(reader.api.engine().module_for(reader.user.principal(), &organization, &name)).await;
+    let found =
+        Box::pin(reader.api.watcher().module_for(reader.user.principal(), &organization, &name)).await;
     found.map_err(|refusal| ApiError::from(refusal).in_status_line())
 }
 

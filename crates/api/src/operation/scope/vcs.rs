@@ -4,10 +4,10 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use ::vcs::Connection;
-use engine::Assessment;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{self, AssessmentId, Id, Kind, WorkspaceId};
 use store::{OAuthClient, Object};
+use watcher::Assessment;
 
 use super::super::permission::{Action, Signed};
 use super::{PathValues, Scope, Variable, id_variable, path_variable};
@@ -65,7 +65,7 @@ impl Scope for OnConnection {
 
     async fn resolve(api: ApiState, mut names: PathValues, _: Signed) -> Result<Self> {
         let name = names.name()?;
-        let connection = api.engine().connection(&name).await?;
+        let connection = api.watcher().connection(&name).await?;
         Ok(Self {
             api,
             connection: connection
@@ -93,7 +93,7 @@ impl Scope for OnAssessment {
         let id: AssessmentId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let (workspace, assessment) =
-            reader.api.engine().assessment(id.sibling()).await?.ok_or_else(not_found)?;
+            reader.api.watcher().assessment(id.sibling()).await?.ok_or_else(not_found)?;
         reader.within(workspace, permission, not_found).await?;
         Ok(Self { workspace, assessment, _checked: () })
     }

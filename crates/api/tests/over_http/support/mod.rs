@@ -296,10 +296,11 @@ impl Seeding {
             public_url: Url::parse(public_url).unwrap(),
             clock: jiff::Timestamp::now,
             sweeps: false,
-            connector: Arc::new(engine::NetworkConnector),
+            connector: Arc::new(engine::repositories::NetworkConnector),
             listening_since: jiff::Timestamp::UNIX_EPOCH,
         };
         let (engine, _) = Engine::start(parts).await.unwrap();
+        watcher::Watcher::start(&engine).await.unwrap();
         let shutdown = CancellationToken::new();
         let router = api::router(ApiState::new(engine.clone(), shutdown.clone()).unwrap());
         Server { engine, executor, store, router, shutdown, _folder: folder }

@@ -72,7 +72,10 @@ impl World {
             Operation::RollBack(versions) => self.roll_back(workspace, versions)?,
             Operation::CheckDrift => {
                 let at = now();
-                self.call_engine(async |engine| engine.request_drift_check(OWNER, id).await).ok()?;
+                self.call_engine(async |engine| {
+                    watcher::Watcher::new(engine).request_drift_check(OWNER, id).await
+                })
+                .ok()?;
                 self.oracle.check_requests.insert(workspace, at);
                 self.oracle.count("requested drift checks");
                 self.advance(PAUSE);
@@ -160,7 +163,9 @@ impl World {
         for pull in &pulls {
             let (id, number, head) = (self.ids[&workspace], pull.number, pull.head());
             let planned = self.request(|engine| async move {
-                engine.plan_pull_request(OWNER, id, number, Some(&head.hash()), approves).await
+                watcher::Watcher::new(&engine)
+                    .plan_pull_request(OWNER, id, number, Some(&head.hash()), approves)
+                    .await
             });
             match planned {
                 Ok(_) if approves => {

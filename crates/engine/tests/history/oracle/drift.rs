@@ -1,6 +1,6 @@
 //! Checks the results of drift checks once all faults have ended.
 
-use engine::Assessment;
+use watcher::Assessment;
 
 use super::facts::{Oracle, Verdict, require};
 use crate::settings::{Kind, Workspace};

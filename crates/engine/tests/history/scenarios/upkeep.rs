@@ -23,7 +23,8 @@ const PUSH_MORE: Action = Git(Push(&[(Net, B)]));
 
 /// How many resources the last drift check of `Net` would change.
 fn drifted(world: &World) -> usize {
-    let mut assessments = world.call_engine(async |engine| engine.assessments(None).await.unwrap());
+    let mut assessments =
+        world.call_engine(async |engine| watcher::Watcher::new(engine).assessments(None).await.unwrap());
     assessments.remove(&world.ids[&Net]).unwrap().result.unwrap().drifted
 }
 

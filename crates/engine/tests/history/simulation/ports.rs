@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use engine::{Connector, ForgeApi, Git};
+use engine::repositories::{Connector, ForgeApi, Git};
 use forge::PullRequestState;
 use mirror::Access;
 use vcs::{Connection, Refs, Secret, Tree};

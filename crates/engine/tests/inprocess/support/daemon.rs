@@ -95,12 +95,13 @@ impl TestDaemon {
                 public_url: "http://127.0.0.1:8080".parse().unwrap(),
                 clock: jiff::Timestamp::now,
                 sweeps: false,
-                connector: Arc::new(engine::NetworkConnector),
+                connector: Arc::new(engine::repositories::NetworkConnector),
                 listening_since: jiff::Timestamp::UNIX_EPOCH,
             };
             // Open all connections up front.
             read_on_each_connection(&store).await;
             let (engine, ended) = Engine::start(parts).await.unwrap();
+            watcher::Watcher::start(&engine).await.unwrap();
             (store, engine, ended, found, commits)
         });
         let (commits, known) = (RefCell::new(commits), RefCell::new(found.keys().copied().collect()));

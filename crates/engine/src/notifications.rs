@@ -1,0 +1,220 @@
+//! Run notifications: triggers, subscribers and payloads.
+
+use lifecycle::wire::run_status;
+use lifecycle::{Facts, Rule, State};
+use serde_json::{Value, json};
+use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFilter, Run, Workspace};
+use webhooks::{DeliveryResult, NOTIFICATION_SIGNATURE};
+
+use crate::context::Context;
+
+/// Maps a journal entry to a notification trigger and title.
+fn trigger_for(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
+    let is_new_state = entry.from.is_none_or(|from| from.name() != entry.to.name());
+    match (entry.rule, entry.to) {
+        (None, _) => Some(("run:created", "Run Created")),
+        (Some(Rule::Launched), State::Planning(_)) => Some(("run:planning", "Run Planning")),
+        (Some(Rule::Launched), State::Applying(_)) => Some(("run:applying", "Run Applying")),
+        // A run that continues automatically needs no attention.
+        (_, state) if is_new_state && state.waits_for_person() && lifecycle::due(state, facts).is_none() => {
+            Some(("run:needs_attention", "Run Needs Attention"))
+        }
+        (_, State::Applied | State::NoChanges | State::PlannedAndFinished) => {
+            Some(("run:completed", "Run Completed"))
+        }
+        (_, State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed | State::Canceled(_)) => {
+            Some(("run:errored", "Run Errored"))
+        }
+        _ => None,
+    }
+}
+
+/// Builds the notification deliveries for a journal entry.
+pub(crate) async fn deliveries_for(
+    context: &Context,
+    entry: &JournalEntry,
+    run: &Run,
+    workspace: &Workspace,
+) -> Result<Vec<Delivery>, store::Error> {
+    // Plan-only runs send no notifications.
+    let Some((trigger, words)) =
+        trigger_for(entry, context.facts_now(run).await?).filter(|_| !run.facts.plan_only)
+    else {
+        return Ok(Vec::new());
+    };
+    let told = subscribed(context, workspace, trigger).await?;
+    let commit = match run.configuration_version.filter(|_| !told.is_empty()) {
+        Some(id) => context.store.configuration_version(id).await?.commit,
+        None => None,
+    };
+    let message = |notification: Object<Notification>| {
+        let organization = context.authorizer().organization_name(workspace.organization).to_owned();
+        let message = Message {
+            trigger,
+            title: words,
+            about: Some(RunDetails {
+                entry,
+                run,
+                workspace,
+                commit_author: commit.as_ref().and_then(|commit| commit.author.as_deref()),
+                organization: &organization,
+                address: context.address(),
+            }),
+        };
+        Delivery {
+            id: format!("{}/{}", entry.id, notification.id),
+            notification: notification.id,
+            body: message.body(notification.id, notification.data.destination),
+            attempts: 0,
+            due_at: Some(context.now()),
+            response: None,
+        }
+    };
+    Ok(told.into_iter().map(message).collect())
+}
+
+/// The enabled notifications of a workspace and its project that have this trigger.
+pub(crate) async fn subscribed(
+    context: &Context,
+    workspace: &Workspace,
+    trigger: &str,
+) -> Result<Vec<Object<Notification>>, store::Error> {
+    let parents = Some(vec![workspace.id.to_string(), workspace.project.to_string()]);
+    let mut all: Vec<Object<Notification>> =
+        context.store.all_matching(&ObjectFilter { parents, ..ObjectFilter::default() }).await?;
+    all.retain(|one| one.data.enabled && one.data.triggers.iter().any(|known| known == trigger));
+    Ok(all)
+}
+
+/// The content of a notification.
+pub(crate) struct Message<'a> {
+    trigger: &'a str,
+    title: &'a str,
+    /// `None` for a verification message.
+    about: Option<RunDetails<'a>>,
+}
+
+struct RunDetails<'a> {
+    entry: &'a JournalEntry,
+    run: &'a Run,
+    workspace: &'a Workspace,
+    commit_author: Option<&'a str>,
+    organization: &'a str,
+    /// The daemon's base URL, without a trailing slash.
+    address: &'a str,
+}
+
+impl RunDetails<'_> {
+    /// The authors, and the plan's counts if the run had a plan at the time of the entry.
+    fn details(&self) -> String {
+        let commit = self.commit_author.map(|author| format!(", commit by {author}")).unwrap_or_default();
+        let was_planned = self.entry.from.is_some() && !matches!(self.entry.to, State::Planning(_));
+        let counts = self.run.plan.as_ref().filter(|_| was_planned).map(|plan| {
+            let imports =
+                if plan.imports > 0 { format!("{} to import, ", plan.imports) } else { String::new() };
+            format!(
+                "\nPlan: {imports}{} to add, {} to change, {} to destroy",
+                plan.additions, plan.changes, plan.destructions
+            )
+        });
+        format!("Queued by {}{commit}{}", self.run.created_by, counts.unwrap_or_default())
+    }
+
+    fn url(&self) -> String {
+        format!(
+            "{}/app/{}/workspaces/{}/runs/{}",
+            self.address, self.organization, self.workspace.name, self.run.id
+        )
+    }
+}
+
+/// Returns the message that verifies a notification's URL.
+pub(crate) const fn verification() -> Message<'static> {
+    Message { trigger: "verification", title: "Verification of the notification", about: None }
+}
+
+impl Message<'_> {
+    /// Renders the request body for `destination`.
+    pub(crate) fn body(
+        &self,
+        notification: lifecycle::id::NotificationId,
+        destination: Destination,
+    ) -> String {
+        match destination {
+            Destination::Generic => self.payload(notification).to_string(),
+            Destination::Slack => {
+                let text = match &self.about {
+                    None => self.title.to_owned(),
+                    Some(about) => format!(
+                        "*{}* in {}/{}: {}\n{}\n{}\n<{}|{}>",
+                        self.title,
+                        slack_escaped(about.organization),
+                        slack_escaped(&about.workspace.name),
+                        about.entry.to.name(),
+                        slack_escaped(about.run.options.message.lines().next().unwrap_or_default()),
+                        slack_escaped(&about.details()),
+                        about.url(),
+                        about.run.id
+                    ),
+                };
+                json!({ "text": text }).to_string()
+            }
+        }
+    }
+
+    /// The payload of Terraform Enterprise, version 1.
+    fn payload(&self, notification: lifecycle::id::NotificationId) -> Value {
+        let about = self.about.as_ref();
+        let run = about.map(|about| about.run);
+        json!({
+            "payload_version": 1,
+            "notification_configuration_id": notification,
+            "run_url": about.map(RunDetails::url),
+            "run_id": run.map(|run| run.id),
+            "run_message": run.map(|run| &run.options.message),
+            "run_created_at": run.map(|run| run.created_at),
+            "run_created_by": run.map(|run| &run.created_by),
+            "workspace_id": about.map(|about| about.workspace.id),
+            "workspace_name": about.map(|about| &about.workspace.name),
+            "organization_name": about.map(|about| about.organization),
+            "notifications": [{
+                "message": self.title,
+                "trigger": self.trigger,
+                "run_status": about.map(|about| run_status(about.entry.to)),
+                "run_updated_at": about.map(|about| about.entry.at),
+                "run_updated_by": about.and_then(|about| about.entry.by.user()),
+            }],
+        })
+    }
+}
+
+/// Escapes Slack's control characters in user-supplied text.
+pub fn slack_escaped(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+/// Posts `body` to the notification's URL.
+pub(crate) async fn send(
+    context: &Context,
+    notification: &Notification,
+    body: &str,
+) -> Result<DeliveryResult, store::Error> {
+    let url = context.store.blobs().read_secret(notification.url).await?;
+    let token = match notification.token {
+        Some(token) => context.store.blobs().read_secret(token).await?,
+        None => String::new(),
+    };
+    let signed = (notification.destination == Destination::Generic)
+        .then_some((NOTIFICATION_SIGNATURE, token.as_str()));
+    Ok(match url.parse() {
+        Ok(url) => context.webhooks.post(&url, body.to_owned(), signed, context.now()).await,
+        // The URL was validated when it was stored.
+        Err(error) => DeliveryResult {
+            body: format!("this is not a URL: {error}"),
+            code: None,
+            headers: Default::default(),
+            sent_at: context.now(),
+            successful: false,
+        },
+    })
+}

@@ -1,0 +1,60 @@
+//! The records that tie a run to a commit of a repository.
+
+use automation::{Followed, Pushed};
+use lifecycle::id::RunId;
+use store::{Cause, PinnedCommit, Tracked as _, TrackedWrite};
+use vcs::Tip;
+
+use super::watched::{Repository, Watch};
+
+impl Repository {
+    /// What a workspace follows; see [`Cursor::target`](automation::Cursor::target).
+    pub fn target(&self, watch: &Watch) -> String {
+        format!(
+            "{} {} {}",
+            self.key,
+            watch.reference,
+            watch.tags.as_ref().map(ToString::to_string).unwrap_or_default()
+        )
+    }
+
+    /// Describes a commit for a run. The run covers the commits after `since`.
+    pub fn pinned(&self, watch: &Watch, tip: Tip, cause: Cause, since: Option<&str>) -> Box<PinnedCommit> {
+        let default_branch = self.live.refs().and_then(|refs| refs.default_branch.clone());
+        Box::new(PinnedCommit {
+            links: self.remote.link.as_ref().map(|link| link.pages(&tip.sha, since)),
+            on_default_branch: default_branch.map(|default| {
+                tip.name.branch() == Some(&default) && !matches!(cause, Cause::PullRequest(_))
+            }),
+            sha: tip.sha,
+            reference: tip.name,
+            repository: self.key.clone(),
+            url: watch.url.clone(),
+            cause,
+            revision: None,
+            was_outdated: false,
+            merge: None,
+        })
+    }
+
+    /// The record by which a run is reported on the commit of its revision.
+    pub fn report(
+        &self,
+        watch: &Watch,
+        commit: &PinnedCommit,
+        run: RunId,
+        at: jiff::Timestamp,
+    ) -> Option<TrackedWrite> {
+        let revision = commit.revision.clone().filter(|_| self.forge.is_some())?;
+        let pushed = Pushed {
+            workspace: watch.workspace,
+            name: watch.name.clone(),
+            tip: Tip { name: commit.reference.clone(), sha: revision.sha },
+            previous: revision.previous,
+            at,
+            followed: Followed::queued(run),
+            is_repeat: !commit.is_push(),
+        };
+        Some(pushed.saved(&self.key))
+    }
+}

@@ -1,0 +1,22 @@
+//! Which repositories, schedules and dependencies the settings call for, and how the repositories are reached.
+//!
+//! The engine reads these to pin, order and stage runs. The `watcher` crate keeps them fetched.
+
+mod api_settings;
+mod commits;
+mod error;
+mod masking;
+mod merge;
+mod ports;
+mod registry;
+mod remote;
+pub(crate) mod sources;
+mod watched;
+
+pub use api_settings::check_trigger_settings;
+pub use error::Error;
+pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
+pub use remote::{Link, Remote, Tenant, mirror_path, mirrors_directory};
+pub use watched::{
+    Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Timetable, Watch, Watched,
+};

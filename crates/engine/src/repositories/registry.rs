@@ -1,0 +1,260 @@
+//! Builds the [`Registry`] from the config file and the store.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use automation::Dependencies;
+use config::schedule::Schedule;
+use config::{Config, DriftConfig, PolicySource};
+use futures::future::BoxFuture;
+use lifecycle::id::{OAuthClientId, WorkspaceId};
+use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, Workspace};
+use vcs::{Connection, Credentials, Root, Secret, Site};
+
+use super::api_settings;
+use super::remote::{Link, Remote, Tenant, mirror_path};
+use super::watched::{Live, OnPush, Registry, Repository, Timetable, Watch};
+use crate::context::Context;
+
+impl Context {
+    /// Returns the current registry, rebuilding it if stale.
+    pub(crate) fn registry(&self) -> BoxFuture<'_, Result<Arc<Registry>, store::Error>> {
+        Box::pin(async move {
+            let mut built_from = self.watched.built_from.lock().await;
+            let config = self.config();
+            let is_stale = self.watched.stale.swap(false, Ordering::SeqCst);
+            if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
+                *built_from = None;
+                let before = self.watched.latest();
+                let mut builder = Builder {
+                    context: self,
+                    before: &before,
+                    registry: Registry::default(),
+                    edges: Vec::new(),
+                };
+                builder.add_config(&config).await?;
+                builder.add_api().await?;
+                builder.registry.dependencies = Dependencies::new(builder.edges);
+                self.watched.current.send_replace(Arc::new(builder.registry));
+                for repository in self.watched.latest().repositories.values() {
+                    let is_same = |old: &Repository| {
+                        old.remote == repository.remote
+                            && old.watches == repository.watches
+                            && old.modules == repository.modules
+                    };
+                    if !before.repositories.get(&repository.key).is_some_and(is_same) {
+                        repository.live.fetches.request();
+                    }
+                }
+                *built_from = Some(config);
+            }
+            Ok(self.watched.latest())
+        })
+    }
+}
+
+struct Builder<'a> {
+    context: &'a Context,
+    before: &'a Registry,
+    registry: Registry,
+    /// Pairs of a workspace and one that it depends on.
+    edges: Vec<(WorkspaceId, WorkspaceId)>,
+}
+
+impl Builder<'_> {
+    async fn add_config(&mut self, config: &Config) -> Result<(), store::Error> {
+        self.registry.connections.extend(
+            config.connections.iter().map(|(name, connection)| (name.clone(), Arc::new(connection.clone()))),
+        );
+        let automated: Vec<_> = config
+            .workspaces
+            .values()
+            .filter(|one| {
+                one.vcs.is_some()
+                    || one.drift_detection.is_some()
+                    || !one.schedules.is_empty()
+                    || !one.depends_on.is_empty()
+                    || !one.run_triggers.is_empty()
+            })
+            .collect();
+        let stored = if automated.is_empty() { Vec::new() } else { self.context.store.workspaces().await? };
+        let of_file =
+            stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_none());
+        let ids: HashMap<_, _> = of_file.map(|one| (one.name.as_str(), one.id)).collect();
+        let id_of = |name: &String| {
+            // Right after a reload, the store may still have the old name.
+            let old_name = config
+                .workspaces
+                .get(name)?
+                .renamed_from
+                .as_deref()
+                .filter(|old| !config.workspaces.contains_key(*old));
+            ids.get(name.as_str()).or_else(|| ids.get(old_name?)).copied()
+        };
+        for workspace in automated {
+            let Some(id) = id_of(&workspace.name) else {
+                self.registry.incomplete = true;
+                continue;
+            };
+            let upstream = workspace.depends_on.iter().chain(&workspace.run_triggers).filter_map(id_of);
+            self.edges.extend(upstream.map(|upstream| (id, upstream)));
+            if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
+                let timetable = Timetable {
+                    schedules: workspace.schedules.clone(),
+                    drift: workspace.drift_detection.as_deref().cloned(),
+                };
+                self.registry.timetables.insert(id, timetable);
+            }
+            let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) else {
+                continue;
+            };
+            let watch = Watch {
+                workspace: id,
+                name: workspace.name.clone(),
+                url: source::without_credentials(&git.url),
+                reference: git.reference.clone(),
+                tags: vcs.tags.clone(),
+                push: if vcs.push { OnPush::Always } else { OnPush::Never },
+                supersede: vcs.supersede,
+                root: Some(Root {
+                    directory: workspace.working_directory.clone(),
+                    files: workspace.command_options.files(),
+                    patterns: vcs.paths.clone(),
+                }),
+                pull_requests: vcs.pull_requests.clone(),
+            };
+            self.add_watch(Remote::of_config(config, git, Some(workspace)), watch);
+        }
+        for set in config.policy_sets.values() {
+            if let PolicySource::Git { repository, .. } = &set.source {
+                let key = self
+                    .repository(Remote::of_config(config, repository, None), &repository.reference)
+                    .key
+                    .clone();
+                self.registry.policy_sets.insert(set.name.clone(), key);
+            }
+        }
+        for (name, module) in &config.modules {
+            let remote = Remote::of_config(config, &module.repository, None);
+            self.repository(remote, &module.repository.reference)
+                .modules
+                .insert(name.clone(), module.clone());
+        }
+        Ok(())
+    }
+
+    async fn add_api(&mut self) -> Result<(), store::Error> {
+        for trigger in self.context.store.readable_objects::<RunTrigger>().await? {
+            self.edges.extend(trigger.parent.parse().ok().map(|id| (id, trigger.data.source)));
+        }
+        let mut clients = HashMap::new();
+        for client in self.context.store.readable_objects::<OAuthClient>().await? {
+            match self.connection(&client).await {
+                Ok(connection) => {
+                    self.registry
+                        .connections
+                        .entry(connection.name.clone())
+                        .or_insert_with(|| connection.clone());
+                    clients.insert(client.id, (connection, client.data));
+                }
+                Err(error) if error.is_transient() => return Err(error),
+                Err(error) => {
+                    tracing::error!(target: "engine::automation::registry", %error, client = %client.id, "cannot read an OAuth client")
+                }
+            }
+        }
+        for (workspace, settings) in self.context.store.automated_workspaces().await? {
+            if self.context.execution_mode(&workspace, &settings) == ExecutionMode::Local {
+                continue;
+            }
+            if settings.assessments_enabled {
+                let drift = Schedule::new(DriftConfig::DAILY, "UTC")
+                    .ok()
+                    .map(|schedule| DriftConfig { schedule, ignore: Vec::new() });
+                self.registry.timetables.insert(workspace.id, Timetable { schedules: Vec::new(), drift });
+            }
+            if settings.vcs_repo.is_some() && self.add_api_watch(&workspace, &settings, &clients).is_none() {
+                tracing::error!(target: "engine::automation::registry", workspace = %workspace.name, "cannot watch the workspace's repository; set its vcs-repo again");
+                self.registry.incomplete = true;
+            }
+        }
+        Ok(())
+    }
+
+    fn add_api_watch(
+        &mut self,
+        workspace: &Workspace,
+        settings: &Settings,
+        clients: &HashMap<OAuthClientId, (Arc<Connection>, OAuthClient)>,
+    ) -> Option<()> {
+        let repository = settings.vcs_repo.as_ref()?;
+        let (connection, client) = clients.get(&repository.client)?;
+        let url = client.clone_url(&repository.identifier);
+        let watch = api_settings::watch(workspace, settings, repository, &url).ok()?;
+        let organization = self.context.authorizer().organization_name(workspace.organization).to_owned();
+        let tenant = Some(Tenant { organization, reach: self.context.egress_policy });
+        let link =
+            Some(Link { connection: connection.clone(), identifier: repository.identifier.clone(), tenant });
+        self.add_watch(Remote { url, link, environment: [].into() }, watch);
+        Some(())
+    }
+
+    async fn connection(&self, client: &Object<OAuthClient>) -> Result<Arc<Connection>, store::Error> {
+        let damaged =
+            |reason: &str| store::Error::Damaged { id: client.id.described(), reason: reason.to_owned() };
+        let secret = |text: String| Secret::new(&text).ok_or_else(|| damaged("a secret is empty"));
+        let url = |text| Site::parse_url(text).map_err(damaged);
+        let webhook_secrets = match client.data.webhook_secret {
+            Some(blob) => vec![secret(self.context.store.blobs().read_secret(blob).await?)?],
+            None => Vec::new(),
+        };
+        Ok(Arc::new(Connection {
+            name: client.id.to_string(),
+            site: Site::new(client.data.kind, url(&client.data.http_url)?, Some(url(&client.data.api_url)?)),
+            credentials: Credentials::Token(secret(
+                self.context.store.blobs().read_secret(client.data.token).await?,
+            )?),
+            webhook_secrets,
+            poll_interval: None,
+        }))
+    }
+
+    fn add_watch(&mut self, remote: Remote, watch: Watch) {
+        let id = watch.workspace;
+        let repository = self.repository(remote, &watch.reference);
+        repository.watches.insert(id, watch);
+        let key = repository.key.clone();
+        self.registry.workspaces.insert(id, key);
+    }
+
+    fn repository(&mut self, remote: Remote, reference: &str) -> &mut Repository {
+        let (context, key) = (self.context, remote.key());
+        let before = self.before.repositories.get(&key);
+        let repository = self.registry.repositories.entry(key.clone()).or_insert_with(|| Repository {
+            // The client remembers tokens and rate limits.
+            forge: match before.filter(|before| before.remote.link == remote.link) {
+                Some(before) => before.forge.clone(),
+                None => remote.link.as_ref().map(|link| {
+                    let reach = link.tenant.as_ref().map(|tenant| tenant.reach);
+                    context.connector.forge(&link.connection, &link.identifier, reach)
+                }),
+            },
+            live: match before {
+                Some(before) => before.live.clone(),
+                None => Arc::new(Live::new(
+                    context
+                        .connector
+                        .git(mirror_path(&context.data_dir, &key), context.runner.host().path.clone()),
+                )),
+            },
+            key,
+            remote,
+            watches: [].into(),
+            modules: [].into(),
+            needs_default_branch: false,
+        });
+        repository.needs_default_branch |= reference == "HEAD";
+        repository
+    }
+}

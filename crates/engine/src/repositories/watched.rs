@@ -1,0 +1,311 @@
+//! In-memory state of watched repositories and schedules.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use automation::Dependencies;
+use config::{Config, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig};
+use jiff::Timestamp;
+use lifecycle::id::{ChangeId, WorkspaceId};
+use tokio::sync::{Mutex, Notify, RwLock, watch};
+use tokio::time::Instant;
+use vcs::{Connection, Refs, Root, TagFilter};
+
+use super::ports::{ForgeApi, Git};
+use super::remote::Remote;
+
+/// The latest [`Registry`].
+#[derive(Default)]
+pub struct Watched {
+    pub(super) current: watch::Sender<Arc<Registry>>,
+    /// Held during a rebuild, with the configuration that the last one read.
+    pub(super) built_from: Mutex<Option<Arc<Config>>>,
+    pub(super) stale: AtomicBool,
+    /// Held while a module version is published in the background, which bounds the memory for archives.
+    pub publishing: Mutex<()>,
+}
+
+impl Watched {
+    /// Notes that workspaces or connections have changed.
+    pub fn invalidate(&self) {
+        self.stale.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether the daemon's pending runs must wait, because their checkouts would slow the disk syncs that record a wide push.
+    pub(crate) fn is_recording_wide_push(&self, workspace: WorkspaceId) -> bool {
+        self.latest()
+            .watch_of(workspace)
+            .is_some_and(|(repository, _)| repository.live.wide_push.try_read().is_err())
+    }
+
+    /// Whether further runs of a push to the workspace's repository may be about to be queued.
+    pub(crate) fn is_queueing(&self, workspace: WorkspaceId) -> bool {
+        self.latest()
+            .watch_of(workspace)
+            .is_some_and(|(repository, _)| repository.live.cursors.try_lock().is_err())
+    }
+
+    /// The refs of the workspace's repository, if it is watched and has been fetched.
+    pub fn refs_of(&self, workspace: WorkspaceId) -> Option<Arc<Refs>> {
+        self.latest().watch_of(workspace)?.0.live.refs()
+    }
+
+    /// The registry as it was last built.
+    pub fn latest(&self) -> Arc<Registry> {
+        self.current.borrow().clone()
+    }
+}
+
+/// A snapshot of all watched repositories and schedules.
+#[derive(Default)]
+pub struct Registry {
+    /// Connections, keyed by the last segment of their webhook URL.
+    pub connections: HashMap<String, Arc<Connection>>,
+    /// Repositories, keyed by [`Remote::key`].
+    pub repositories: HashMap<String, Repository>,
+    /// The repository key of each workspace that has one.
+    pub workspaces: HashMap<WorkspaceId, String>,
+    /// The repository key of each Git policy set, by name.
+    pub(super) policy_sets: HashMap<String, String>,
+    /// The schedules of each workspace that has any.
+    pub timetables: HashMap<WorkspaceId, Timetable>,
+    /// The graph of `depends_on` and run triggers.
+    pub dependencies: Dependencies,
+    /// Whether some entries could not be loaded, in which case unlisted data must not be swept.
+    pub incomplete: bool,
+}
+
+impl Registry {
+    /// `None` if the workspace watches no repository.
+    pub fn watch_of(&self, workspace: WorkspaceId) -> Option<(&Repository, &Watch)> {
+        let repository = self.repositories.get(self.workspaces.get(&workspace)?)?;
+        Some((repository, repository.watches.get(&workspace)?))
+    }
+
+    /// `None` if the workspace has no drift detection.
+    pub fn drift_of(&self, workspace: WorkspaceId) -> Option<&DriftConfig> {
+        self.timetables.get(&workspace)?.drift.as_ref()
+    }
+}
+
+/// A workspace's schedules.
+pub struct Timetable {
+    /// The scheduled runs.
+    pub schedules: Vec<ScheduleConfig>,
+    /// The drift checks.
+    pub drift: Option<DriftConfig>,
+}
+
+/// A repository, and the workspaces that follow it.
+pub struct Repository {
+    /// See [`Remote::key`].
+    pub key: String,
+    /// The address and credentials.
+    pub remote: Remote,
+    /// The forge client, if the remote has a connection.
+    pub forge: Option<Arc<dyn ForgeApi>>,
+    /// The workspaces that follow it.
+    pub watches: BTreeMap<WorkspaceId, Watch>,
+    /// The registry modules that its tags publish, by name.
+    pub modules: BTreeMap<String, ModuleConfig>,
+    /// Whether anything follows `HEAD`.
+    pub needs_default_branch: bool,
+    /// The mirror, and the progress of its tasks.
+    pub live: Arc<Live>,
+}
+
+impl Repository {
+    /// The workspaces that plan pull requests.
+    pub fn reviewers(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
+        self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
+    }
+
+    /// `None` if the workspace does not plan this repository's pull requests.
+    pub fn reviewer(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
+        let watch = self.watches.get(&workspace)?;
+        Some((watch, watch.pull_requests.as_ref()?))
+    }
+}
+
+/// How one workspace follows its repository.
+#[derive(PartialEq)]
+pub struct Watch {
+    /// The workspace.
+    pub workspace: WorkspaceId,
+    /// The workspace's name.
+    pub name: String,
+    /// The clone URL, without credentials.
+    pub url: String,
+    /// The ref, as configured.
+    pub reference: String,
+    /// Set if tags start runs instead of the ref.
+    pub tags: Option<TagFilter>,
+    /// Whether pushes start runs.
+    pub push: OnPush,
+    /// Whether a newer push discards an unconfirmed plan.
+    pub supersede: bool,
+    /// The root module and trigger paths, or `None` if every change triggers a run.
+    pub root: Option<Root>,
+    /// Set if the workspace plans pull requests.
+    pub pull_requests: Option<PullRequestConfig>,
+}
+
+/// Whether pushes start runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OnPush {
+    /// No push starts a run.
+    Never,
+    /// Each push that affects the workspace starts a run.
+    Always,
+    /// The API's `queue-all-runs = false`.
+    AfterFirstRun,
+    /// The API's `queue-all-runs = true`: a workspace without runs also gets one for the current commit.
+    FromCreation,
+}
+
+/// The commits of each recent push, by its previous and its new commit.
+pub type Ranges = HashMap<(String, String), HashSet<String>>;
+
+/// The commit, `path` and `exclude` that determine a module's archive.
+pub type PackageKey = (String, String, Vec<String>);
+
+/// The state of a repository that outlasts changes of its settings.
+pub struct Live {
+    /// The local copy.
+    pub mirror: Arc<dyn Git>,
+    /// The result of the last successful fetch.
+    pub fetched: watch::Sender<Option<(Arc<Refs>, Timestamp)>>,
+    /// Fetches, each followed by the runs of its pushes.
+    pub fetches: Rounds,
+    /// Listings of pull requests, each followed by their runs.
+    pub listings: Rounds,
+    /// Passes over the tags of its modules.
+    pub publications: Rounds,
+    /// Held while a module's archive is in memory.
+    pub packing: Mutex<()>,
+    /// Why archives were refused, so that they are not packed after every fetch.
+    pub unpublishable: watch::Sender<HashMap<PackageKey, String>>,
+    /// Signaled when a run or a record has changed.
+    pub report: Notify,
+    /// Why the forge has not accepted the last statuses and comments.
+    pub report_error: watch::Sender<Option<String>>,
+    /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
+    pub cursors: Mutex<()>,
+    /// The last command across workspaces that waited for a fetch.
+    command_fetch: watch::Sender<Option<CommandFetch>>,
+    /// Held while the runs of a push to many workspaces are recorded.
+    pub wide_push: RwLock<()>,
+    /// Held while pull request records are changed.
+    pub pull_requests: Mutex<Ranges>,
+}
+
+/// The runs of one command share a fetch for this long.
+const COMMAND_FETCH_LIFETIME: Duration = Duration::from_secs(60);
+
+#[derive(Clone)]
+struct CommandFetch {
+    change: ChangeId,
+    at: Instant,
+    result: Result<(), String>,
+}
+
+impl Live {
+    /// Waits for a new fetch, unless another run of the same command just has.
+    pub(crate) async fn fetch_for(&self, command: Option<ChangeId>, limit: Duration) -> Result<(), String> {
+        let last = self.command_fetch.borrow().clone();
+        if let Some(last) =
+            last.filter(|last| Some(last.change) == command && last.at.elapsed() < COMMAND_FETCH_LIFETIME)
+        {
+            return last.result;
+        }
+        let result = self.fetches.complete(limit).await;
+        if let Some(change) = command {
+            self.command_fetch.send_replace(Some(CommandFetch {
+                change,
+                at: Instant::now(),
+                result: result.clone(),
+            }));
+        }
+        result
+    }
+
+    pub(super) fn new(mirror: Arc<dyn Git>) -> Self {
+        Self {
+            mirror,
+            fetched: watch::Sender::default(),
+            fetches: Rounds::default(),
+            listings: Rounds::default(),
+            publications: Rounds::default(),
+            packing: Mutex::default(),
+            unpublishable: watch::Sender::default(),
+            report: Notify::new(),
+            report_error: watch::Sender::default(),
+            cursors: Mutex::default(),
+            command_fetch: watch::Sender::default(),
+            wide_push: RwLock::default(),
+            pull_requests: Mutex::default(),
+        }
+    }
+
+    /// The refs of the last successful fetch.
+    pub fn refs(&self) -> Option<Arc<Refs>> {
+        self.fetched.borrow().as_ref().map(|(refs, _)| refs.clone())
+    }
+}
+
+/// Work that one task repeats. Any number of requests that arrive during one round are served by the next.
+#[derive(Default)]
+pub struct Rounds {
+    requested: watch::Sender<u64>,
+    /// The last request that was served, and the error of that round.
+    finished: watch::Sender<(u64, Option<String>)>,
+}
+
+impl Rounds {
+    /// Requests a round, and returns the number of the request.
+    pub fn request(&self) -> u64 {
+        let mut number = 0;
+        self.requested.send_modify(|last| {
+            *last += 1;
+            number = *last;
+        });
+        number
+    }
+
+    /// Requests a round that starts after this call, and waits for its result.
+    pub async fn complete(&self, limit: Duration) -> Result<(), String> {
+        let (number, mut finished) = (self.request(), self.finished.subscribe());
+        match tokio::time::timeout(limit, finished.wait_for(|(served, _)| *served >= number)).await {
+            Ok(Ok(round)) => round.1.clone().map_or(Ok(()), Err),
+            _ => Err(format!("still in progress after {}", text::time::took(limit))),
+        }
+    }
+
+    /// The number to pass to [`finish`](Self::finish) for a round that starts now.
+    pub fn begin(&self) -> u64 {
+        *self.requested.borrow()
+    }
+
+    /// Records a round's result, and returns whether it differs from the previous one.
+    pub fn finish(&self, number: u64, error: Option<&String>) -> bool {
+        self.finished.send_replace((number, error.cloned())).1.as_ref() != error
+    }
+
+    /// Whether a request has not been served.
+    pub fn is_requested(&self) -> bool {
+        self.begin() > self.finished.borrow().0
+    }
+
+    /// Waits for a request that has not been served.
+    pub async fn requested(&self) {
+        let served = self.finished.borrow().0;
+        let _ = self.requested.subscribe().wait_for(|number| *number > served).await;
+    }
+
+    /// The error of the last round.
+    pub fn error(&self) -> Option<String> {
+        self.finished.borrow().1.clone()
+    }
+}

@@ -1,0 +1,236 @@
+//! Pins a requested run to a commit, and applies that commit's trust restrictions.
+
+use std::time::Duration;
+
+use authz::Principal;
+use automation::{Cursor, Provenance, Retried};
+use config::PullRequestConfig;
+use lifecycle::PlanOptions;
+use lifecycle::access::Action;
+use lifecycle::id::{ConfigurationVersionId, RunId};
+use lifecycle::revision::Arrival;
+use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
+use vcs::{Movement, Position};
+
+use crate::context::Context;
+use crate::repositories::{Repository, Watch};
+use crate::runs::queue::Submission;
+use crate::{Refusal, RunRequest};
+
+/// How long a run waits for the fetch that pins its commit.
+const PIN_TIME_LIMIT: Duration = Duration::from_secs(20);
+
+/// A run that is about to be queued.
+struct Draft<'a> {
+    context: &'a Context,
+    workspace: &'a Workspace,
+    watched: Option<(&'a Repository, &'a Watch)>,
+    settings: Settings,
+    asked: Submission<'a>,
+    request: RunRequest,
+}
+
+/// Queues a run for a user, run trigger or schedule. In a watched workspace, the run is pinned to the current commit.
+/// If that fetch times out, the run fetches its ref when it starts.
+pub(crate) async fn queue_current(
+    context: &Context,
+    workspace: &Workspace,
+    submission: Submission<'_>,
+    request: &RunRequest,
+) -> Result<Run, Refusal> {
+    let settings = context.settings_to_queue(workspace).await?;
+    let registry = context.registry().await?;
+    let watched =
+        registry.watch_of(workspace.id).filter(|_| matches!(settings.source, Some(Source::Git { .. })));
+    let mut draft = Box::new(Draft {
+        context,
+        workspace,
+        watched,
+        settings,
+        asked: submission,
+        request: request.clone(),
+    });
+    let _guard;
+    if let Some(version) = request.configuration_version {
+        if let Some((repository, _)) = watched {
+            _guard = repository.live.cursors.lock().await;
+        }
+        draft.inherit(version).await?;
+        draft.join_change(version.sibling()).await?;
+    } else if let Some((repository, watch)) = watched {
+        let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
+        let fetched = repository.live.fetch_for(command, PIN_TIME_LIMIT).await;
+        if fetched.is_ok() || watch.tags.is_some() {
+            _guard = repository.live.cursors.lock().await;
+            draft.pin(repository, watch, fetched.err()).await?;
+        }
+    }
+    draft.report_as_repeat().await?;
+    context.queue_with(workspace, draft.settings, draft.asked, &draft.request).await
+}
+
+/// Omits the hooks that are not for pull requests, and replaces the workspace's environment if pull requests have their own.
+pub fn restrict_for_pull_request(settings: &mut Settings, config: &PullRequestConfig) {
+    settings.hooks.retain(|hook| !hook.skips_pull_requests);
+    if let Some((plain, sensitive)) = &config.environment {
+        settings.replaced_environment =
+            settings.environment.keys().chain(settings.sensitive_environment.keys()).cloned().collect();
+        settings.api_environment.clear();
+        settings.has_weaker_environment = true;
+        settings.environment = plain.clone().into_iter().collect();
+        settings.sensitive_environment =
+            sensitive.iter().map(|(name, value)| (name.clone(), value.expose().clone())).collect();
+    }
+}
+
+impl Draft<'_> {
+    async fn cursor(&self) -> Result<Option<Cursor>, store::Error> {
+        let Some((repository, watch)) = self.watched else { return Ok(None) };
+        let stored = self.context.store.tracked::<Cursor>(self.workspace.id).await?.pop();
+        Ok(stored.filter(|cursor| cursor.target == repository.target(watch)))
+    }
+
+    async fn pin(
+        &mut self,
+        repository: &Repository,
+        watch: &Watch,
+        fetch_error: Option<String>,
+    ) -> Result<(), Refusal> {
+        let mut cursor = self.cursor().await?;
+        let tip = if let Some(tags) = &watch.tags {
+            // Its branch may have commits that are not released.
+            let missing = || {
+                Refusal::Conflict(
+                    fetch_error.unwrap_or_else(|| format!("the repository has no tag that matches {tags}")),
+                )
+            };
+            cursor.as_ref().and_then(|cursor| cursor.position.tip.clone()).ok_or_else(missing)?
+        } else {
+            let Some((refs, cursor)) = repository.live.refs().zip(cursor.as_mut()) else { return Ok(()) };
+            let (asked, now) = (&mut self.asked, Position::at(&refs, &watch.reference, None));
+            if let Movement::Blocked(why) = cursor.position.movement(&refs, &watch.reference, None) {
+                if asked.by == Principal::DAEMON {
+                    return Err(Refusal::Conflict(why));
+                }
+                if now.tip.is_some() && !self.request.plan_only && asked.permissions.allows(Action::Apply) {
+                    *cursor = Cursor::new(cursor.target.clone(), watch.url.clone(), now.clone());
+                    cursor.decision = format!("{} accepted the new branch with {}", asked.by, asked.id);
+                    asked.progress.push(cursor.saved(self.workspace.id));
+                }
+            }
+            let Some(tip) = now.tip else { return Ok(()) };
+            tip
+        };
+        let revision = cursor
+            .filter(|cursor| cursor.position.tip.as_ref() == Some(&tip))
+            .and_then(|cursor| cursor.revision());
+        self.request.options.commit.insert(repository.pinned(watch, tip, Cause::Request, None)).revision =
+            revision;
+        Ok(())
+    }
+
+    /// A run of an existing configuration, such as a retry, has that configuration's origin.
+    async fn inherit(&mut self, id: ConfigurationVersionId) -> Result<(), Refusal> {
+        let version = self.context.store.configuration_version(id).await?;
+        let Some(mut commit) = version.commit.and_then(|commit| commit.pinned) else { return Ok(()) };
+        if let Some(link) = commit.pull_request() {
+            self.retry_pull_request(&commit, link, id.sibling()).await?;
+        } else {
+            let current = self.cursor().await?.and_then(|cursor| cursor.revision());
+            let own = commit.revision.as_ref().map_or(&commit.sha, |revision| &revision.sha);
+            commit.was_outdated = current.as_ref().is_some_and(|current| current.sha != *own);
+            if !commit.was_outdated {
+                commit.revision = current.or(commit.revision);
+            }
+            commit.cause = Cause::Request;
+        }
+        self.request.options.commit = Some(commit);
+        Ok(())
+    }
+
+    /// Adds a retry to the original run's change, unless their options differ.
+    async fn join_change(&mut self, original: RunId) -> Result<(), store::Error> {
+        let Some(original) = self.context.store.runs_with(&[original]).await?.remove(&original) else {
+            return Ok(());
+        };
+        let RunRequest { options, destroy, plan_only, save_plan, terraform_version, .. } = &mut self.request;
+        let Run { facts, options: old, .. } = original;
+        let is_same = (*destroy, *plan_only, *save_plan) == (facts.destroy, facts.plan_only, facts.save_plan)
+            && (&options.plan, &options.exclude_addrs) == (&old.plan, &old.exclude_addrs)
+            && (options.variables.is_empty() && old.variable_names.is_empty() && terraform_version.is_none()
+                || original.created_by == self.asked.by.name());
+        if is_same {
+            options.change = options.change.or(old.change);
+        }
+        Ok(())
+    }
+
+    async fn retry_pull_request(
+        &mut self,
+        commit: &PinnedCommit,
+        link: &PullRequestLink,
+        original: RunId,
+    ) -> Result<(), Refusal> {
+        let (name, number) = (&self.workspace.name, link.number);
+        let refuse = |why: &str| {
+            Refusal::Conflict(format!("this configuration comes from pull request {number}, {why}"))
+        };
+        let config = self.watched.and_then(|(_, watch)| watch.pull_requests.as_ref());
+        let config = config.ok_or_else(|| refuse("and the workspace no longer plans pull requests"))?;
+        if !self.request.plan_only {
+            return Err(refuse("so it can only be planned"));
+        }
+        let merge = commit.merge.as_ref().filter(|merge| {
+            Provenance::of(commit).is_some_and(|origin| origin.hold(config, merge.is_approved).is_none())
+        });
+        let merge = merge.ok_or_else(|| {
+            refuse(&format!("and is not known to be trusted; use `signalbox vcs plan {name} {number}`"))
+        })?;
+        restrict_for_pull_request(&mut self.settings, config);
+        let plan =
+            self.context.store.runs_with(&[original]).await?.remove(&original).and_then(|run| run.plan);
+        let has_same_engine = self
+            .request
+            .terraform_version
+            .as_ref()
+            .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
+        if self.is_plain() && has_same_engine {
+            let retried = Retried {
+                run: self.asked.id,
+                workspace: self.workspace.id,
+                number,
+                commit: merge.commit.clone(),
+            };
+            self.asked.progress.push(retried.saved(&commit.repository));
+        }
+        Ok(())
+    }
+
+    /// Whether the run has default plan options. Only such runs may update push and pull request statuses.
+    fn is_plain(&self) -> bool {
+        let RunRequest { options, destroy, .. } = &self.request;
+        !destroy
+            && options.plan == PlanOptions::default()
+            && options.exclude_addrs.is_empty()
+            && options.variables.is_empty()
+    }
+
+    /// Reports the run under the commit status of an unapplied push.
+    async fn report_as_repeat(&mut self) -> Result<(), store::Error> {
+        let (Some((repository, watch)), Some(commit)) = (self.watched, &self.request.options.commit) else {
+            return Ok(());
+        };
+        let is_pushed = commit.revision.as_ref().is_some_and(|revision| revision.arrival != Arrival::Initial);
+        if !is_pushed || commit.was_outdated || self.request.plan_only || !self.is_plain() {
+            return Ok(());
+        }
+        let (store, id) = (&self.context.store, self.workspace.id);
+        let of_push = self.cursor().await?.and_then(|cursor| cursor.run);
+        if store.queue(id).await?.iter().any(|entry| Some(entry.run) == of_push)
+            || store.baseline(id).await?.rollout.has_failed_push()
+        {
+            self.asked.progress.extend(repository.report(watch, commit, self.asked.id, self.context.now()));
+        }
+        Ok(())
+    }
+}

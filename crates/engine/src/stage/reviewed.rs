@@ -1,0 +1,176 @@
+//! Compares the plan after a merge with the plans of the merged pull requests.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use automation::{Closed, PullRequest};
+use lifecycle::State;
+use lifecycle::id::RunId;
+use review::{Difference, Fingerprint};
+use store::{Cause, Digest, PinnedCommit, ReviewComparison, Run};
+
+use crate::context::Context;
+
+/// How long a plan waits for the forge to say which pull requests were merged.
+const LISTING_TIME_LIMIT: Duration = Duration::from_secs(10);
+const MAX_LISTINGS: usize = 3;
+const MAX_DIFFERENCES: usize = 50;
+
+/// A pull request's plan.
+struct Reviewed {
+    run: RunId,
+    json: Digest,
+    /// Set if the plan contains secrets.
+    masked_json: Option<Digest>,
+}
+
+/// Compares the run's plan JSON with the reviewed plans. Returns `None` unless the run covers merged pull requests
+/// whose last commits were planned.
+pub(super) async fn compare(
+    context: &Context,
+    run: &Run,
+    plan: Digest,
+) -> Result<Option<ReviewComparison>, store::Error> {
+    let Some(PinnedCommit { sha, cause: Cause::Push { previous: Some(previous) }, .. }) =
+        run.options.commit.as_deref()
+    else {
+        return Ok(None);
+    };
+    let registry = context.registry().await?;
+    let watched = registry.watch_of(run.workspace);
+    let Some((repository, _)) =
+        watched.filter(|(repository, watch)| repository.forge.is_some() && watch.pull_requests.is_some())
+    else {
+        return Ok(None);
+    };
+    let Ok(commits) = repository.live.mirror.commits(previous, sha).await else { return Ok(None) };
+    let mut listings = 0;
+    loop {
+        let mut records: Vec<PullRequest> = context.store.tracked(&repository.key).await?;
+        records.retain(|record| record.plans.contains_key(&run.workspace));
+        let comparison =
+            match Box::pin(compare_with(context, run, plan, merged(&records, &commits, run))).await {
+                Err(error) if !error.is_transient() => None,
+                compared => compared?,
+            };
+        // Git can show a merge before the forge's API does.
+        let may_lag = |record: &PullRequest| match &record.closed {
+            Some(closed) => closed.lacks_merge_time() && record.is_merged_in(&commits),
+            None => listings == 0 || commits.contains(&record.head),
+        };
+        if listings == MAX_LISTINGS
+            || comparison.as_ref().is_some_and(ReviewComparison::matches)
+            || !records.iter().any(may_lag)
+        {
+            return Ok(comparison);
+        }
+        listings = match repository.live.listings.complete(LISTING_TIME_LIMIT).await {
+            Ok(()) => listings + 1,
+            Err(_) => MAX_LISTINGS,
+        };
+    }
+}
+
+/// The pull requests that these commits merged into the run's workspace, in order.
+fn merged<'a>(records: &'a [PullRequest], commits: &HashSet<String>, run: &Run) -> Vec<&'a PullRequest> {
+    let affects =
+        |record: &PullRequest| record.plans.get(&run.workspace).is_some_and(automation::Entry::is_affected);
+    let mut merged: Vec<_> =
+        records.iter().filter(|record| record.is_merged_in(commits) && affects(record)).collect();
+    merged.sort_by_key(|record| record.closed.as_ref().map(|closed| (closed.merged_at, record.link.number)));
+    merged
+}
+
+/// A plan that was repeated while the target branch had unapplied changes includes them, so earlier plans are tried too.
+async fn compare_with(
+    context: &Context,
+    run: &Run,
+    plan: Digest,
+    merged: Vec<&PullRequest>,
+) -> Result<Option<ReviewComparison>, store::Error> {
+    let mut histories = Vec::new();
+    for record in &merged {
+        histories.push(reviewed_plans(context, record, run).await?);
+    }
+    let Some((last, others)) = merged.split_last().filter(|_| !histories.iter().any(Vec::is_empty)) else {
+        return Ok(None);
+    };
+    let (now, mut best) = (fingerprint(context, plan).await?, None);
+    for age in 0..histories.iter().map(Vec::len).max().unwrap_or_default() {
+        let plans: Vec<&Reviewed> =
+            histories.iter().filter_map(|plans| plans.get(age).or(plans.last())).collect();
+        let mut then = Vec::new();
+        for plan in &plans {
+            then.push(fingerprint(context, plan.json).await?);
+        }
+        let differences = now.differences_from(&then);
+        if differences.is_empty() {
+            best = Some((differences, plans));
+            break;
+        }
+        best.get_or_insert((differences, plans));
+    }
+    let Some((mut differences, plans)) = best else { return Ok(None) };
+    let difference_count = differences.len();
+    differences.truncate(MAX_DIFFERENCES);
+    hide_secrets(context, run, &plans, &mut differences).await?;
+    Ok(plans.last().map(|plan| ReviewComparison {
+        pull_request: last.link.clone(),
+        others: others.iter().map(|record| record.link.number).collect(),
+        run: plan.run,
+        difference_count,
+        differences,
+    }))
+}
+
+/// The plans of the merged head that reviewers could see, newest first.
+async fn reviewed_plans(
+    context: &Context,
+    record: &PullRequest,
+    run: &Run,
+) -> Result<Vec<Reviewed>, store::Error> {
+    let (Some(Closed { merged_at: Some(merged_at), head_was_planned: true, .. }), Some(entry)) =
+        (&record.closed, record.plans.get(&run.workspace))
+    else {
+        return Ok(Vec::new());
+    };
+    let ids: Vec<_> =
+        entry.progress.run().into_iter().chain(entry.earlier.iter().map(|plan| plan.run)).collect();
+    let runs = context.store.runs_with(&ids).await?;
+    // The run's time bounds a forge clock that is ahead.
+    let was_reviewed = |plan: &&Run| {
+        matches!(plan.state, State::PlannedAndFinished | State::NoChanges | State::PolicySoftFailed)
+            && plan.state_changed_at <= run.created_at
+            && plan.state_changed_at.as_second() <= merged_at.as_second()
+    };
+    let reviewed = ids.iter().filter_map(|id| runs.get(id)).filter(was_reviewed).filter_map(|run| {
+        let plan = run.plan.as_ref()?;
+        Some(Reviewed { run: run.id, json: plan.plan_json?, masked_json: plan.masked_plan_json })
+    });
+    Ok(reviewed.collect())
+}
+
+/// The secrets of a finished run are not stored. So if its plan had any, an address keeps its keys only if that plan's masked
+/// copy shows them.
+async fn hide_secrets(
+    context: &Context,
+    run: &Run,
+    plans: &[&Reviewed],
+    differences: &mut [Difference],
+) -> Result<(), store::Error> {
+    for plan in plans {
+        let Some(json) = plan.masked_json.filter(|_| !differences.is_empty()) else { continue };
+        let masked = fingerprint(context, json).await?;
+        differences.iter_mut().filter(|one| !masked.contains(&one.address)).for_each(Difference::hide_keys);
+    }
+    context
+        .mask_for_forge(
+            run,
+            differences.iter_mut().flat_map(|one| [&mut one.address, &mut one.detail]).collect(),
+        )
+        .await
+}
+
+async fn fingerprint(context: &Context, json: Digest) -> Result<Fingerprint, store::Error> {
+    context.read_plan(json, |json| Fingerprint::read(json)).await
+}

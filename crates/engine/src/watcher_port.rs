@@ -1,0 +1,236 @@
+//! The engine's interface to the `watcher` crate.
+
+use std::collections::HashMap;
+use std::fmt::Display;
+use std::io::{BufReader, Read};
+use std::path::Path;
+use std::sync::Arc;
+
+use authz::Authorizer;
+use config::Config;
+use futures::future::BoxFuture;
+use jiff::Timestamp;
+use lifecycle::baseline::Fingerprints;
+use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::queue::Entry;
+use lifecycle::readiness::{Blocker, Readiness};
+use ractor::ActorCell;
+use review::Review;
+use runner::HostEnvironment;
+use store::{Delivery, Digest, JournalEntry, Notification, Object, Run, Settings, Store, Waiver, Workspace};
+use webhooks::DeliveryResult;
+
+use crate::context::Context;
+use crate::repositories::{self, Registry, Repository, Watched};
+use crate::runs::pinning::queue_current;
+use crate::workspaces::fingerprints::Selection;
+use crate::{Engine, PlanVariables, Refusal, RunRequest, Submission, notifications};
+
+/// Boxed, because an async function is compiled again in each crate that awaits it.
+type Reply<'a, T, E = store::Error> = BoxFuture<'a, Result<T, E>>;
+
+/// Privileged access to a running engine. No method checks permissions.
+#[derive(Clone)]
+pub struct WatcherPort {
+    context: Arc<Context>,
+    root: ActorCell,
+}
+
+impl WatcherPort {
+    /// Opens the port. Clippy allows this call only in `watcher`.
+    pub fn new(engine: &Engine) -> Self {
+        Self { context: engine.context.clone(), root: engine.root.clone() }
+    }
+
+    /// The root supervisor, whose children stop with the engine.
+    pub fn root(&self) -> ActorCell {
+        self.root.clone()
+    }
+
+    /// The writable store.
+    pub fn store(&self) -> &Store {
+        &self.context.store
+    }
+
+    /// The watched repositories.
+    pub fn watched(&self) -> &Watched {
+        &self.context.watched
+    }
+
+    /// Returns the current registry, rebuilding it if stale.
+    pub fn registry(&self) -> Reply<'_, Arc<Registry>> {
+        self.context.registry()
+    }
+
+    /// See [`Engine::now`].
+    pub fn now(&self) -> Timestamp {
+        self.context.now()
+    }
+
+    /// When the daemon started accepting connections.
+    pub fn listening_since(&self) -> Timestamp {
+        self.context.listening_since
+    }
+
+    /// See [`Engine::config`].
+    pub fn config(&self) -> Arc<Config> {
+        self.context.config()
+    }
+
+    /// See [`Engine::authorizer`].
+    pub fn authorizer(&self) -> Arc<Authorizer> {
+        self.context.authorizer()
+    }
+
+    /// See [`Engine::address`].
+    pub fn address(&self) -> &str {
+        self.context.address()
+    }
+
+    /// The absolute path of the data directory.
+    pub fn data_dir(&self) -> &Path {
+        &self.context.data_dir
+    }
+
+    /// The parts of the daemon's environment that git inherits.
+    pub fn host(&self) -> &HostEnvironment {
+        self.context.runner.host()
+    }
+
+    /// Whether the data directory has less than `min_free_space`.
+    pub fn is_low_on_space(&self) -> bool {
+        self.context.low_space.borrow().is_some()
+    }
+
+    /// Whether the workspace has settings, which a removed one does not.
+    pub fn has_settings<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, bool> {
+        Box::pin(async move { Ok(self.context.settings(workspace).await?.is_some()) })
+    }
+
+    /// The settings that a new run would get.
+    pub fn settings_to_queue<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Settings, Refusal> {
+        Box::pin(self.context.settings_to_queue(workspace))
+    }
+
+    /// Whether these settings select the source that has these fingerprints.
+    pub fn selects(&self, workspace: WorkspaceId, settings: &Settings, source: &Fingerprints) -> bool {
+        Selection { settings, refs: self.context.watched.refs_of(workspace).as_deref() }.matches(source)
+    }
+
+    /// Queues a run with these settings.
+    pub fn queue_with<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        settings: Settings,
+        submission: Submission<'a>,
+        request: &'a RunRequest,
+    ) -> Reply<'a, Run, Refusal> {
+        self.context.queue_with(workspace, settings, submission, request)
+    }
+
+    /// Queues a run of the workspace's current commit.
+    pub fn queue_current<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        submission: Submission<'a>,
+        request: &'a RunRequest,
+    ) -> Reply<'a, Run, Refusal> {
+        Box::pin(queue_current(&self.context, workspace, submission, request))
+    }
+
+    /// Whether the run exists, even if it is damaged.
+    pub fn run_exists(&self, run: RunId) -> Reply<'_, bool> {
+        Box::pin(self.context.run_exists(run))
+    }
+
+    /// Ends the runs of a queue that can never continue, such as superseded ones.
+    pub fn prune<'a>(&'a self, workspace: WorkspaceId, queue: &'a [Entry]) -> Reply<'a, ()> {
+        Box::pin(async move { self.context.admit(workspace, queue).await.map(drop) })
+    }
+
+    /// Cancels a run on the daemon's behalf, unless it has ended.
+    pub fn cancel<'a>(&'a self, run: RunId, why: &'a str) -> Reply<'a, ()> {
+        Box::pin(self.context.cancel(run, why))
+    }
+
+    /// What each of the unfinished runs waits for.
+    pub fn readiness_by_run<'a>(
+        &'a self,
+        runs: &'a HashMap<RunId, Run>,
+    ) -> Reply<'a, HashMap<RunId, Readiness>> {
+        Box::pin(self.context.readiness_by_run(runs))
+    }
+
+    /// What would block a run that joined the workspace's queue now.
+    pub fn blockers_of_new_run<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Vec<Blocker>> {
+        Box::pin(self.context.blockers_of_new_run(workspace))
+    }
+
+    /// Whether a user has lifted this requirement for the run.
+    pub fn has_waiver(&self, run: RunId, waiver: Waiver) -> Reply<'_, bool> {
+        Box::pin(self.context.has_waiver(run, waiver))
+    }
+
+    /// Merges a pull request in the repository's mirror. `None` is a conflict.
+    pub fn merge<'a>(
+        &'a self,
+        repository: &'a Repository,
+        number: u64,
+        base: &'a str,
+        head: &'a str,
+    ) -> Reply<'a, Option<String>, repositories::Error> {
+        Box::pin(self.context.merge(repository, number, base, head))
+    }
+
+    /// Parses a JSON blob on a thread that may block.
+    pub async fn read_plan<T: Send + 'static, E: Display>(
+        &self,
+        json: Digest,
+        parse: impl FnOnce(BufReader<&mut dyn Read>) -> Result<T, E> + Send + 'static,
+    ) -> Result<T, store::Error> {
+        self.context.read_plan(json, parse).await
+    }
+
+    /// Returns the run's planned changes, with secrets masked.
+    pub fn masked_review<'a>(&'a self, run: &'a Run) -> Reply<'a, Option<Review>> {
+        Box::pin(self.context.masked_review(run))
+    }
+
+    /// Returns the root module's variables in a plan.
+    pub fn plan_variables(&self, json: Digest) -> Reply<'_, PlanVariables> {
+        Box::pin(self.context.plan_variables(json))
+    }
+
+    /// Masks texts about a run before they are sent to a forge.
+    pub fn mask_for_forge<'a>(&'a self, run: &'a Run, texts: Vec<&'a mut String>) -> Reply<'a, ()> {
+        Box::pin(self.context.mask_for_forge(run, texts))
+    }
+
+    /// Builds the notification deliveries for a journal entry.
+    pub fn deliveries_for<'a>(
+        &'a self,
+        entry: &'a JournalEntry,
+        run: &'a Run,
+        workspace: &'a Workspace,
+    ) -> Reply<'a, Vec<Delivery>> {
+        Box::pin(notifications::deliveries_for(&self.context, entry, run, workspace))
+    }
+
+    /// The enabled notifications of a workspace and its project that have this trigger.
+    pub fn subscribed<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        trigger: &'a str,
+    ) -> Reply<'a, Vec<Object<Notification>>> {
+        Box::pin(notifications::subscribed(&self.context, workspace, trigger))
+    }
+
+    /// Posts `body` to the notification's URL.
+    pub fn send_notification<'a>(
+        &'a self,
+        notification: &'a Notification,
+        body: &'a str,
+    ) -> Reply<'a, DeliveryResult> {
+        Box::pin(notifications::send(&self.context, notification, body))
+    }
+}

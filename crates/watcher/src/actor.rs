@@ -1,0 +1,137 @@
+//! The actor that owns the tasks of watched repositories and the scheduler.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use store::Change;
+use tokio::sync::Semaphore;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::task::{AbortHandle, JoinSet};
+
+use crate::follow::follow;
+use crate::schedules;
+use crate::sweep::Sweeper;
+use engine::WatcherPort;
+use engine::repositories::Live;
+
+const TICK: Duration = Duration::from_millis(500);
+const SWEEP_EVERY: Duration = Duration::from_mins(1);
+
+pub(crate) struct Automation;
+
+pub(crate) struct AutomationState {
+    context: WatcherPort,
+    /// Background tasks, aborted on drop.
+    tasks: JoinSet<()>,
+    repositories: HashMap<String, (Arc<Live>, AbortHandle)>,
+    fetch_permits: Arc<Semaphore>,
+    sweeper: Sweeper,
+}
+
+pub(crate) enum AutomationMessage {
+    Tick,
+    Sweep,
+}
+
+impl Actor for Automation {
+    type Msg = AutomationMessage;
+    type State = AutomationState;
+    type Arguments = WatcherPort;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        context: Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        let mut tasks = JoinSet::new();
+        tasks.spawn(report_changes(context.clone()));
+        tasks.spawn(schedules::schedule_loop(context.clone()));
+        myself.send_message(AutomationMessage::Tick)?;
+        myself.send_interval(TICK, || AutomationMessage::Tick);
+        myself.send_interval(SWEEP_EVERY, || AutomationMessage::Sweep);
+        let fetch_permits = Arc::new(Semaphore::new(context.config().server.max_concurrent_fetches));
+        Ok(AutomationState {
+            context,
+            tasks,
+            repositories: HashMap::new(),
+            fetch_permits,
+            sweeper: Sweeper::default(),
+        })
+    }
+
+    async fn handle(
+        &self,
+        _: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        while let Some(ended) = state.tasks.try_join_next() {
+            if let Err(error) = ended
+                && error.is_panic()
+            {
+                return Err(error.into());
+            }
+        }
+        let handled = match message {
+            AutomationMessage::Tick => state.start_and_stop_tasks().await,
+            AutomationMessage::Sweep => {
+                // Organizations can be renamed, or change their execution mode.
+                state.context.watched().invalidate();
+                state.sweeper.sweep(&state.context).await
+            }
+        };
+        if let Err(error) = handled {
+            tracing::error!(target: "engine::automation::actor", %error, "cannot read which repositories are watched; retrying");
+        }
+        Ok(())
+    }
+}
+
+impl AutomationState {
+    async fn start_and_stop_tasks(&mut self) -> Result<(), store::Error> {
+        let registry = self.context.registry().await?;
+        self.repositories.retain(|key, (live, task)| {
+            let is_current = !task.is_finished()
+                && registry.repositories.get(key).is_some_and(|now| Arc::ptr_eq(&now.live, live));
+            if !is_current {
+                task.abort();
+            }
+            is_current
+        });
+        for (key, repository) in &registry.repositories {
+            self.repositories.entry(key.clone()).or_insert_with(|| {
+                let task = follow(
+                    self.context.clone(),
+                    key.clone(),
+                    repository.live.clone(),
+                    self.fetch_permits.clone(),
+                );
+                (repository.live.clone(), self.tasks.spawn(task))
+            });
+        }
+        Ok(())
+    }
+}
+
+/// Wakes the reporter of each repository whose runs change.
+async fn report_changes(context: WatcherPort) {
+    let mut changes = context.store().changes();
+    loop {
+        let change = changes.recv().await;
+        let registry = context.watched().latest();
+        match change {
+            Ok(Change::Run { workspace, .. }) => {
+                if let Some((repository, _)) = registry.watch_of(workspace) {
+                    repository.live.report.notify_one();
+                }
+            }
+            Ok(Change::Workspace { .. }) => {}
+            Err(RecvError::Lagged(_)) => {
+                registry.repositories.values().for_each(|repository| repository.live.report.notify_one())
+            }
+            Err(RecvError::Closed) => return,
+        }
+    }
+}

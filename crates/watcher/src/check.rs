@@ -1,0 +1,86 @@
+//! Checks that the repositories of a config file can be reached.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use config::{Config, PolicySource};
+use engine::HostEnvironment;
+use engine::repositories::{Error, ForgeApi, Link, Remote};
+use forge::Permissions;
+use futures::StreamExt as _;
+use mirror::Mirror;
+
+/// The result of contacting one repository.
+#[derive(Debug)]
+pub struct ConnectionCheck {
+    /// The repository's `owner/name` or URL.
+    pub repository: String,
+    /// A description of the verified access, or the error.
+    pub result: Result<&'static str, String>,
+}
+
+/// The access to a repository that the config file requires.
+struct Usage<'a> {
+    remote: Remote,
+    /// Whether commit statuses are posted. False for policy and module repositories.
+    reports: bool,
+    /// The branches whose pushes start runs.
+    branches: BTreeSet<&'a str>,
+}
+
+/// Contacts each repository that the config file watches, with git and through its forge's API. It changes nothing.
+pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<ConnectionCheck> {
+    let mut usages = BTreeMap::new();
+    let mut add = |remote: Remote, reports, branch| {
+        let entry = usages.entry((remote.name(), remote.key()));
+        entry
+            .or_insert(Usage { remote, reports, branches: BTreeSet::new() })
+            .branches
+            .extend::<Option<&str>>(branch);
+    };
+    for workspace in config.workspaces.values() {
+        if let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) {
+            let branch =
+                (vcs.push && vcs.tags.is_none()).then(|| git.reference.trim_start_matches("refs/heads/"));
+            add(Remote::of_config(config, git, Some(workspace)), true, branch);
+        }
+    }
+    for set in config.policy_sets.values() {
+        if let PolicySource::Git { repository, .. } = &set.source {
+            add(Remote::of_config(config, repository, None), false, None);
+        }
+    }
+    for module in config.modules.values() {
+        add(Remote::of_config(config, &module.repository, None), false, None);
+    }
+    let checks = usages.into_values().map(async |usage| ConnectionCheck {
+        repository: usage.remote.name(),
+        result: check(&usage, host).await.map_err(|error| error.to_string()),
+    });
+    futures::stream::iter(checks).buffered(8).collect().await
+}
+
+async fn check(usage: &Usage<'_>, host: &HostEnvironment) -> Result<&'static str, Error> {
+    let forge = usage.remote.link.as_ref().map(Link::client);
+    let permissions = match forge.as_ref().filter(|_| usage.reports) {
+        Some(forge) => forge.permissions(&usage.branches).await?,
+        None => Permissions::default(),
+    };
+    let forge = forge.as_ref().map(|forge| forge as &dyn ForgeApi);
+    let access = usage.remote.access(forge, host, Duration::from_secs(30)).await?;
+    Mirror::new(PathBuf::from("/nonexistent"), host.path.clone()).default_branch(&access).await?;
+    match permissions {
+        Permissions { can_report: Some(false), .. } => Err(Error::Other(
+            "the connection's user cannot set commit statuses; give it write access".to_owned(),
+        )),
+        Permissions { refused_branch: Some(branch), .. } => Err(Error::Other(format!(
+            "the connection's user cannot set commit statuses on the protected branch {branch}; give it the Maintainer role"
+        ))),
+        Permissions { is_renamed: true, .. } => Ok("readable, but it was renamed; update its URL"),
+        Permissions { can_report: Some(true), .. } => {
+            Ok("readable, and the connection's user has write access")
+        }
+        Permissions { can_report: None, .. } => Ok("readable"),
+    }
+}

@@ -1,0 +1,182 @@
+//! The text of a pull request's comment.
+
+use std::collections::{BTreeMap, HashMap};
+
+use automation::statuses::Pages;
+use automation::{Entry, PullRequest};
+use lifecycle::State;
+use lifecycle::id::{RunId, WorkspaceId};
+use policy::PolicyReport;
+use review::{Action, OutputAction, Review};
+use store::Run;
+use vcs::comment::{Comment, Details, Line, Row};
+
+use engine::WatcherPort;
+use engine::repositories::Repository;
+
+/// The maximum number of lines per workspace.
+const MAX_LINES: usize = 100;
+/// How many plans are read for one comment.
+const MAX_PLANS: usize = 100;
+const MAX_CACHED: usize = 500;
+
+/// Renders comments, and remembers the plans that it has read.
+#[derive(Default)]
+pub(crate) struct Comments {
+    /// For each run: its state, and its details in that state.
+    details: HashMap<RunId, (State, Details)>,
+}
+
+/// The entries whose workspaces allow comments.
+pub(crate) fn shown<'a>(
+    repository: &'a Repository,
+    entries: &'a BTreeMap<WorkspaceId, Entry>,
+) -> impl Iterator<Item = (&'a WorkspaceId, &'a Entry)> {
+    entries.iter().filter(|(id, entry)| {
+        entry.is_affected() && repository.reviewer(**id).is_some_and(|(_, config)| config.comment)
+    })
+}
+
+impl Comments {
+    pub(crate) async fn render(
+        &mut self,
+        context: &WatcherPort,
+        repository: &Repository,
+        record: &PullRequest,
+        pages: &Pages<'_>,
+    ) -> Result<String, store::Error> {
+        if self.details.len() > MAX_CACHED {
+            self.details.clear();
+        }
+        let ids: Vec<RunId> = shown(repository, &record.plans)
+            .chain(shown(repository, &record.applies))
+            .filter_map(|(_, entry)| entry.progress.run())
+            .collect();
+        let mut runs: Vec<Run> = context
+            .store()
+            .runs_with(&ids)
+            .await?
+            .into_values()
+            .filter(|run| run.plan.is_some() || run.error.is_some())
+            .collect();
+        runs.sort_by_key(|run| {
+            (std::cmp::Reverse(run.plan.as_ref().map(|plan| (plan.destructions, plan.has_changes))), run.seq)
+        });
+        for run in runs.iter().take(MAX_PLANS) {
+            if self.details.get(&run.id).is_none_or(|(state, ..)| *state != run.state) {
+                let mut details = details(context, run).await?;
+                details.lines.splice(..0, failures(context, run).await?);
+                context
+                    .mask_for_forge(run, details.lines.iter_mut().map(|line| &mut line.address).collect())
+                    .await?;
+                for line in &mut details.lines {
+                    // A mask's length would tell secrets apart.
+                    while line.address.contains("*****") {
+                        line.address = line.address.replace("*****", "****");
+                    }
+                }
+                self.details.insert(run.id, (run.state, details));
+            }
+        }
+        let rows = |entries| {
+            let rows = shown(repository, entries).map(|(id, entry)| {
+                let run = entry.progress.run();
+                let details = run.and_then(|run| self.details.get(&run)).map(|(_, details)| details);
+                let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
+                Row {
+                    workspace: &entry.workspace,
+                    url,
+                    outcome: entry.outcome(),
+                    has_unapplied_base: entry.has_unapplied_base,
+                    details,
+                    command: entry.progress.command(),
+                }
+            });
+            rows.collect()
+        };
+        let obstacle = record.obstacle().map(|outcome| outcome.description);
+        let PullRequest { head, base, link, plans, applies, .. } = record;
+        Ok(Comment {
+            head,
+            base,
+            obstacle: obstacle.as_deref(),
+            number: link.number,
+            plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
+            applies: rows(applies),
+        }
+        .render())
+    }
+}
+
+/// Where the run failed, and the names of its failed policies. Messages are left out, because they can quote values.
+async fn failures(context: &WatcherPort, run: &Run) -> Result<Vec<Line>, store::Error> {
+    let line = |action: &str, address| Line { mark: '!', action: action.to_owned(), address };
+    let location = run.error.as_deref().and_then(automation::failure::location);
+    let mut lines: Vec<Line> = location.map(|location| line("error", location)).into_iter().collect();
+    let Some(check) = &run.policy else { return Ok(lines) };
+    let report: PolicyReport =
+        match context.read_plan(check.report, |json| serde_json::from_reader(json)).await {
+            Ok(report) => report,
+            Err(error) if error.is_transient() => return Err(error),
+            Err(_) => return Ok(lines),
+        };
+    for set in report.sets {
+        lines.extend(set.error.map(|_| line("policy", format!("{} could not be loaded", set.name))));
+        let failed = set.policies.iter().filter(|policy| !policy.verdict.is_passed());
+        lines.extend(
+            failed.map(|policy| {
+                line("policy", format!("{}/{} failed ({})", set.name, policy.name, policy.level))
+            }),
+        );
+    }
+    lines.truncate(MAX_LINES);
+    Ok(lines)
+}
+
+/// The planned actions of a pull request's run, or how a later run differs from them.
+async fn details(context: &WatcherPort, run: &Run) -> Result<Details, store::Error> {
+    let line = |mark, action: &str, address| Line { mark, action: action.to_owned(), address };
+    if let Some(reviewed) = run.plan.as_ref().and_then(|plan| plan.reviewed.as_deref()) {
+        let lines = reviewed
+            .differences
+            .iter()
+            .map(|one| line('!', "differs", format!("{}: {}", one.address, one.detail)));
+        let more = reviewed.difference_count.saturating_sub(reviewed.differences.len());
+        // Differences that are not listed cannot be compared.
+        return Ok(Details {
+            lines: lines.collect(),
+            more,
+            signature: signature(&(more > 0).then_some(run.id)),
+        });
+    }
+    let review = match context.masked_review(run).await {
+        Err(error) if error.is_transient() => return Err(error),
+        review => review.ok().flatten().unwrap_or_default(),
+    };
+    let signature =
+        signature(&review.steps(run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some())));
+    let Review { changes, outputs, invocations, .. } = review;
+    let mark = |action: &Action| match action {
+        Action::Create => '+',
+        action if action.is_destructive() => '-',
+        _ => '!',
+    };
+    let changes =
+        changes.into_iter().map(|change| line(mark(&change.action), change.action.as_str(), change.address));
+    let outputs = outputs.into_iter().map(|output| {
+        let address = format!("output.{}", output.name);
+        match output.action {
+            OutputAction::Create => line('+', "create", address),
+            OutputAction::Update => line('!', "update", address),
+            OutputAction::Destroy => line('!', "remove", address),
+        }
+    });
+    let mut all = changes
+        .chain(invocations.into_iter().map(|invoked| line('!', "invoke", invoked.address)))
+        .chain(outputs);
+    Ok(Details { lines: all.by_ref().take(MAX_LINES).collect(), more: all.count(), signature })
+}
+
+fn signature(of: &impl std::fmt::Debug) -> [u8; 32] {
+    *store::Digest::of(format!("{of:?}").as_bytes()).as_bytes()
+}

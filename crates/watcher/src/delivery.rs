@@ -1,0 +1,265 @@
+//! Sends statuses and comments until the forge has accepted them.
+//!
+//! Each pass derives what the forge lacks from the newest records, and sends the most urgent part of it.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::time::Duration;
+
+use automation::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
+use automation::statuses::{Pages, wanted};
+use automation::{PostedComment, PostedStatus, PullRequest, Pushed};
+use jiff::{SignedDuration, Timestamp};
+use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
+use store::Tracked as _;
+use tokio::time::Instant;
+use vcs::{ForgeKind, StatusState};
+
+use crate::comments::{Comments, shown};
+use crate::head_pipelines::HeadPipelines;
+use crate::posting::{post_comment, post_status};
+use crate::pull_requests::PullRequests;
+use engine::repositories::Error;
+
+/// How long the record of a finished push is kept, for a forge that is slow to say which pull request it merged.
+const PUSH_RETENTION: SignedDuration = SignedDuration::from_hours(1);
+/// How long the statuses of finished pushes and outdated commits are retried while the forge refuses them.
+const REFUSED_RETENTION: Duration = Duration::from_hours(24);
+/// A pass starts no further request after this long.
+const PASS: Duration = Duration::from_millis(500);
+/// The number of consecutive transient failures that counts as an outage.
+const MAX_FAILURES: u32 = 5;
+/// While a pull request's runs are active, its comment on GitHub is written at most this often in each `EDIT_PERIOD`.
+const MAX_EDITS: u32 = 3;
+const EDIT_PERIOD: Duration = Duration::from_mins(1);
+
+/// A repository's records, after they were brought up to date with their runs.
+pub(crate) struct Settled {
+    pub(crate) records: Vec<PullRequest>,
+    pub(crate) pushes: Vec<Pushed>,
+    /// The round and time of the last successful listing before that.
+    pub(crate) listed: Option<(u64, Timestamp)>,
+}
+
+/// One repository's sender.
+#[derive(Default)]
+pub(crate) struct Reporter {
+    comments: Comments,
+    pipelines: HeadPipelines,
+    order: Order,
+    retries: Retries,
+    failures_in_a_row: u32,
+    /// For each recently written comment, the start of its `EDIT_PERIOD` and the writes since.
+    edits: HashMap<u64, (Instant, u32)>,
+}
+
+enum Write<'a> {
+    Status(&'a Change<'a>),
+    Comment(&'a PullRequest, Option<PostedComment>),
+}
+
+impl Reporter {
+    /// Runs one pass, and returns when the next is due if no record changes. An error means that nothing can be sent now.
+    pub(crate) async fn send(
+        &mut self,
+        of: &PullRequests<'_>,
+        settled: &Settled,
+    ) -> Result<Option<Instant>, Error> {
+        let (context, key, summary) = (of.context, &of.repository.key, of.link.status_context());
+        let of_file = context.authorizer().organization_name(OrganizationId::CONFIG_FILE).to_owned();
+        let organization = of.link.tenant.as_ref().map_or(&of_file, |tenant| &tenant.organization);
+        let home = format!("{}/app/{organization}/workspaces", context.address());
+        let pages = |id: WorkspaceId, name: &str, run: Option<RunId>| {
+            let name = of.repository.watches.get(&id).map_or(name, |watch| &watch.name);
+            run.map_or_else(|| format!("{home}/{name}"), |run| format!("{home}/{name}/runs/{run}"))
+        };
+        let mut wanted = wanted(&summary, &home, &pages, &settled.records, &settled.pushes);
+        let posted = context.store().tracked::<PostedStatus>(key).await?;
+        let posted: BTreeMap<_, _> = posted.into_iter().map(|status| (status.name(), status)).collect();
+        let mut next_lookup = None;
+        if of.link.connection.site.kind == ForgeKind::GitLab {
+            let listing = settled.listed.map_or(0, |(round, _)| round);
+            next_lookup =
+                self.pipelines.refresh(of, &settled.records, listing, Instant::now() + PASS).await?;
+            wanted = into_pipelines(wanted, &posted, self.pipelines.heads());
+        }
+        let changes = Changes::between(&wanted, &posted, &summary);
+        self.forget(of, settled, &changes).await?;
+        let mut unsent = outdated_comments(of, &settled.records).await?;
+        unsent.extend(changes.send.iter().map(|change| (change.report(), Write::Status(change))));
+
+        let is_result = |status: &&PostedStatus| {
+            status.context == summary && status.state().is_some_and(|state| state != StatusState::Pending)
+        };
+        let finished = posted.values().filter(is_result).map(|status| status.commit.as_str()).collect();
+        let reports: Vec<&Report> = unsent.iter().map(|(report, _)| report).collect();
+        self.order.update(
+            &wanted.values().map(|status| status.commit.as_str()).collect(),
+            &finished,
+            &reports,
+        );
+        self.retries.retain(&reports);
+        unsent.sort_by_cached_key(|(report, _)| (self.retries.rank(report), self.order.rank(report)));
+        let next_write = self.send_due(of, &unsent, &pages).await?;
+        Ok(next_write.into_iter().chain(next_lookup).min())
+    }
+
+    /// Why some reports have not been accepted.
+    pub(crate) fn error(&self) -> Option<&forge::Error> {
+        self.pipelines.error().or(self.retries.error())
+    }
+
+    /// Deletes the records of statuses and pushes that need no further request.
+    async fn forget(
+        &self,
+        of: &PullRequests<'_>,
+        settled: &Settled,
+        changes: &Changes<'_>,
+    ) -> Result<(), store::Error> {
+        let (key, now) = (&of.repository.key, Instant::now().into_std());
+        let mut writes: Vec<_> = changes.forget.iter().map(|status| status.removed(key)).collect();
+        let mut needed = HashSet::new();
+        for change in &changes.send {
+            if self
+                .retries
+                .refused_since(&change.report())
+                .is_none_or(|since| now < since + REFUSED_RETENTION)
+            {
+                needed.insert(&change.status.commit);
+            } else if change.kind == Kind::Obsolete {
+                writes.push(change.status.removed(key));
+            }
+        }
+        let is_old = |push: &Pushed| {
+            push.followed.ended
+                && settled.listed.is_some_and(|(_, at)| at.duration_since(push.at) > PUSH_RETENTION)
+        };
+        // All runs of one push go together, so that the same workspaces keep their statuses.
+        needed.extend(settled.pushes.iter().filter(|push| !is_old(push)).map(|push| &push.tip.sha));
+        for push in settled.pushes.iter().filter(|push| !needed.contains(&push.tip.sha)) {
+            writes.push(push.removed(key));
+            of.repository.live.report.notify_one();
+        }
+        of.context.store().track(writes).await
+    }
+
+    /// Sends reports in order until the pass ends, and returns when the next is due.
+    async fn send_due(
+        &mut self,
+        of: &PullRequests<'_>,
+        unsent: &[(Report, Write<'_>)],
+        pages: &Pages<'_>,
+    ) -> Result<Option<Instant>, Error> {
+        self.edits.retain(|_, (since, _)| since.elapsed() < EDIT_PERIOD);
+        let affordable = unsent.iter().filter(|(_, write)| self.quota_delay(of, write).is_zero());
+        let probe = self.retries.probe(affordable.map(|(report, _)| report));
+        let (began, mut due) = (Instant::now(), Vec::new());
+        for (report, write) in unsent {
+            if self.retries.refused_since(report).is_some() && probe.is_some_and(|probe| probe != report) {
+                continue;
+            }
+            let now = Instant::now();
+            let delay = self.retries.delay(report, now.into_std()).max(self.quota_delay(of, write));
+            due.push(now + delay);
+            if delay.is_zero() {
+                self.attempt(of, report, write, pages).await?;
+                if began.elapsed() >= PASS {
+                    break;
+                }
+            }
+        }
+        Ok(due.into_iter().min())
+    }
+
+    /// How long a write waits in order to save quota.
+    fn quota_delay(&self, of: &PullRequests<'_>, write: &Write<'_>) -> Duration {
+        match write {
+            Write::Status(change) if !change.kind.is_essential() => of.forge.low_priority_delay(),
+            Write::Comment(record, _) if is_throttled(of, record) => {
+                match self.edits.get(&record.link.number) {
+                    Some((since, MAX_EDITS..)) => EDIT_PERIOD.saturating_sub(since.elapsed()),
+                    _ => Duration::ZERO,
+                }
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Sends one report. A refusal is recorded; an outage also ends the pass.
+    async fn attempt(
+        &mut self,
+        of: &PullRequests<'_>,
+        report: &Report,
+        write: &Write<'_>,
+        pages: &Pages<'_>,
+    ) -> Result<(), Error> {
+        of.link.check_reach().await?;
+        let sent = match write {
+            Write::Status(change) => post_status(of, change).await,
+            Write::Comment(record, known) => self.send_comment(of, record, known.as_ref(), pages).await,
+        };
+        match sent {
+            Ok(()) => {
+                self.retries.succeeded(report);
+                self.failures_in_a_row = 0;
+                Ok(())
+            }
+            Err(Error::Forge(error)) if !matches!(error, forge::Error::RateLimited(_)) => {
+                self.retries.failed(report, &error, Instant::now().into_std());
+                self.failures_in_a_row = if error.is_permanent() { 0 } else { self.failures_in_a_row + 1 };
+                if self.failures_in_a_row < MAX_FAILURES { Ok(()) } else { Err(error.into()) }
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn send_comment(
+        &mut self,
+        of: &PullRequests<'_>,
+        record: &PullRequest,
+        known: Option<&PostedComment>,
+        pages: &Pages<'_>,
+    ) -> Result<(), Error> {
+        let text = self.comments.render(of.context, of.repository, record, pages).await?;
+        post_comment(of, record, known, &text).await?;
+        if is_throttled(of, record) {
+            self.edits.entry(record.link.number).or_insert((Instant::now(), 0)).1 += 1;
+        } else {
+            self.edits.remove(&record.link.number);
+        }
+        Ok(())
+    }
+}
+
+/// Whether the comment will change again, on a forge that allows few writes.
+fn is_throttled(of: &PullRequests<'_>, record: &PullRequest) -> bool {
+    of.link.connection.site.kind == ForgeKind::GitHub && !record.active_runs().is_empty()
+}
+
+/// The comments to write. Deletes the comment records of pull requests that are no longer tracked.
+async fn outdated_comments<'a>(
+    of: &PullRequests<'_>,
+    records: &'a [PullRequest],
+) -> Result<Vec<(Report, Write<'a>)>, store::Error> {
+    let (store, key) = (of.context.store(), &of.repository.key);
+    let mut posted: HashMap<u64, PostedComment> =
+        store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
+    let mut outdated = Vec::new();
+    for record in records {
+        let known = posted.remove(&record.link.number);
+        let is_outdated = match &known {
+            Some(known) => known.digest != Some(record.comment_digest()),
+            None => shown(of.repository, &record.plans)
+                .chain(shown(of.repository, &record.applies))
+                .next()
+                .is_some(),
+        };
+        if is_outdated && !record.dormant {
+            let name = format!("comment {}", record.link.number);
+            let report =
+                Report { scope: name.clone(), name, commit: record.head.clone(), kind: Kind::Comment };
+            outdated.push((report, Write::Comment(record, known)));
+        }
+    }
+    store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?;
+    Ok(outdated)
+}

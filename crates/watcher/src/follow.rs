@@ -1,0 +1,216 @@
+//! The loops of a watched repository: fetching, publishing modules, reconciling pull requests, and sending reports.
+
+use std::collections::HashSet;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use automation::outbox::retry_pause;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::delivery::{Reporter, Settled};
+use crate::measure;
+use crate::pull_requests::PullRequests;
+use crate::{publishing, pushes};
+use engine::WatcherPort;
+use engine::repositories::Error;
+use engine::repositories::{Live, Repository};
+use engine::supervise::jitter;
+
+/// The minimum interval between fetches, however many webhooks arrive.
+const FETCH_GAP: Duration = Duration::from_millis(200);
+/// The minimum interval between pull request reconciliations, which may call the forge's API.
+const RECONCILE_GAP: Duration = Duration::from_secs(1);
+/// After this long, a slow fetch no longer keeps other repositories waiting.
+const SLOW_FETCH: Duration = Duration::from_secs(10);
+const MAX_FETCH_PAUSE: Duration = Duration::from_mins(5);
+
+/// The records to report, or why they could not be brought up to date. `None` until the first pass, and without a forge.
+type Latest = Option<Result<Arc<Settled>, String>>;
+
+/// Follows a repository for as long as it is watched.
+pub(crate) async fn follow(context: WatcherPort, key: String, live: Arc<Live>, permits: Arc<Semaphore>) {
+    let (publish, latest) = watch::channel(None);
+    tokio::select! {
+        () = fetch_loop(&context, &key, &live, &permits) => {}
+        () = Box::pin(publish_loop(&context, &key, &live)) => {}
+        () = reconcile_loop(&context, &key, &live, &publish) => {}
+        () = Box::pin(report_loop(&context, &key, &live, latest)) => {}
+    }
+}
+
+async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Semaphore) {
+    let mut failures = 0;
+    loop {
+        let (round, began, registry) = (live.fetches.begin(), Instant::now(), context.watched().latest());
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let before = live.refs();
+        let error = fetch(context, repository, permits).await.err().map(|error| error.to_string());
+        measure::fetched(error.is_none());
+        if live.fetches.finish(round, error.as_ref()) {
+            log(repository, "fetch the repository", error.as_deref());
+        }
+        live.listings.request();
+        live.publications.request();
+        if live.refs() != before
+            && let Err(error) = live.mirror.compact().await
+        {
+            tracing::warn!(target: "engine::automation::follow", repository = repository.remote.name(), %error, "cannot compact the mirror");
+        }
+        failures = if error.is_some() { failures + 1 } else { 0 };
+        let interval = repository.remote.poll_interval(context.config().server.vcs_poll_interval);
+        let pause = if error.is_some() { fetch_pause(failures).min(interval) } else { interval };
+        drop(registry);
+        let _ = timeout(pause.mul_f64(1.0 - jitter() / 5.0), live.fetches.requested()).await;
+        sleep_until(began + FETCH_GAP).await;
+    }
+}
+
+/// The pause after this many failed fetches in a row.
+fn fetch_pause(failures: u32) -> Duration {
+    Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_FETCH_PAUSE)
+}
+
+async fn fetch(context: &WatcherPort, repository: &Repository, permits: &Semaphore) -> Result<(), Error> {
+    if context.is_low_on_space() {
+        return Err(Error::LowSpace);
+    }
+    let (live, forge) = (&repository.live, repository.forge.as_deref());
+    let access =
+        repository.remote.access(forge, context.host(), context.config().server.fetch_time_limit).await?;
+    let mut fetching = pin!(live.mirror.fetch(&access, repository.needs_default_branch));
+    let permit = permits.acquire().await;
+    let fetched = timeout(SLOW_FETCH, &mut fetching).await;
+    drop(permit);
+    let fetched = match fetched {
+        Ok(fetched) => fetched,
+        Err(_) => fetching.await,
+    };
+    if let (Err(_), Some(forge)) = (&fetched, forge) {
+        forge.forget_git_login().await;
+    }
+    pushes::follow(context, repository, Arc::new(fetched?)).await
+}
+
+/// Publishes module versions in a separate loop, so that a long tag history does not delay runs.
+async fn publish_loop(context: &WatcherPort, key: &str, live: &Live) {
+    let mut reported = HashSet::new();
+    loop {
+        live.publications.requested().await;
+        let (round, registry) = (live.publications.begin(), context.watched().latest());
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let published = publishing::publish_all(context, repository, &mut reported).await;
+        let error = published.err().map(|error| error.to_string());
+        if live.publications.finish(round, error.as_ref()) {
+            log(repository, "publish modules", error.as_deref());
+        }
+    }
+}
+
+async fn reconcile_loop(context: &WatcherPort, key: &str, live: &Live, publish: &watch::Sender<Latest>) {
+    let (mut listed, mut failures, mut retry_at) = (None, 0, None);
+    loop {
+        tokio::select! {
+            () = live.listings.requested() => {}
+            () = live.report.notified() => {}
+            () = reached(retry_at) => {}
+        }
+        // Merging and planning pull requests would slow the recording of a wide push.
+        drop(live.wide_push.read().await);
+        // A change of a run does not repeat a failed listing early. Webhooks, polls and users do.
+        let is_retry = retry_at.is_some_and(|at| at <= Instant::now());
+        let lists = live.listings.is_requested() || (is_retry && live.listings.error().is_some());
+        let (round, registry) = (live.listings.begin(), context.watched().latest());
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let Some(pull_requests) = PullRequests::of(context, repository) else {
+            live.listings.finish(round, None);
+            publish.send_replace(None);
+            retry_at = None;
+            continue;
+        };
+        if lists {
+            let error = pull_requests.list().await.err().map(|error| error.to_string());
+            if live.listings.finish(round, error.as_ref()) {
+                log(repository, "read pull requests", error.as_deref());
+            }
+        }
+        if lists && live.listings.error().is_none() {
+            listed = Some((round, context.now()));
+        }
+        let settled = match pull_requests.reconcile(false).await {
+            Ok((records, pushes)) => Ok(Arc::new(Settled { records, pushes, listed })),
+            Err(error) => Err(error.to_string()),
+        };
+        if settled.is_ok() && live.listings.error().is_none() {
+            (failures, retry_at) = (0, None);
+        } else if is_retry || retry_at.is_none() {
+            failures += 1;
+            retry_at = Some(Instant::now() + retry_pause(failures));
+        }
+        let pushes = settled
+            .as_ref()
+            .map_or(0, |settled| settled.pushes.iter().filter(|push| !push.followed.ended).count());
+        publish.send_replace(Some(settled));
+        drop(registry);
+        // Each pass reads all unfinished runs, so a backlog gets a millisecond for each.
+        sleep(RECONCILE_GAP.max(Duration::from_millis(pushes as u64))).await;
+    }
+}
+
+/// Sends reports in a separate loop, so that slow or rate-limited writes do not delay plans.
+async fn report_loop(context: &WatcherPort, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
+    let (mut reporter, mut outages, mut next_pass) = (Reporter::default(), 0, None);
+    loop {
+        tokio::select! {
+            Ok(()) = latest.changed() => {}
+            () = reached(next_pass.take()) => {}
+        }
+        let settled = latest.borrow_and_update().clone();
+        let registry = context.watched().latest();
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let sent = match (PullRequests::of(context, repository), settled) {
+            (Some(pull_requests), Some(Ok(settled))) => reporter.send(&pull_requests, &settled).await,
+            (_, Some(Err(why))) => Err(Error::Other(why)),
+            _ => continue,
+        };
+        outages = if sent.is_ok() { 0 } else { outages + 1 };
+        let error;
+        (next_pass, error) = match sent {
+            Ok(next) => (next, reporter.error().map(ToString::to_string)),
+            Err(error) => {
+                (Some(Instant::now() + outage_pause(context, &error, outages)), Some(error.to_string()))
+            }
+        };
+        measure::reported(error.is_none() && live.listings.error().is_none());
+        if live.report_error.send_replace(error.clone()) != error {
+            log(repository, "send statuses and comments", error.as_deref());
+        }
+    }
+}
+
+/// Backs off, but not beyond the end of a rate limit.
+fn outage_pause(context: &WatcherPort, error: &Error, outages: u32) -> Duration {
+    let remaining = match error {
+        Error::Forge(forge::Error::RateLimited(until)) => until.duration_since(context.now()).try_into().ok(),
+        _ => None,
+    };
+    remaining.unwrap_or(Duration::MAX).clamp(retry_pause(1), retry_pause(outages))
+}
+
+/// Sleeps until `time`, or forever if it is `None`.
+async fn reached(time: Option<Instant>) {
+    match time {
+        Some(time) => sleep_until(time).await,
+        None => std::future::pending().await,
+    }
+}
+
+fn log(repository: &Repository, action: &str, error: Option<&str>) {
+    let repository = repository.remote.name();
+    if let Some(error) = error {
+        tracing::warn!(target: "engine::automation::follow", repository, error, "cannot {action}; retrying");
+    } else {
+        tracing::info!(target: "engine::automation::follow", repository, "can {action} again");
+    }
+}

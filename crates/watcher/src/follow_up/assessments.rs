@@ -1,0 +1,84 @@
+//! Notifications about the results of drift checks.
+
+use lifecycle::id::AssessmentId;
+use serde_json::{Value, json};
+use store::{Delivery, Destination, Workspace};
+
+use crate::records::Assessment;
+use engine::WatcherPort;
+use engine::slack_escaped;
+
+/// How many addresses a Slack message lists.
+const MAX_LISTED: usize = 10;
+
+pub(super) async fn messages(
+    context: &WatcherPort,
+    assessment: &Assessment,
+    workspace: &Workspace,
+) -> Result<Vec<Delivery>, store::Error> {
+    let organization = context.authorizer().organization_name(workspace.organization).to_owned();
+    let page = format!("{}/app/{organization}/workspaces/{}", context.address(), workspace.name);
+    let mut deliveries = Vec::new();
+    for (trigger, title) in assessment.notification_triggers() {
+        for notification in context.subscribed(workspace, trigger).await? {
+            let body = match notification.data.destination {
+                Destination::Slack => {
+                    let name = slack_escaped(&format!("{organization}/{}", workspace.name));
+                    json!({ "text": format!("*{title}* in <{page}|{name}>\n{}", slack_escaped(&details(assessment))) })
+                }
+                // Version 2 of Terraform Enterprise's payload.
+                Destination::Generic => json!({
+                    "payload_version": "2",
+                    "notification_configuration_id": notification.id,
+                    "notification_configuration_url": format!("{}/api/v2/notification-configurations/{}", context.address(), notification.id),
+                    "trigger_scope": "assessment",
+                    "trigger": trigger,
+                    "message": title,
+                    "details": {
+                        "new_assessment_result": result(context, assessment),
+                        "workspace_id": workspace.id,
+                        "workspace_name": workspace.name,
+                        "organization_name": organization,
+                    },
+                }),
+            };
+            deliveries.push(Delivery {
+                id: format!("{}/{trigger}/{}", assessment.run, notification.id),
+                notification: notification.id,
+                body: body.to_string(),
+                attempts: 0,
+                due_at: Some(context.now()),
+                response: None,
+            });
+        }
+    }
+    Ok(deliveries)
+}
+
+fn details(assessment: &Assessment) -> String {
+    let Ok(findings) = &assessment.result else { return "The check failed, so drift is unknown.".to_owned() };
+    let changes = findings
+        .proposed_changes
+        .iter()
+        .map(|change| format!("{} would be {}", change.address, change.action.words()));
+    let checks = findings.failed_checks.iter().map(|address| format!("{address} failed"));
+    let mut lines: Vec<String> =
+        changes.chain(checks).take(MAX_LISTED).map(|line| text::escaped(&line)).collect();
+    let more = findings.drifted + findings.checks_failed - lines.len();
+    lines.extend((more > 0).then(|| format!("and {more} more")));
+    lines.join("\n")
+}
+
+fn result(context: &WatcherPort, assessment: &Assessment) -> Value {
+    let (id, findings): (AssessmentId, _) = (assessment.run.sibling(), assessment.result.as_ref().ok());
+    json!({
+        "id": id,
+        "url": format!("{}/api/v2/assessment-results/{id}", context.address()),
+        "succeeded": findings.is_some(),
+        "drifted": findings.map(|findings| findings.drifted > 0),
+        "all_checks_succeeded": findings.map(|findings| findings.checks_failed == 0),
+        "resources_drifted": findings.map(|findings| findings.drifted),
+        "checks_failed": findings.map(|findings| findings.checks_failed),
+        "created_at": assessment.at,
+    })
+}

@@ -1,0 +1,75 @@
+//! Queues the runs that no user does, and reports on runs to forges and notification receivers.
+//!
+//! ```text
+//!  webhook, poll, user ──> fetch ──> pushes ──> runs
+//!                            ├─────> publishing ──> module versions
+//!                            └─────> pull_requests ──> reconcile ──> runs
+//!  changes of runs ──────────────────────────────────> reconcile ──> delivery
+//!  clock ──> schedules ──> drift ──> runs
+//!  journal ──> follow_up ──> triggered runs, notifications
+//! ```
+//!
+//! * The `automation` crate decides. This crate collects the facts, and carries out the decisions.
+//! * Runs follow from refs and stored records, never from events. A webhook only makes the next fetch happen sooner.
+//! * A record is written in the same transaction as its run, or before it with the run's ID. So a crash neither loses nor repeats one.
+//! * What a forge should show is derived from the records, and sent until the forge has accepted it.
+
+mod actor;
+mod analysis;
+mod check;
+mod comments;
+mod delivery;
+mod drift;
+mod explain;
+mod follow;
+mod follow_up;
+mod head_pipelines;
+mod measure;
+mod modules;
+mod plans;
+mod posting;
+mod publishing;
+mod pull_requests;
+mod pushes;
+mod reconcile;
+mod records;
+mod requests;
+mod schedules;
+mod supervisor;
+mod sweep;
+mod triggers;
+
+use engine::{Engine, StartError, WatcherPort};
+use ractor::Actor as _;
+
+pub use check::{ConnectionCheck, check_repositories};
+pub use explain::{Explanation, PullRequestStatus};
+pub use modules::RegistryModule;
+pub use records::Assessment;
+pub use requests::Synced;
+
+use crate::supervisor::Supervisor;
+
+/// Serves requests about watched repositories, registry modules and drift checks. Cheap to create and clone.
+#[derive(Clone)]
+pub struct Watcher {
+    engine: Engine,
+    context: WatcherPort,
+}
+
+impl Watcher {
+    /// Creates a handle for a running engine.
+    #[expect(clippy::disallowed_methods, reason = "the port exists for this crate")]
+    pub fn new(engine: &Engine) -> Self {
+        Self { engine: engine.clone(), context: WatcherPort::new(engine) }
+    }
+
+    /// Starts the watcher's actors, which stop with the engine. Call it once for each engine.
+    pub fn start(engine: &Engine) -> futures::future::BoxFuture<'static, Result<(), StartError>> {
+        let Self { context, .. } = Self::new(engine);
+        Box::pin(async move {
+            Supervisor::spawn_linked(None, Supervisor, context.clone(), context.root()).await?;
+            Ok(())
+        })
+    }
+}

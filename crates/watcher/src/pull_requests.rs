@@ -1,0 +1,180 @@
+//! Syncs pull request records with the forge.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use automation::{Closed, Listed, Merge, PullRequest};
+use forge::PullRequestState;
+use jiff::SignedDuration;
+use store::{PullRequestLink, Tracked as _};
+use vcs::Refs;
+
+use crate::pushes::one_line;
+use engine::WatcherPort;
+use engine::repositories::Error;
+use engine::repositories::ForgeApi;
+use engine::repositories::Link;
+use engine::repositories::Repository;
+
+/// How long a merged pull request is read again while the forge gives no time for the merge.
+const MERGE_TIME_AWAITED: SignedDuration = SignedDuration::from_mins(10);
+/// How long the record of a closed pull request is kept.
+const CLOSED_RETENTION: SignedDuration = SignedDuration::from_hours(30 * 24);
+
+/// The records of one repository on a forge.
+pub(crate) struct PullRequests<'a> {
+    pub(crate) context: &'a WatcherPort,
+    pub(crate) repository: &'a Repository,
+    pub(crate) link: &'a Link,
+    pub(crate) forge: &'a dyn ForgeApi,
+}
+
+impl<'a> PullRequests<'a> {
+    pub(crate) fn of(context: &'a WatcherPort, repository: &'a Repository) -> Option<Self> {
+        Some(Self {
+            context,
+            repository,
+            link: repository.remote.link.as_ref()?,
+            forge: repository.forge.as_deref()?,
+        })
+    }
+
+    pub(crate) async fn all(&self) -> Result<BTreeMap<u64, PullRequest>, store::Error> {
+        let records = self.context.store().tracked::<PullRequest>(&self.repository.key).await?;
+        Ok(records.into_iter().map(|record| (record.link.number, record)).collect())
+    }
+
+    /// Syncs the records and their plans with the forge. One failing pull request does not block the others.
+    pub(crate) async fn list(&self) -> Result<(), Error> {
+        let listed = self.read_forge().await;
+        // The target branch can move while the forge's API is down.
+        listed.and(self.reconcile(true).await.map(drop))
+    }
+
+    async fn read_forge(&self) -> Result<(), Error> {
+        let (store, key) = (self.context.store(), &self.repository.key);
+        let mut known = self.all().await?;
+        let is_first = store.tracked::<Listed>(key).await?.is_empty();
+        if self.repository.reviewers().next().is_none() {
+            let marker = (!is_first).then(|| Listed {}.removed(key));
+            return Ok(store
+                .track(known.values().map(|record| record.removed(key)).chain(marker).collect())
+                .await?);
+        }
+        self.refs()?;
+        self.link.check_reach().await?;
+        let mut result = Ok(());
+        for listed in self.forge.open_pull_requests().await? {
+            let old = known.remove(&listed.number);
+            result = result.and(self.update(&listed, old.as_ref(), is_first).await);
+        }
+        for old in known.into_values() {
+            match &old.closed {
+                Some(closed) if self.context.now().duration_since(closed.at) > CLOSED_RETENTION => {
+                    store.track(vec![old.removed(key)]).await?
+                }
+                Some(closed)
+                    if !closed.lacks_merge_time()
+                        || self.context.now().duration_since(closed.at) > MERGE_TIME_AWAITED => {}
+                _ => result = result.and(self.look_up(&old).await),
+            }
+        }
+        if is_first {
+            store.track(vec![Listed {}.saved(key)]).await?;
+        }
+        result
+    }
+
+    /// Handles a pull request that is missing from the list of open ones.
+    async fn look_up(&self, old: &PullRequest) -> Result<(), Error> {
+        let found = self.forge.pull_request(old.link.number).await?;
+        let (merged_as, merged_at, head_was_planned) = match found {
+            // Pages shift while they are read.
+            Some(open) if open.state == PullRequestState::Open => {
+                return self.update(&open, Some(old), false).await;
+            }
+            Some(forge::PullRequest { state: PullRequestState::Merged { commit, at }, head, .. }) => {
+                let is_same = head == old.head;
+                (Some(commit.unwrap_or(head)), at, is_same)
+            }
+            _ => (None, None, false),
+        };
+        let at = old.closed.as_ref().map_or_else(|| self.context.now(), |closed| closed.at);
+        let closed = Closed { at, merged_as, merged_at, head_was_planned };
+        self.change(old.link.number, |record| record.map(|record| record.close(closed))).await
+    }
+
+    async fn update(
+        &self,
+        listed: &forge::PullRequest,
+        old: Option<&PullRequest>,
+        is_first: bool,
+    ) -> Result<(), Error> {
+        let same_head = old.filter(|old| old.head == listed.head);
+        let mut refs = self.refs()?;
+        if same_head.is_none() && listed.same_repository && !is_branch_tip(listed, &refs) && !is_first {
+            self.repository.live.fetches.complete(Duration::from_secs(60)).await.map_err(Error::Other)?;
+            refs = self.refs()?;
+        }
+        let trusted = is_branch_tip(listed, &refs) || same_head.is_some_and(|old| old.trusted);
+        if same_head.is_some_and(|old| {
+            (&old.base, old.draft, old.trusted, &old.closed) == (&listed.base, listed.draft, trusted, &None)
+        }) {
+            return Ok(());
+        }
+        let new = PullRequest {
+            link: PullRequestLink {
+                number: listed.number,
+                title: one_line(&listed.title),
+                author: one_line(&listed.author),
+                url: self.link.connection.site.pull_request_url(&self.link.identifier, listed.number),
+            },
+            head: listed.head.clone(),
+            head_branch: listed.head_branch.clone(),
+            base: listed.base.clone(),
+            draft: listed.draft,
+            trusted,
+            dormant: is_first && old.is_none(),
+            merge: Merge::Unknown,
+            analyzed: None,
+            merge_queue: BTreeMap::new(),
+            closed: None,
+            plans: BTreeMap::new(),
+            applies: BTreeMap::new(),
+            outdated: Vec::new(),
+        };
+
+        let cancels = |id| self.repository.reviewer(id).is_none_or(|(_, config)| config.cancel_outdated);
+        self.change(listed.number, |old| Some(new.supersede(old, cancels))).await
+    }
+
+    fn refs(&self) -> Result<std::sync::Arc<Refs>, Error> {
+        self.repository
+            .live
+            .refs()
+            .ok_or_else(|| Error::Other("the repository has not been fetched yet".to_owned()))
+    }
+
+    pub(crate) async fn one(&self, number: u64) -> Result<Option<PullRequest>, store::Error> {
+        self.context.store().tracked_named(&self.repository.key, &number.to_string()).await
+    }
+
+    /// Changes one record. Its runs follow when it is next reconciled.
+    pub(crate) async fn change(
+        &self,
+        number: u64,
+        change: impl FnOnce(Option<PullRequest>) -> Option<PullRequest>,
+    ) -> Result<(), Error> {
+        let _guard = self.repository.live.pull_requests.lock().await;
+        let Some(record) = change(self.one(number).await?) else { return Ok(()) };
+        self.context.store().track(vec![record.saved(&self.repository.key)]).await?;
+        self.repository.live.report.notify_one();
+        Ok(())
+    }
+}
+
+/// Whether the head is a branch tip, which proves push access. Equal repository IDs do not: Gitea lets readers push to
+/// `refs/for/`.
+fn is_branch_tip(listed: &forge::PullRequest, refs: &Refs) -> bool {
+    listed.same_repository && refs.branches.get(&listed.head_branch) == Some(&listed.head)
+}

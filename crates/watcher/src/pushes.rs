@@ -1,0 +1,277 @@
+//! Moves each workspace's cursor to its branch or current tag, and queues the runs of pushes.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use automation::{Cursor, Impact, Push};
+use futures::StreamExt as _;
+use lifecycle::id::RunId;
+use lifecycle::queue::is_in_apply_phase;
+use lifecycle::{RunCause, State};
+use store::{Cause, Operation, PageRequest, RunFilter, RunOptions, Tracked as _};
+use vcs::{Movement, Position, Refs, Tip};
+
+use crate::triggers::Diffs;
+use engine::Submission;
+use engine::WatcherPort;
+use engine::repositories::Error;
+use engine::repositories::{OnPush, Repository, Watch};
+use engine::{Refusal, RunRequest};
+
+/// The source of runs of pushes and pull requests, as in Terraform Enterprise.
+pub(crate) const SOURCE: &str = "tfe-configuration-version";
+
+/// Runs that are queued concurrently share disk syncs.
+pub(crate) const QUEUED_AT_ONCE: usize = 16;
+
+/// A push with more runs than this is recorded completely before any of them starts.
+const WIDE_PUSH: usize = 100;
+
+/// A cursor that is to move together with a new run.
+struct Due<'r> {
+    watch: &'r Watch,
+    old: Cursor,
+    new: Cursor,
+}
+
+/// Handles everything that was pushed since the cursors.
+pub(crate) async fn follow(
+    context: &WatcherPort,
+    repository: &Repository,
+    refs: Arc<Refs>,
+) -> Result<(), Error> {
+    let _guard = repository.live.cursors.lock().await;
+    repository.live.fetched.send_replace(Some((refs.clone(), context.now())));
+    let refs = &*refs;
+    let owners: Vec<String> = repository.watches.keys().map(ToString::to_string).collect();
+    let mut cursors: HashMap<String, Cursor> =
+        context.store().tracked_of(Some(&owners)).await?.into_iter().collect();
+    let mut observer =
+        Observer { context, repository, diffs: Diffs::new(repository), rewinds: HashMap::new() };
+    let (mut due, mut writes) = (Vec::new(), Vec::new());
+    for (owner, watch) in owners.iter().zip(repository.watches.values()) {
+        let stored = cursors.remove(owner);
+        let old = observer.cursor(watch, stored.clone(), refs).await?;
+        let run = RunId::generate();
+        let new = match old.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
+            Movement::None(position) => old.stay(position),
+            Movement::Blocked(why) => old.refuse(&why),
+            Movement::Push(to) => old.advance(observer.push(watch, &old, to).await?, run),
+            Movement::Fallback(to) => {
+                let no_run = Some("the current tag is not a new one");
+                old.advance(Push { no_run, ..observer.push(watch, &old, to).await? }, run)
+            }
+        };
+        if new.run == Some(run) {
+            due.push(Due { watch, old, new });
+        } else if stored.as_ref() != Some(&new) {
+            writes.push(new.saved(owner));
+        }
+        tokio::task::coop::consume_budget().await;
+    }
+    context.store().track(writes).await?;
+    let _wide = if due.len() > WIDE_PUSH { Some(repository.live.wide_push.write().await) } else { None };
+    if due.is_empty() { Ok(()) } else { queue_in_order(context, repository, due).await }
+}
+
+/// Collects the facts that [`Cursor::advance`] decides on.
+struct Observer<'a> {
+    context: &'a WatcherPort,
+    repository: &'a Repository,
+    diffs: Diffs<'a>,
+    /// For pairs of commits: whether a move from the first to the second goes back in history.
+    rewinds: HashMap<(String, String), Option<bool>>,
+}
+
+impl Observer<'_> {
+    /// The stored cursor if it follows the same ref of the same history, however the repository is reached. Otherwise a new one.
+    async fn cursor(&self, watch: &Watch, stored: Option<Cursor>, refs: &Refs) -> Result<Cursor, Error> {
+        let target = self.repository.target(watch);
+        let reference = refs.resolve(&watch.reference).map(|tip| tip.name);
+        if let Some(mut cursor) = stored.filter(|stored| stored.follows(&target, reference.as_ref())) {
+            let is_same = match &cursor.position.tip {
+                _ if cursor.target == target || cursor.url == watch.url => true,
+                Some(tip) => self.repository.live.mirror.has_commit(&tip.sha).await?,
+                None => false,
+            };
+            if is_same {
+                (cursor.target, cursor.url) = (target, watch.url.clone());
+                return Ok(cursor);
+            }
+        }
+        let position = match watch.push {
+            OnPush::FromCreation if !self.has_runs(watch).await? => Position::default(),
+            _ => Position::at(refs, &watch.reference, watch.tags.as_ref()),
+        };
+        Ok(Cursor::new(target, watch.url.clone(), position))
+    }
+
+    async fn has_runs(&self, watch: &Watch) -> Result<bool, store::Error> {
+        Ok(!self.context.store().current_runs(&[watch.workspace]).await?.is_empty())
+    }
+
+    async fn push(&mut self, watch: &Watch, old: &Cursor, to: Position) -> Result<Push, Error> {
+        let impact = match &to.tip {
+            Some(tip) if watch.tags.is_some() => {
+                Impact::Affected(format!("the tag {} is new", tip.name.as_str()))
+            }
+            Some(tip) => {
+                self.diffs
+                    .impact(watch, old.position.tip.as_ref().map(|old| old.sha.as_str()), &tip.sha)
+                    .await?
+            }
+            None => Impact::Unaffected("no tag matches".to_owned()),
+        };
+        let mut push = Push { to, impact, replaces: None, no_run: None, supersedes: false };
+        let (Some(tip), Impact::Affected(_)) = (&push.to.tip, &push.impact) else { return Ok(push) };
+        push.replaces = self.replaced(watch, old, tip).await?;
+        push.no_run = match watch.push {
+            OnPush::Never => Some("runs on push are disabled"),
+            OnPush::AfterFirstRun if !self.has_runs(watch).await? => {
+                Some("queue-all-runs is false, and no run has been queued yet")
+            }
+            _ => None,
+        };
+        push.supersedes = self.context.store().queue(watch.workspace).await?.iter().any(|entry| {
+            Some(entry.run) == old.run
+                && (entry.state == State::Pending || (watch.supersede && !is_in_apply_phase(entry.state)))
+        });
+        Ok(push)
+    }
+
+    /// The newer code that `tip` replaces. What an earlier rollback replaced counts until that rollback is accepted.
+    async fn replaced(&mut self, watch: &Watch, old: &Cursor, tip: &Tip) -> Result<Option<Tip>, Error> {
+        let mut earlier = old.replaced.as_ref();
+        if earlier.is_some()
+            && old.position.tip.is_some()
+            && let Some(revision) = old.revision()
+            && self.context.store().baseline(watch.workspace).await?.verdicts.is_accepted(&revision.sha)
+        {
+            earlier = None;
+        }
+        for newer in earlier.into_iter().chain(&old.position.tip) {
+            let rewinds = newer.sha != tip.sha
+                && match self.rewinds(&newer.sha, &tip.sha).await? {
+                    Some(rewinds) => rewinds,
+                    None => self.was_current(watch, old, &tip.sha).await?,
+                };
+            if rewinds || vcs::is_lower_version(tip.name.as_str(), newer.name.as_str()) {
+                return Ok(Some(newer.clone()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the workspace is known to have been at this commit before.
+    async fn was_current(&self, watch: &Watch, cursor: &Cursor, sha: &str) -> Result<bool, store::Error> {
+        let filter = RunFilter {
+            workspace: Some(watch.workspace),
+            commit: Some(sha.to_owned()),
+            operations: Some(vec![Operation::PlanAndApply]),
+            ..RunFilter::default()
+        };
+        Ok(cursor.revision().is_some_and(|revision| revision.previous.as_deref() == Some(sha))
+            || !self.context.store().newest_runs(&filter, PageRequest::first(1)).await?.items.is_empty())
+    }
+
+    /// `None` if the mirror has lost `from`.
+    async fn rewinds(&mut self, from: &str, to: &str) -> Result<Option<bool>, mirror::Error> {
+        let (mirror, pair) = (&self.repository.live.mirror, (from.to_owned(), to.to_owned()));
+        if let Some(known) = self.rewinds.get(&pair) {
+            return Ok(*known);
+        }
+        let rewinds =
+            if mirror.has_commit(from).await? { Some(mirror.distance(from, to).await? == 0) } else { None };
+        self.rewinds.insert(pair, rewinds);
+        Ok(rewinds)
+    }
+}
+
+/// No run is recorded before those of its upstream workspaces, so a crash cannot let it start without them.
+async fn queue_in_order(
+    context: &WatcherPort,
+    repository: &Repository,
+    due: Vec<Due<'_>>,
+) -> Result<(), Error> {
+    let dependencies = &context.registry().await?.dependencies;
+    let (mut subjects, mut levels, mut refused) =
+        (HashMap::new(), BTreeMap::<_, Vec<_>>::new(), HashSet::new());
+    for due in due {
+        if let Some(tip) = due.new.position.tip.as_ref().filter(|tip| !subjects.contains_key(&tip.sha)) {
+            subjects.insert(tip.sha.clone(), repository.live.mirror.subject(&tip.sha).await?);
+        }
+        levels.entry(dependencies.depth(due.watch.workspace)).or_default().push(due);
+    }
+    for level in levels.values() {
+        let queued: Vec<_> = level
+            .iter()
+            .map(|due| {
+                let is_blocked = !refused.is_empty()
+                    && dependencies.ancestors(due.watch.workspace).iter().any(|id| refused.contains(id));
+                queue_push(context, repository, due, &subjects, is_blocked)
+            })
+            .collect();
+        let results: Vec<_> = futures::stream::iter(queued).buffered(QUEUED_AT_ONCE).collect().await;
+        for (Due { watch, old, .. }, result) in level.iter().zip(results) {
+            let why = match result {
+                Ok(()) => continue,
+                Err(Refusal::Failed(error)) if error.is_transient() => return Err(error.into()),
+                Err(why) => why.to_string(),
+            };
+            // The cursor stays, so the run is queued once the cause is fixed.
+            refused.insert(watch.workspace);
+            if old.refuse(&why) != *old {
+                tracing::warn!(target: "engine::automation::pushes", workspace = %watch.name, why, "cannot queue the run of a push");
+                context.store().track(vec![old.refuse(&why).saved(watch.workspace)]).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn queue_push(
+    context: &WatcherPort,
+    repository: &Repository,
+    Due { watch, old, new }: &Due<'_>,
+    subjects: &HashMap<String, String>,
+    is_blocked: bool,
+) -> Result<(), Refusal> {
+    let (Some(tip), Some(id), Some(revision)) = (new.position.tip.clone(), new.run, new.revision()) else {
+        return Ok(());
+    };
+    if is_blocked {
+        return Err(Refusal::Conflict("the run of an upstream workspace could not be queued".to_owned()));
+    }
+    let message = subjects.get(&tip.sha).map(|subject| one_line(subject)).unwrap_or_default();
+    let cause = Cause::Push { previous: revision.previous.clone() };
+    let mut commit = repository.pinned(watch, tip, cause, revision.previous.as_deref());
+    commit.revision = Some(revision);
+    let mut progress = vec![new.saved(watch.workspace)];
+    progress.extend(repository.report(watch, &commit, id, context.now()));
+    let change = Some(store::change_id(&["push", &commit.url, commit.reference.as_str(), &commit.sha]));
+    let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
+    let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
+    let workspace = context.store().workspace(watch.workspace).await?;
+    let settings = context.settings_to_queue(&workspace).await?;
+    context
+        .queue_with(
+            &workspace,
+            settings,
+            Submission { progress, ..Submission::by_daemon(id, RunCause::Push) },
+            &request,
+        )
+        .await?;
+    if old.run.is_some()
+        && let Ok(entries) = context.store().queue(workspace.id).await
+        && entries.len() > 1
+    {
+        // This discards the superseded runs. The workspace's actor repeats it, so a failure only delays it.
+        let _ = context.prune(workspace.id, &entries).await;
+    }
+    Ok(())
+}
+
+/// A title or a commit's subject as a run's message.
+pub(crate) fn one_line(text: &str) -> String {
+    text::escaped(&text.chars().take(200).collect::<String>())
+}

@@ -1,0 +1,212 @@
+//! Collects the facts about a repository, and brings its records and plans in line with them.
+
+use std::collections::{HashMap, HashSet};
+
+use automation::{
+    Dependencies, Failure, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed, Retried,
+};
+use lifecycle::id::{RunId, WorkspaceId};
+use store::{Digest, Tracked as _, Waiver};
+use vcs::Refs;
+
+use crate::pull_requests::PullRequests;
+use engine::repositories::Error;
+use engine::repositories::Ranges;
+
+impl PullRequests<'_> {
+    /// Returns the records to report. It needs no forge API. With `analyzes_new`, it also merges new heads, and returns the
+    /// first error of git after all other pull requests have been handled.
+    pub(crate) async fn reconcile(
+        &self,
+        analyzes_new: bool,
+    ) -> Result<(Vec<PullRequest>, Vec<Pushed>), Error> {
+        let (store, key) = (self.context.store(), &self.repository.key);
+        let mut ranges = self.repository.live.pull_requests.lock().await;
+        let pushes = self.follow_pushes(&mut ranges).await?;
+        let retries: Vec<Retried> = store.tracked(key).await?;
+        // Runs are read first. Whatever state a finished plan has seen, the facts below are at least as new.
+        let mut pairs = Vec::new();
+        for stored in self.all().await?.into_values() {
+            pairs.push((self.follow_runs(stored.clone(), &pushes, &ranges).await?, stored));
+        }
+        pairs.sort_by_key(|(record, _)| record.merge != Merge::Unknown);
+        let registry = self.context.registry().await?;
+        let refs =
+            self.repository.live.refs().filter(|_| pairs.iter().any(|(record, _)| record.closed.is_none()));
+        let reviewers = match &refs {
+            Some(refs) => self.reviewers(refs, &registry.dependencies, &pushes).await?,
+            None => HashMap::new(),
+        };
+        let observed = Observed { reviewers, dependencies: &registry.dependencies, retries: &retries };
+        let settings = self.trigger_settings(&observed);
+
+        let (mut records, mut result) = (Vec::new(), Ok(()));
+        for (mut record, stored) in pairs {
+            match refs.as_ref().filter(|_| record.closed.is_none()) {
+                Some(_) if record.merge == Merge::Unknown && !analyzes_new => {}
+                Some(refs) => result = result.and(self.decide(&mut record, refs, &observed, settings).await),
+                None => record.mark_provisional(observed.dependencies),
+            }
+            store.track((record != stored).then(|| record.saved(key)).into_iter().collect()).await?;
+            let settled = self.carry_out(&record).await?;
+            store.track((settled != record).then(|| settled.saved(key)).into_iter().collect()).await?;
+            records.push(settled);
+        }
+        let is_undecided = |record: &&PullRequest| {
+            record.closed.is_none() && (refs.is_none() || record.merge == Merge::Unknown)
+        };
+        let undecided: HashSet<_> =
+            records.iter().filter(is_undecided).map(|record| record.link.number).collect();
+        let handled: Vec<_> = retries
+            .iter()
+            .filter(|retry| !undecided.contains(&retry.number))
+            .map(|retry| retry.removed(key))
+            .collect();
+        if !handled.is_empty() {
+            store.track(handled).await?;
+            // They may have finished already.
+            self.repository.live.report.notify_one();
+        }
+        if analyzes_new {
+            result?;
+        }
+        Ok((records, pushes))
+    }
+
+    async fn decide(
+        &self,
+        record: &mut PullRequest,
+        refs: &Refs,
+        observed: &Observed<'_>,
+        settings: Digest,
+    ) -> Result<(), Error> {
+        let base = refs.branches.get(&record.base).map(String::as_str);
+        let key = digest(&(base, settings));
+        let analysis = match record.analyzed {
+            Some(analyzed) if analyzed == key || record.dormant => None,
+            _ => {
+                // If git fails, the previous result must not stay green.
+                (record.merge, record.analyzed) = (Merge::Unknown, None);
+                let analysis = self.analyze(record, base, observed).await?;
+                record.analyzed = Some(key);
+                Some(analysis)
+            }
+        };
+        record.find_merge_queue(refs);
+        record.reconcile(observed, analysis.as_ref(), RunId::generate);
+        Ok(())
+    }
+
+    /// Identifies the settings that decide which workspaces a pull request affects.
+    fn trigger_settings(&self, observed: &Observed<'_>) -> Digest {
+        let settings = self.repository.watches.iter().filter_map(|(id, watch)| {
+            let root =
+                watch.root.as_ref().map(|root| (&root.directory, &root.files, root.patterns.as_slice()));
+            Some((id, &observed.reviewers.get(id)?.branch, root))
+        });
+        digest(&settings.collect::<Vec<_>>())
+    }
+
+    async fn reviewers(
+        &self,
+        refs: &Refs,
+        dependencies: &Dependencies,
+        pushes: &[Pushed],
+    ) -> Result<HashMap<WorkspaceId, PlanningWorkspace<'_>>, store::Error> {
+        let with_parents = |id: WorkspaceId| dependencies.parents(id).iter().copied().chain([id]);
+        let ids: HashSet<_> =
+            self.repository.reviewers().flat_map(|(watch, _)| with_parents(watch.workspace)).collect();
+        let rollouts = self.context.store().rollouts(&Vec::from_iter(ids)).await?;
+        let unfinished: HashSet<_> = pushes
+            .iter()
+            .filter(|push| !push.followed.ended && !push.is_repeat)
+            .map(|push| push.workspace)
+            .collect();
+        let reviewers = self.repository.reviewers().filter_map(|(watch, config)| {
+            let id = watch.workspace;
+            let states: Vec<_> = with_parents(id)
+                .filter_map(|id| rollouts.get(&id))
+                .map(|(state, rollout)| (state, rollout.last_apply))
+                .collect();
+            let reviewer = PlanningWorkspace {
+                name: &watch.name,
+                branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
+                config,
+                inputs: digest(&(states, watch.root.as_ref().map(|root| (&root.directory, &root.files)))),
+                has_unapplied_base: unfinished.contains(&id) || rollouts.get(&id)?.1.has_failed_push(),
+            };
+            Some((id, reviewer))
+        });
+        Ok(reviewers.collect())
+    }
+
+    /// Copies the states of a record's runs into it.
+    async fn follow_runs(
+        &self,
+        mut record: PullRequest,
+        pushes: &[Pushed],
+        ranges: &Ranges,
+    ) -> Result<PullRequest, store::Error> {
+        let covering: HashSet<_> = ranges
+            .iter()
+            .filter(|(_, commits)| record.is_merged_in(commits))
+            .map(|(range, _)| range)
+            .collect();
+        if !covering.is_empty() {
+            record.link_applies(
+                pushes.iter().filter(|push| range(push).is_some_and(|range| covering.contains(&range))),
+            );
+        }
+        let runs = self.context.store().runs_with(&record.active_runs()).await?;
+        let readiness = self.context.readiness_by_run(&runs).await?;
+        for entry in record.plans.values_mut().chain(record.applies.values_mut()) {
+            let Progress::Started(followed) = &mut entry.progress else { continue };
+            if !followed.ended {
+                followed.update(runs.get(&followed.run), readiness.get(&followed.run));
+            }
+            if record.closed.is_none()
+                && followed.failure == Some(Failure::SoftPolicy)
+                && self.context.has_waiver(followed.run, Waiver::Policies).await?
+            {
+                followed.override_policies();
+            }
+        }
+        Ok(record)
+    }
+
+    /// The recent pushes, oldest first, with the states of their runs.
+    async fn follow_pushes(&self, ranges: &mut Ranges) -> Result<Vec<Pushed>, store::Error> {
+        let (store, key) = (self.context.store(), &self.repository.key);
+        let mut pushes: Vec<Pushed> = store.tracked(key).await?;
+        pushes.sort_by(|one, other| {
+            (one.at, &one.name, one.is_repeat).cmp(&(other.at, &other.name, other.is_repeat))
+        });
+        let active: Vec<RunId> =
+            pushes.iter().filter(|push| !push.followed.ended).map(|push| push.followed.run).collect();
+        let (runs, mut writes) = (store.runs_with(&active).await?, Vec::new());
+        let readiness = self.context.readiness_by_run(&runs).await?;
+        for push in pushes.iter_mut().filter(|push| !push.followed.ended) {
+            push.followed.update(runs.get(&push.followed.run), readiness.get(&push.followed.run));
+            writes.extend(push.followed.ended.then(|| push.saved(key)));
+        }
+        store.track(writes).await?;
+        let needed: HashSet<_> = pushes.iter().filter_map(range).collect();
+        ranges.retain(|range, _| needed.contains(range));
+        for range in needed {
+            if !ranges.contains_key(&range)
+                && let Ok(commits) = self.repository.live.mirror.commits(&range.0, &range.1).await
+            {
+                ranges.insert(range, commits);
+            }
+        }
+        Ok(pushes)
+    }
+}
+
+fn range(push: &Pushed) -> Option<(String, String)> {
+    Some((push.previous.clone()?, push.tip.sha.clone()))
+}
+
+fn digest(value: &impl serde::Serialize) -> Digest {
+    Digest::of(&serde_json::to_vec(value).unwrap_or_default())
+}

@@ -1,0 +1,100 @@
+//! Stored records for schedules and drift detection.
+
+use automation::Cursor;
+use jiff::Timestamp;
+use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
+use review::Findings;
+use serde::{Deserialize, Serialize};
+use store::Tracked;
+
+use engine::repositories::Registry;
+
+/// Whether the owner of a record still needs records of this kind.
+pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
+    let Ok(workspace) = owner.parse::<WorkspaceId>() else {
+        return registry.repositories.contains_key(owner);
+    };
+    match kind {
+        Cursor::KIND => registry.workspaces.contains_key(&workspace),
+        Fired::KIND => registry.timetables.contains_key(&workspace),
+        _ => registry.drift_of(workspace).is_some(),
+    }
+}
+
+/// When a schedule was last handled.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fired {
+    /// The schedule's name. Empty for drift detection.
+    pub(crate) name: String,
+    pub(crate) schedule: String,
+    pub(crate) at: Timestamp,
+    pub(crate) run: Option<RunId>,
+}
+
+impl Tracked for Fired {
+    const KIND: &'static str = "schedule";
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+/// A drift check that waits for its turn.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CheckRequested {
+    pub(crate) at: Timestamp,
+}
+
+impl Tracked for CheckRequested {
+    const KIND: &'static str = "drift-request";
+}
+
+/// A drift check whose result has not been recorded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CheckRunning {
+    pub(crate) run: RunId,
+    pub(crate) basis: Basis,
+}
+
+impl Tracked for CheckRunning {
+    const KIND: &'static str = "drift-check";
+}
+
+/// The state version and last apply, used to detect a state change during a check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Basis {
+    pub(crate) state: Option<StateVersionId>,
+    pub(crate) last_apply: Option<RunId>,
+}
+
+/// The result of a drift check.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Assessment {
+    /// The run that performed the check.
+    pub run: RunId,
+    /// When the check ended.
+    pub at: Timestamp,
+    /// The findings, or the reason why drift is unknown.
+    pub result: Result<Findings, String>,
+    /// The findings of the previous successful check.
+    pub(crate) known_before: Option<Findings>,
+    /// Whether the previous check failed.
+    pub(crate) failed_before: bool,
+    /// Set if the drift is unknown although no check failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gap: Option<Gap>,
+}
+
+/// Why a check that was due has no result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Gap {
+    /// The check is waiting. The assessment retains the previous check's run and time.
+    Postponed,
+    /// The check could not start, so no run has the assessment's ID.
+    Skipped,
+}
+
+impl Tracked for Assessment {
+    const KIND: &'static str = "assessment";
+}

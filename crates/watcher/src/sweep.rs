@@ -1,0 +1,40 @@
+//! Removes the data of what is no longer watched.
+
+use std::collections::HashSet;
+
+use engine::WatcherPort;
+use engine::repositories::{mirror_path, mirrors_directory};
+
+/// Deletes the records and mirrors of what is no longer watched.
+#[derive(Default)]
+pub(crate) struct Sweeper {
+    /// Entries that the previous sweep found unused. Deletion waits for a second sweep, so a reload can be undone.
+    unused: HashSet<(String, String)>,
+}
+
+impl Sweeper {
+    pub(crate) async fn sweep(&mut self, context: &WatcherPort) -> Result<(), store::Error> {
+        const MIRROR: &str = "mirror";
+        let mut present = context.store().tracked_owners().await?;
+        let directories =
+            std::fs::read_dir(mirrors_directory(context.data_dir())).into_iter().flatten().flatten();
+        present.extend(directories.filter_map(|entry| {
+            Some((MIRROR.to_owned(), entry.file_name().to_str()?.strip_suffix(".git")?.to_owned()))
+        }));
+        let registry = context.registry().await?;
+        present.retain(|(kind, owner)| {
+            !registry.incomplete && !crate::records::is_in_use(&registry, kind, owner)
+        });
+        let unused: HashSet<_> = present.into_iter().collect();
+        let (mirrors, records): (Vec<_>, Vec<_>) =
+            unused.intersection(&self.unused).cloned().partition(|(kind, _)| kind == MIRROR);
+        self.unused = unused;
+        for (_, key) in mirrors {
+            let path = mirror_path(context.data_dir(), &key);
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || files::remove_tree(&path)).await {
+                tracing::warn!(target: "engine::automation::registry", %error, key, "cannot remove an unused mirror");
+            }
+        }
+        if records.is_empty() { Ok(()) } else { context.store().untrack(records).await }
+    }
+}
