@@ -113,6 +113,7 @@ impl Reader {
         let history = self.history(run).await?;
         let mut context = self.load_run_context(&[(run, workspace)], wanted, false).await?;
         context.events.insert(run.id, history.events.clone());
+        context.workflows.entry(run.id).or_default().is_waivable = self.api.engine().is_waivable(run).await?;
         let mut included = Included::default();
         self.include_run(run, workspace, wanted, &context, &mut included);
         let mut document = self.run_with(run, workspace, &context);
@@ -311,7 +312,7 @@ impl Reader {
         {
             let override_status = self.api.engine().pull_request_override(run).await?;
             let is_overridable = override_status == Some(engine::PullRequestOverride::Possible);
-            context.workflows.insert(run.id, run::Workflow { readiness, is_overridable });
+            context.workflows.insert(run.id, run::Workflow { readiness, is_overridable, is_waivable: false });
         }
         if wanted.has("apply") {
             context.states = store.state_version_ids(&ids).await?;

@@ -175,6 +175,13 @@ impl Authorizer {
         if workspace.organization != with.organization {
             return false;
         }
+        // A removed workspace has only destroy runs, which need the same inputs as its last apply.
+        let removed = &self.grants().removed;
+        if let Some(consumers) = removed.get(&workspace.id).filter(|_| removed.contains_key(&with.workspace))
+            && consumers.iter().any(|pattern| text::matches_wildcard(pattern, with.name))
+        {
+            return true;
+        }
         let of_file =
             self.config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
         if self.grants().shared_in_project.contains(&workspace.id) {

@@ -9,7 +9,7 @@ use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId}
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
     Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records,
-    SignIn, Team, TeamAccess, TeamProjectAccess, Token,
+    SignIn, StoredRelations, Team, TeamAccess, TeamProjectAccess, Token,
 };
 
 /// Derives a stable ID from the name of a config file team.
@@ -89,6 +89,8 @@ pub(crate) struct Grants {
     pub(crate) projects: HashMap<WorkspaceId, ProjectId>,
     /// Workspaces, and those whose runs may read their state.
     pub(crate) shared_with: HashMap<WorkspaceId, HashSet<WorkspaceId>>,
+    /// Removed workspaces of the config file, with their former `remote_state_consumers`.
+    pub(crate) removed: HashMap<WorkspaceId, Vec<String>>,
     pub(crate) policy_sets: Vec<Object<PolicySet>>,
     /// Undecodable policy sets. Their scope is unknown, so they fail every policy check in their organization.
     pub(crate) damaged_policy_sets: Vec<(PolicySetId, Option<OrganizationId>)>,
@@ -156,6 +158,10 @@ impl Grants {
                 granted.shared_with.entry(workspace).or_default().insert(consumer);
             }
         }
+        let relations = store.tracked_of::<StoredRelations>(None).await?.into_iter();
+        let removed = relations.filter(|(_, relations)| relations.is_removed);
+        granted.removed =
+            removed.filter_map(|(id, relations)| Some((id.parse().ok()?, relations.consumers))).collect();
         granted.policy_sets = store.readable_objects().await?;
         granted.damaged_policy_sets = store.damaged_objects::<PolicySet>().await?;
         for (link, links) in [

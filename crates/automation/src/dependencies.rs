@@ -8,6 +8,7 @@ use lifecycle::id::WorkspaceId;
 #[derive(Debug, Default)]
 pub struct Dependencies {
     upstream: HashMap<WorkspaceId, Vec<WorkspaceId>>,
+    downstream: HashMap<WorkspaceId, Vec<WorkspaceId>>,
     depths: HashMap<WorkspaceId, usize>,
 }
 
@@ -36,7 +37,26 @@ impl Dependencies {
                 stack.extend(upstream.iter().map(|parent| (*parent, false)));
             }
         }
+        for (from, to) in edges.into_iter().filter(|(from, to)| graph.upstream[from].contains(to)) {
+            graph.downstream.entry(to).or_default().push(from);
+        }
         graph
+    }
+
+    /// Whether the workspace has an upstream or a downstream workspace.
+    pub fn contains(&self, workspace: WorkspaceId) -> bool {
+        self.depths.contains_key(&workspace)
+    }
+
+    /// Whether no workspace depends on another.
+    pub fn is_empty(&self) -> bool {
+        self.depths.is_empty()
+    }
+
+    /// The graph with every edge reversed, which is the order of a teardown.
+    #[must_use]
+    pub fn reversed(&self) -> Self {
+        Self::new(self.upstream.iter().flat_map(|(from, all)| all.iter().map(|to| (*to, *from))).collect())
     }
 
     /// Returns a workspace's direct dependencies.
@@ -67,9 +87,22 @@ impl Dependencies {
 
     /// Returns a workspace's transitive dependencies, in dependency order.
     pub fn ancestors(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
-        let (mut found, mut next) = (HashSet::new(), vec![workspace]);
+        self.reachable(workspace, &self.upstream)
+    }
+
+    /// Returns the workspaces that depend on one directly or indirectly, in reverse dependency order.
+    pub fn descendants(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
+        self.reachable(workspace, &self.downstream).into_iter().rev().collect()
+    }
+
+    fn reachable(
+        &self,
+        start: WorkspaceId,
+        edges: &HashMap<WorkspaceId, Vec<WorkspaceId>>,
+    ) -> Vec<WorkspaceId> {
+        let (mut found, mut next) = (HashSet::new(), vec![start]);
         while let Some(id) = next.pop() {
-            next.extend(self.parents(id).iter().filter(|parent| found.insert(**parent)));
+            next.extend(edges.get(&id).into_iter().flatten().filter(|other| found.insert(**other)));
         }
         let mut found: Vec<_> = found.into_iter().collect();
         found.sort_by_key(|id| (self.depth(*id), *id));
@@ -84,8 +117,14 @@ mod tests {
     #[test]
     fn ancestors_are_ordered_and_cycles_are_broken() {
         let [net, db, app] = [1, 2, 3].map(|number| WorkspaceId::from_entropy([number; 16]));
-        assert_eq!(Dependencies::new(vec![(app, db), (app, net), (db, net)]).ancestors(app), [net, db]);
+        let graph = Dependencies::new(vec![(app, db), (app, net), (db, net)]);
+        assert_eq!(graph.ancestors(app), [net, db]);
+        assert_eq!([graph.descendants(net), graph.reversed().ancestors(net)], [[app, db]; 2]);
         let cyclic = Dependencies::new(vec![(app, db), (db, net), (net, app)]);
-        assert!([net, db, app].iter().all(|id| !cyclic.ancestors(*id).contains(id)));
+        assert!(
+            [net, db, app]
+                .iter()
+                .all(|id| !cyclic.ancestors(*id).contains(id) && !cyclic.descendants(*id).contains(id))
+        );
     }
 }

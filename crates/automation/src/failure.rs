@@ -18,7 +18,11 @@ const STATIC_ERRORS: [&str; 10] = [
 /// Whether `terraform plan` itself failed, in a way that other inputs could change.
 pub(crate) fn depends_on_inputs(error: &str) -> bool {
     let (step, summary) = error.split_once(": ").unwrap_or((error, ""));
-    step.ends_with(" plan exited with 1") && !STATIC_ERRORS.iter().any(|known| summary.starts_with(known))
+    step.ends_with(" plan exited with 1") && !is_static(summary)
+}
+
+pub(crate) fn is_static(summary: &str) -> bool {
+    STATIC_ERRORS.iter().any(|known| summary.starts_with(known))
 }
 
 /// The file and line of the error, such as `main.tf line 3`.

@@ -1,12 +1,13 @@
 //! Decides which runs and reports a Git repository calls for, without I/O.
 //!
-//! The engine observes refs, pull requests, settings and runs, passes them to these functions, and carries out the result.
+//! The watcher observes refs, pull requests, settings and runs, passes them to these functions, and carries out the result.
 //! No decision depends on an event, so repeating one changes nothing, and a missed one is made in the next pass.
 //!
 //! | Decision | Function |
 //! |---|---|
 //! | The run and revision that follow a push | [`Cursor::advance`] |
 //! | The plans that a pull request needs | [`PullRequest::reconcile`] |
+//! | Whether a plan depends on the pull request's other plans | [`PullRequest::mark_provisional`] |
 //! | Whether a pull request's code may run | [`Provenance::hold`] |
 //! | The order of workspaces | [`Dependencies`] |
 //! | The versions of a registry module | [`releases::of`] |
@@ -14,6 +15,7 @@
 //!
 //! The records are stored as JSON, so later releases must be able to read them.
 
+pub mod dataflow;
 mod dependencies;
 pub mod failure;
 pub mod outbox;
@@ -32,6 +34,6 @@ pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
     Closed, Entry, Failure, Followed, Hold, Listed, Merge, Progress, Provisional, PullRequest, Pushed,
-    Retried,
+    Retried, Start,
 };
 pub use trust::Provenance;

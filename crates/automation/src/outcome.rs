@@ -23,6 +23,7 @@ impl Followed {
             ended: false,
             has_changes: false,
             failure: None,
+            dataflow: None,
         }
     }
 
@@ -47,6 +48,13 @@ impl Followed {
             }
             _ => None,
         });
+    }
+
+    /// Records that a user has waived the plan's failure.
+    pub fn waive(&mut self) {
+        (self.outcome, self.failure) = (Outcome::new(Success, "Waived: the plan failed"), None);
+        // Its changes are unknown.
+        self.has_changes = true;
     }
 
     /// Records that a user has overridden the run's failed policies.
@@ -76,9 +84,10 @@ impl Entry {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
             }
-            (Some(Provisional::UpstreamChanges), Some(Excusable::Evaluation)) => {
-                Outcome::new(Success, "Provisional: the plan failed, and may need the upstream changes")
-            }
+            (Some(Provisional::UpstreamChanges), Some(Excusable::Evaluation)) => Outcome::new(
+                Success,
+                "Provisional: the plan failed, and needs outputs that the merge changes",
+            ),
             (Some(Provisional::UpstreamChanges), _) if plan.outcome.state == Success => Outcome::new(
                 Success,
                 format!("{}; provisional until the upstream changes are applied", plan.outcome.description),
@@ -154,6 +163,9 @@ fn of_run(run: &Run) -> Outcome {
             Outcome::new(Pending, format!("Waiting for confirmation: {changes}"))
         }
         State::PolicyOverride => Outcome::new(Pending, "Waiting for a policy override"),
+        State::Applied if run.has_failed_hook() => {
+            Outcome::new(Failure, "Applied, but an after_apply hook failed")
+        }
         State::Applied => Outcome::new(Success, format!("Applied: {changes}")),
         State::NoChanges | State::PlannedAndFinished => Outcome::new(Success, format!("Planned: {changes}")),
         State::PolicySoftFailed | State::PlanErrored(Stage::PolicyCheck) => {

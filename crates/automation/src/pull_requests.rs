@@ -1,6 +1,6 @@
 //! The plans that a pull request needs.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use config::PullRequestConfig;
 use lifecycle::access::DAEMON;
@@ -8,9 +8,10 @@ use lifecycle::id::{RunId, WorkspaceId};
 use store::Digest;
 use vcs::{Refs, StatusState};
 
+use crate::dataflow::Dataflow;
 use crate::dependencies::Dependencies;
 use crate::records::{
-    Closed, Entry, Followed, Hold, Merge, Progress, Provisional, PullRequest, Pushed, Retried,
+    Closed, Entry, Failure, Followed, Hold, Merge, Progress, Provisional, PullRequest, Pushed, Retried, Start,
 };
 
 /// How many earlier plans of a head can count as reviewed.
@@ -51,6 +52,8 @@ pub struct Analysis {
     pub affected: BTreeMap<WorkspaceId, String>,
     /// The workspaces whose code differs between this merge and the one that was planned.
     pub changed: HashSet<WorkspaceId>,
+    /// The workspaces that the merge changes and that plan no pull requests, with their names.
+    pub unplanned: BTreeMap<WorkspaceId, String>,
 }
 
 impl PullRequest {
@@ -65,6 +68,8 @@ impl PullRequest {
         let mut plans = std::mem::take(&mut self.plans);
         if let Some(analysis) = analysis {
             self.merge = analysis.merge.clone();
+            let start = |name: &String| Start { workspace: name.clone(), is_triggered: false };
+            self.starts = analysis.unplanned.iter().map(|(id, name)| (*id, start(name))).collect();
             for (id, reason) in &analysis.affected {
                 let entry =
                     plans.entry(*id).or_insert_with(|| Entry::new("", Progress::Held(Hold::Unaffected)));
@@ -132,17 +137,64 @@ impl PullRequest {
         self.outdated.extend(entry.replace(progress));
     }
 
-    /// Notes which plans depend on the plan of an upstream workspace.
+    /// Notes which plans read outputs that another plan changes.
     pub fn mark_provisional(&mut self, dependencies: &Dependencies) {
-        let of_upstream = |entry: &Entry| match &entry.progress {
-            Progress::Started(plan) if plan.ended => plan.has_changes.then_some(Provisional::UpstreamChanges),
-            other => (other.outcome().state == StatusState::Pending).then_some(Provisional::UpstreamPending),
+        let mut ids: Vec<_> = self.plans.keys().copied().collect();
+        ids.sort_by_key(|id| dependencies.depth(*id));
+        for id in ids {
+            // An earlier release has marked the plans of a closed pull request, without their data flow.
+            let is_legacy = |entry: &Entry| entry.ended().is_some_and(|plan| plan.dataflow.is_none());
+            if self.closed.is_none() || !self.plans.get(&id).is_some_and(is_legacy) {
+                let mark = self.provisional(id, &dependencies.ancestors(id));
+                self.plans.entry(id).and_modify(|entry| entry.provisional = mark);
+            }
+        }
+    }
+
+    fn provisional(&self, id: WorkspaceId, ancestors: &[WorkspaceId]) -> Option<Provisional> {
+        let plan = self.plans.get(&id)?.ended()?;
+        let flow = plan.dataflow.as_deref()?;
+        let is_read =
+            |other| flow.inputs.contains(other) || flow.has_unknown_input && ancestors.contains(other);
+        let read: Vec<_> =
+            self.plans.iter().filter(|(other, _)| is_read(other)).map(|(_, entry)| entry).collect();
+        // The outputs of an upstream plan that itself needs the merge are unknown.
+        let any_changes = |changes: &dyn Fn(&Dataflow) -> bool| {
+            read.iter().any(|entry| {
+                entry.is_excused()
+                    || entry.ended().and_then(|plan| plan.dataflow.as_deref()).is_some_and(changes)
+            })
         };
-        let of = |id: &WorkspaceId| {
-            dependencies.ancestors(*id).iter().filter_map(|id| of_upstream(self.plans.get(id)?)).max()
-        };
-        let marks: Vec<_> = self.plans.keys().map(of).collect();
-        self.plans.values_mut().zip(marks).for_each(|(entry, mark)| entry.provisional = mark);
+        if plan.failure != Some(Failure::Evaluation) {
+            return any_changes(&|upstream| !upstream.changed_outputs.is_empty())
+                .then_some(Provisional::UpstreamChanges);
+        }
+        let involves_upstream = !flow.needs.is_empty();
+        if involves_upstream
+            && flow.needs.iter().all(|need| any_changes(&|upstream| need.is_met_by(upstream)))
+        {
+            Some(Provisional::UpstreamChanges)
+        } else if involves_upstream && read.iter().any(|entry| entry.outcome().state == StatusState::Pending)
+        {
+            Some(Provisional::UpstreamPending)
+        } else {
+            let mut upstream = ancestors.iter().filter_map(|other| self.plans.get(other)?.ended());
+            upstream.any(|plan| plan.has_changes).then_some(Provisional::Unrelated)
+        }
+    }
+
+    /// The workspaces that the merge triggers, and that have no plan or push run of their own.
+    pub fn triggered(&self, triggers: &Dependencies) -> BTreeSet<WorkspaceId> {
+        let may_apply =
+            |entry: &Entry| entry.ended().is_some_and(|plan| plan.has_changes) || entry.is_excused();
+        let pushed = || self.starts.iter().filter(|(_, start)| !start.is_triggered).map(|(id, _)| *id);
+        let applying =
+            self.plans.iter().filter(|(_, entry)| may_apply(entry)).map(|(id, _)| *id).chain(pushed());
+        let mut triggered: BTreeSet<_> = applying.flat_map(|id| triggers.descendants(id)).collect();
+        triggered.retain(|id| {
+            !self.plans.get(id).is_some_and(Entry::is_affected) && pushed().all(|other| other != *id)
+        });
+        triggered
     }
 
     /// Finds the pull request's branches in GitHub's merge queue.
@@ -193,7 +245,13 @@ impl PullRequest {
     pub fn link_applies<'a>(&mut self, covering: impl Iterator<Item = &'a Pushed>) {
         let is_unplanned = self.closed.as_ref().is_some_and(|closed| !closed.head_was_planned);
         let mut chosen: BTreeMap<WorkspaceId, &Pushed> = BTreeMap::new();
-        for push in covering.filter(|push| is_unplanned || self.plans.contains_key(&push.workspace)) {
+        let is_own = |push: &&Pushed| {
+            is_unplanned
+                || push.is_triggered
+                || self.plans.contains_key(&push.workspace)
+                || self.starts.contains_key(&push.workspace)
+        };
+        for push in covering.filter(is_own) {
             if chosen.get(&push.workspace).is_none_or(|earlier| push.replaces(&earlier.followed.outcome)) {
                 chosen.insert(push.workspace, push);
             }
@@ -224,6 +282,20 @@ impl PullRequest {
 }
 
 impl Entry {
+    /// The current plan, once it has ended.
+    fn ended(&self) -> Option<&Followed> {
+        match &self.progress {
+            Progress::Started(plan) if plan.ended => Some(plan),
+            _ => None,
+        }
+    }
+
+    /// Whether the plan failed only because it needs the merge.
+    fn is_excused(&self) -> bool {
+        self.provisional == Some(Provisional::UpstreamChanges)
+            && self.ended().is_some_and(|plan| plan.failure == Some(Failure::Evaluation))
+    }
+
     /// Returns the run that is no longer needed.
     fn replace(&mut self, progress: Progress) -> Option<RunId> {
         match std::mem::replace(&mut self.progress, progress) {

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use store::{Digest, PullRequestLink, Tracked};
 use vcs::{Outcome, StatusState, Tip};
 
+use crate::dataflow::Dataflow;
+
 /// A run's last observed status, which outlives the run's own record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Followed {
@@ -23,6 +25,9 @@ pub struct Followed {
     /// Set for a failure that need not block a pull request.
     #[serde(default)]
     pub failure: Option<Failure>,
+    /// Set once a pull request's plan has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dataflow: Option<Box<Dataflow>>,
 }
 
 /// A failure that need not block a pull request.
@@ -53,6 +58,9 @@ pub struct Pushed {
     /// Whether this is another run of a push that had not been applied.
     #[serde(default)]
     pub is_repeat: bool,
+    /// Whether the push caused the run indirectly, through an apply in another workspace.
+    #[serde(default)]
+    pub is_triggered: bool,
 }
 
 impl Pushed {
@@ -66,7 +74,8 @@ impl Tracked for Pushed {
     const KIND: &'static str = "pushed";
 
     fn name(&self) -> String {
-        self.followed.run.to_string()
+        // A triggered run can also repeat a push of its own workspace.
+        format!("{}{}", self.followed.run, if self.is_triggered { " triggered" } else { "" })
     }
 }
 
@@ -109,7 +118,10 @@ pub struct PullRequest {
     pub closed: Option<Closed>,
     /// The workspaces that this head affects, or has affected.
     pub plans: BTreeMap<WorkspaceId, Entry>,
-    /// The runs that include the merge commit.
+    /// The other workspaces in which the merge starts runs.
+    #[serde(default)]
+    pub starts: BTreeMap<WorkspaceId, Start>,
+    /// The runs that include the merge commit, and those that they triggered.
     pub applies: BTreeMap<WorkspaceId, Entry>,
     /// Runs that are still to be canceled.
     pub outdated: Vec<RunId>,
@@ -121,6 +133,15 @@ impl Tracked for PullRequest {
     fn name(&self) -> String {
         self.link.number.to_string()
     }
+}
+
+/// A run that a merge will start, and that the pull request has no plan for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Start {
+    /// The workspace's name.
+    pub workspace: String,
+    /// Whether a run trigger starts it. Otherwise the push does, in a workspace that plans no pull requests.
+    pub is_triggered: bool,
 }
 
 /// The result of merging a pull request into its target branch.
@@ -209,7 +230,7 @@ pub struct Entry {
     /// The last complete plans of this head before the current one, newest first.
     #[serde(default)]
     pub earlier: Vec<Followed>,
-    /// Set if the pull request also changes an upstream workspace.
+    /// How the plan relates to the pull request's upstream plans.
     #[serde(default)]
     pub provisional: Option<Provisional>,
     /// See [`PlanningWorkspace::has_unapplied_base`](crate::PlanningWorkspace::has_unapplied_base).
@@ -240,14 +261,16 @@ impl Entry {
     }
 }
 
-/// Why a plan may change after the merge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// How a plan relates to the upstream plans of its pull request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Provisional {
     /// An upstream workspace has not been planned yet.
     UpstreamPending,
-    /// An upstream workspace's plan has changes.
+    /// The plan reads outputs that an upstream plan changes.
     UpstreamChanges,
+    /// The plan failed, and nothing shows that the upstream changes would resolve that.
+    Unrelated,
 }
 
 /// The status of a workspace's plan.
@@ -323,16 +346,10 @@ impl PullRequest {
                 })
                 .collect()
         };
-        Digest::of(
-            &serde_json::to_vec(&(
-                &self.head,
-                &self.base,
-                self.obstacle(),
-                rows(&self.plans),
-                rows(&self.applies),
-            ))
-            .unwrap_or_default(),
-        )
+        let content = (&self.head, &self.base, self.obstacle(), rows(&self.plans), rows(&self.applies));
+        let mut json = serde_json::to_vec(&content).unwrap_or_default();
+        json.extend(self.starts.values().flat_map(|start| serde_json::to_vec(start).unwrap_or_default()));
+        Digest::of(&json)
     }
 
     /// Returns the runs that are not known to have finished.

@@ -45,8 +45,11 @@ pub fn wanted(
         let mut statuses: Vec<PostedStatus> = own.collect();
         let outcomes: Vec<_> =
             record.plans.values().filter(|entry| entry.is_affected()).map(Entry::outcome).collect();
-        let summary =
+        let mut summary =
             record.obstacle().unwrap_or_else(|| Outcome::summary(&outcomes.iter().collect::<Vec<_>>()));
+        if summary.state == StatusState::Success && !outcomes.is_empty() && !record.starts.is_empty() {
+            summary.description += &format!("; the merge starts runs in {} more", record.starts.len());
+        }
         let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
         statuses.sort_by(|one, other| one.context.cmp(&other.context));
         statuses.truncate(MAX_PER_COMMIT);

@@ -130,6 +130,12 @@ impl Client {
         Ok(results)
     }
 
+    /// The visible workspaces in the order of a teardown, each with the dependents that are destroyed before it.
+    pub async fn teardown_order(&self) -> Result<Vec<Dependency>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "dependencies"]);
+        self.get_json(url, &[("teardown", true.to_string())]).await
+    }
+
     /// The visible workspaces in dependency order.
     pub async fn dependencies(&self) -> Result<Vec<Dependency>, ClientError> {
         self.get_json(self.extension_url(["organizations", self.organization().await?, "dependencies"]), &[])

@@ -3,6 +3,7 @@
 use std::ops::Deref;
 
 use jiff::Timestamp;
+use lifecycle::catalog::BlockerKind;
 use lifecycle::{Progress, Stage, State};
 use wire::{
     ApplyAttributes, CommentAttributes, ConfigurationVersionAttributes, Included, IngressAttributes,
@@ -97,6 +98,28 @@ impl Run {
     /// Whether the user can start the run without waiting for its upstream workspaces.
     pub fn can_release(&self) -> bool {
         self.signalbox.is_releasable && self.permissions.can_apply
+    }
+
+    /// Whether the user can waive the failure of this pull request's plan.
+    pub fn can_waive(&self) -> bool {
+        self.signalbox.is_waivable && self.permissions.can_apply
+    }
+
+    /// Whether a failure in another workspace holds the run, so that it needs a user.
+    pub fn is_held(&self) -> bool {
+        [BlockerKind::UpstreamFailed, BlockerKind::UpstreamHook, BlockerKind::DownstreamFailed]
+            .into_iter()
+            .any(|kind| self.wait_reason(kind).is_some())
+    }
+
+    /// The run's blocker of this kind.
+    pub fn wait_reason(&self, kind: BlockerKind) -> Option<&wire::WaitReason> {
+        self.signalbox.wait_reasons.iter().find(|reason| reason.code == kind.description().code)
+    }
+
+    /// The state's display name, which also shows a hold.
+    pub fn state_label(&self) -> &str {
+        if self.is_held() { "Pending (held)" } else { self.state_name() }
     }
 
     /// Whether the run was canceled but has not stopped yet.
@@ -199,6 +222,7 @@ impl Run {
     /// Returns the display category of the run's state.
     pub fn tone(&self) -> Tone {
         match self.state() {
+            _ if self.is_held() => Tone::Waits,
             None if self.is_final() => Tone::Good,
             None if self.awaits_user() => Tone::Waits,
             _ => Tone::of(&self.signalbox.state),

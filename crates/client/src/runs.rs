@@ -160,6 +160,19 @@ impl Client {
         self.act(self.extension_url(["runs", id, "actions", "release"]), &body(comment)).await
     }
 
+    /// Lets a pull request be merged although this plan failed.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] unless the run is the failed, current plan of an open pull request.
+    pub async fn waive_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
+        self.act(self.extension_url(["runs", id, "actions", "waive"]), &body(comment)).await
+    }
+
+    /// The commits that a run would ship.
+    pub async fn unapplied_commits(&self, id: &str) -> Result<wire::UnappliedCommits, ClientError> {
+        self.get_json(self.extension_url(["runs", id, "commits"]), &[]).await
+    }
+
     /// Adds a comment to a run.
     pub async fn comment_on_run(&self, id: &str, comment: &str) -> Result<(), ClientError> {
         let body = Body::new(

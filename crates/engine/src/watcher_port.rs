@@ -196,6 +196,11 @@ impl WatcherPort {
         Box::pin(self.context.masked_review(run))
     }
 
+    /// The end of the run's plan log, with secrets masked. Empty if it has none.
+    pub fn plan_log<'a>(&'a self, run: &'a Run) -> Reply<'a, String> {
+        Box::pin(crate::logs::log::tail(&self.context, run, lifecycle::Stage::Plan))
+    }
+
     /// Returns the root module's variables in a plan.
     pub fn plan_variables(&self, json: Digest) -> Reply<'_, PlanVariables> {
         Box::pin(self.context.plan_variables(json))

@@ -37,7 +37,12 @@ pub struct Description {
 impl Description {
     /// What to do about the wait, with commands for this run and workspace.
     pub fn remedy(&self, run: &str, workspace: &str) -> String {
-        self.remedy.replace("{run}", run).replace("{workspace}", workspace)
+        self.remedy.replace("{run}", run).replace("{workspace}", workspace).replace("{upstream}", "UPSTREAM")
+    }
+
+    /// Like [`Self::remedy`], for a wait that concerns this upstream workspace.
+    pub fn remedy_with(&self, run: &str, workspace: &str, upstream: &str) -> String {
+        self.remedy.replace("{run}", run).replace("{workspace}", workspace).replace("{upstream}", upstream)
     }
 }
 
@@ -76,11 +81,19 @@ catalog! {
         UpstreamUnfinished: "upstream-unfinished", Daemon, "an upstream workspace has an unfinished run",
             "Finish the upstream run, or skip it with `signalbox run release {run}`.";
         UpstreamFailed: "upstream-failed", User, "an upstream run was not applied",
-            "Apply a run in the upstream workspace, or skip it with `signalbox run release {run}`.";
+            "Push a fix, or use `signalbox run retry {upstream}`. To go ahead without it, use `signalbox run release {run}`.";
+        UpstreamHook: "upstream-hook-failed", User, "an upstream after_apply hook failed",
+            "Push a fix, or repeat the hook with `signalbox run start {upstream} --allow-empty-apply`. To go ahead without it, use `signalbox run release {run}`.";
+        DownstreamUnfinished: "downstream-unfinished", Daemon, "a downstream workspace is destroyed first",
+            "Finish the downstream destroy, or skip it with `signalbox run release {run}`.";
+        DownstreamFailed: "downstream-failed", User, "a downstream destroy was not applied",
+            "Retry the downstream run with `signalbox run retry`, or skip it with `signalbox run release {run}`.";
         Recovery: "machine-fault", Operator, "the daemon's machine or an agent has a fault",
             "Repair the machine, or stop the run with `signalbox run cancel {run}`.";
         EarlierDecision: "earlier-run-needs-user", User, "an earlier run needs a confirmation or an override",
             "Confirm or discard the earlier run. `signalbox run force-execute {run}` discards it for a pending run.";
+        EarlierHeld: "earlier-run-held", User, "an earlier run is held by a failure in another workspace",
+            "To go first, use `signalbox run force-execute {run}`, which discards the runs ahead.";
         EarlierRun: "earlier-run", Daemon, "an earlier run has not finished",
             "Wait. `signalbox run force-execute {run}` stops the plans ahead of a pending run.";
         Lock: "locked", User, "the workspace is locked",
@@ -127,12 +140,18 @@ catalog! {
             "Discard the run and restore the newest state. If it was restored on purpose, use `signalbox run confirm {run}`.";
         FirstPlan: "first-plan", User, "no plan was empty or confirmed yet, and `confirm_first_plan` is set",
             "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
+        UpstreamDoubt: "upstream-not-applied", User, "an upstream workspace rejected this code, or failed on it",
+            "Use `signalbox run discard {run}`, and run the current commit. To apply this code after all, use `signalbox run confirm {run}`.";
         NewExternalState: "new-external-state", User, "the first plan found no resources in an external backend",
             "Check the backend's state key. If the workspace is new, use `signalbox run confirm {run}`.";
         NotReviewed: "not-reviewed", User, "the plan matches no merged pull request's plan",
             "Review the plan, then use `signalbox run confirm {run}`.";
         Destroys: "destroys-everything", User, "the plan destroys every resource",
             "If that is intended, use `signalbox run confirm {run}`. Otherwise discard the run.";
+        UnreviewedDestruction: "unreviewed-destruction", User, "a triggered or scheduled plan destroys resources, and `auto_apply_reviewed` is set",
+            "Review the plan, then use `signalbox run confirm {run}`.";
+        Dependents: "dependents-have-resources", User, "workspaces that depend on this one still have resources",
+            "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
         Rejected: "rejected-commit", User, "an earlier run of this code was discarded or canceled",
             "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code",

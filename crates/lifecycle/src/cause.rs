@@ -24,12 +24,10 @@ pub enum RunCause {
 }
 
 impl RunCause {
-    /// Whether the run waits for its upstream workspaces.
-    pub const fn is_ordered(self, is_destroy: bool) -> bool {
+    /// Whether the run waits for its upstream workspaces, or as a destroy, for its downstream ones.
+    pub const fn is_ordered(self) -> bool {
         match self {
-            Self::Push | Self::Trigger | Self::Schedule => true,
-            // Dependencies have to be destroyed last.
-            Self::Command => !is_destroy,
+            Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
             Self::User | Self::PullRequest | Self::DriftCheck => false,
         }
     }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
+use crate::doubts::Suspicion;
 use crate::revision::Objection;
 
 /// Why a plan needs confirmation. `Display` is phrased to follow "because".
@@ -18,9 +19,14 @@ pub enum Reason {
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
     FirstPlan,
+    /// With the upstream workspace's name.
+    UpstreamDoubt(String, Suspicion),
     NewExternalState,
     NotReviewed,
     Destroys,
+    UnreviewedDestruction,
+    /// With their names.
+    Dependents(Vec<String>),
     Commit(Objection),
     NotAccepted,
     RejectedUpload,
@@ -57,10 +63,13 @@ impl ReasonKind {
             | Self::EmptyState
             | Self::UnrelatedState
             | Self::OlderState
-            | Self::FirstPlan => Force::Always,
+            | Self::FirstPlan
+            | Self::UpstreamDoubt => Force::Always,
             Self::NewExternalState
             | Self::NotReviewed
             | Self::Destroys
+            | Self::UnreviewedDestruction
+            | Self::Dependents
             | Self::Rejected
             | Self::Rollback
             | Self::Unreviewed
@@ -93,6 +102,9 @@ impl Reason {
             Self::NewExternalState => ReasonKind::NewExternalState,
             Self::NotReviewed => ReasonKind::NotReviewed,
             Self::Destroys => ReasonKind::Destroys,
+            Self::UpstreamDoubt(..) => ReasonKind::UpstreamDoubt,
+            Self::UnreviewedDestruction => ReasonKind::UnreviewedDestruction,
+            Self::Dependents(_) => ReasonKind::Dependents,
             Self::Commit(Objection::Rejected) => ReasonKind::Rejected,
             Self::Commit(Objection::Rollback) => ReasonKind::Rollback,
             Self::Commit(Objection::Unreviewed) => ReasonKind::Unreviewed,
@@ -135,6 +147,14 @@ impl fmt::Display for Reason {
             }
             Self::NotReviewed => "the plan does not match the plan of a merged pull request",
             Self::Destroys => "the plan destroys every resource",
+            Self::UpstreamDoubt(workspace, Suspicion { run, is_rejected, .. }) => {
+                let verb = if *is_rejected { "rejected" } else { "did not succeed with" };
+                return write!(f, "upstream workspace {workspace} {verb} this code in {run}");
+            }
+            Self::UnreviewedDestruction => "the plan destroys resources, and no one has reviewed it (auto_apply_reviewed)",
+            Self::Dependents(names) => {
+                return write!(f, "workspaces that depend on this one still have resources: {}", names.join(", "));
+            }
             Self::Commit(objection) => return objection.fmt(f),
             Self::NotAccepted => "no user with write access has accepted the uploaded configuration",
             Self::RejectedUpload => "no user with write access has accepted the uploaded configuration, and a run of it was discarded or canceled",

@@ -26,6 +26,8 @@ pub struct Plan<'a> {
     pub state: Option<StateVersionId>,
     /// `None` for a plan of an earlier release.
     pub basis: Option<&'a Basis>,
+    /// The name of a workspace whose outputs have changed since the plan read them.
+    pub changed_input: Option<&'a str>,
     /// The authorization.
     pub approval: Approval<'a>,
 }
@@ -64,6 +66,8 @@ impl Permit {
 pub enum Denied {
     #[error("the state has changed since it was planned; plan again")]
     Outdated,
+    #[error("the outputs of workspace {0} have changed since it was planned; plan again")]
+    InputChanged(String),
     #[error("the workspace is locked: {0}")]
     Locked(String),
     #[error("no user confirmed it, and {0}; plan again")]
@@ -87,6 +91,9 @@ pub fn is_outdated(
 pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied> {
     if is_outdated(plan.run, plan.state, workspace.state, workspace.baseline) {
         return Err(Denied::Outdated);
+    }
+    if let Some(name) = plan.changed_input {
+        return Err(Denied::InputChanged(name.to_owned()));
     }
     if let Some(reason) = workspace.lock {
         return Err(Denied::Locked(reason.to_owned()));
@@ -141,8 +148,10 @@ mod tests {
             (Workspace { state: Some(run.sibling()), ..clean }, [false; 3]),
             (Workspace { lock: Some(""), ..clean }, [false; 3]),
         ] {
-            let passes =
-                |approval| check(Plan { run, state: None, basis: None, approval }, workspace).is_ok();
+            let passes = |approval| {
+                check(Plan { run, state: None, basis: None, changed_input: None, approval }, workspace)
+                    .is_ok()
+            };
             assert_eq!(
                 [Approval::Confirmed, Approval::Automatic(&Decision::Allowed), Approval::Automatic(&off)]
                     .map(passes),

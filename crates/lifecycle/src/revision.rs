@@ -72,6 +72,11 @@ pub struct Verdicts {
 }
 
 impl Verdicts {
+    /// The revision that was accepted last.
+    pub fn accepted(&self) -> Option<&str> {
+        self.accepted.as_deref()
+    }
+
     /// Whether this is the revision that was accepted last.
     pub fn is_accepted(&self, sha: &str) -> bool {
         self.accepted.as_deref() == Some(sha)

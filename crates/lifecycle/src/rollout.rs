@@ -1,14 +1,17 @@
-//! Whether a run waits for an upstream workspace.
+//! Whether a run waits for an upstream workspace, or a destroy run for a downstream one.
 //!
 //! The runs of one push are recorded in dependency order. So an upstream run is for the same push or an earlier one exactly if
 //! its sequence number is lower. [`Rollout`] is stored as JSON.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::doubts::Doubts;
 use crate::id::{ChangeId, RunId};
 
 const MAX_FAILURES: usize = 16;
+/// Scheduled runs that are due together are queued in turn, so one can fail this long before the last is queued.
+const QUEUEING_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 /// The trigger of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +23,9 @@ pub enum Initiator {
     Trigger,
     /// A command that started runs in several workspaces.
     Command(ChangeId),
-    /// A user or a schedule.
+    /// A schedule.
+    Schedule,
+    /// A user.
     Other,
 }
 
@@ -35,36 +40,75 @@ pub struct OrderedRun {
     pub initiator: Initiator,
     /// When the run entered its current state.
     pub since: Timestamp,
+    /// Whether it destroys everything.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_destroy: bool,
+}
+
+impl OrderedRun {
+    /// Whether this finished run and a pending one belong to the same command, or were scheduled for the same time.
+    fn was_due_with(&self, waiting: Self) -> bool {
+        (self.initiator, self.is_destroy) == (waiting.initiator, waiting.is_destroy)
+            && match self.initiator {
+                Initiator::Command(_) => true,
+                Initiator::Schedule => waiting.since.duration_since(self.since) <= QUEUEING_TIME,
+                Initiator::Push | Initiator::Trigger | Initiator::Other => false,
+            }
+    }
+
+    /// Whether it is a destroy that waits for downstream workspaces.
+    fn is_teardown(&self) -> bool {
+        self.is_destroy && self.initiator != Initiator::Other
+    }
+}
+
+/// An apply whose `after_apply` hook failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct FailedHook {
+    /// The last such run.
+    run: RunId,
+    /// Runs with a higher sequence number are held.
+    after: i64,
 }
 
 /// The outcomes of a workspace's finished runs that affect downstream runs. Stored beyond the runs' retention.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Rollout {
-    /// Runs of pushes, triggers and commands that did not succeed, and have no successful successor, in queue order.
+    /// Ordered runs that did not succeed, and have no successful successor, in queue order.
     failures: Vec<OrderedRun>,
     /// The latest commands whose failed run here was followed by another change's success.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     abandoned: Vec<OrderedRun>,
     /// The last run that executed an apply.
     pub last_apply: Option<RunId>,
+    /// Set until an apply passes its hooks. A plan without changes runs none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failed_hook: Option<FailedHook>,
+    /// When the outputs last changed, which also identifies their version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outputs_changed_at: Option<Timestamp>,
+    /// The revisions that did not succeed.
+    pub doubts: Doubts,
 }
 
-/// The upstream run that a pending run waits for.
+/// The other workspace's run that a pending run waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Blocker {
-    /// The upstream run has not finished.
+    /// The run has not finished.
     Unfinished(RunId),
-    /// The upstream run did not succeed.
+    /// The run did not succeed.
     Failed(RunId),
-    /// The upstream run failed, and a run of another change has since succeeded. The pending run must not continue the
+    /// The run was applied, but its `after_apply` hook failed.
+    FailedHook(RunId),
+    /// The run failed, and a run of another change has since succeeded. The pending run must not continue the
     /// failed command.
     Abandoned(RunId),
 }
 
-/// An upstream workspace, as of one read.
+/// A workspace that others wait for, as of one read.
 #[derive(Debug, Clone, Default)]
-pub struct Upstream {
+pub struct Progress {
     /// The workspace's name.
     pub name: String,
     /// The runs in its queue, oldest first.
@@ -75,12 +119,39 @@ pub struct Upstream {
     pub awaits_triggers: bool,
 }
 
-impl Upstream {
-    /// Returns the run that blocks a pending downstream run.
-    pub fn blocker(&self, waiting: OrderedRun) -> Option<Blocker> {
+/// Returns the first of the workspaces that blocks a pending run, and how. They are its upstream workspaces, or for a destroy
+/// run, its downstream ones.
+pub fn first_blocker<K: Copy>(workspaces: &[(K, &Progress)], waiting: OrderedRun) -> Option<(K, Blocker)> {
+    // A teardown waits for earlier runs downstream. If those also waited for later runs upstream, none could start.
+    let waits_for_later_runs = !waiting.is_destroy
+        && !workspaces.iter().flat_map(|(_, workspace)| &workspace.unfinished).any(OrderedRun::is_teardown);
+    workspaces
+        .iter()
+        .find_map(|(key, workspace)| Some((*key, workspace.blocker(waiting, waits_for_later_runs)?)))
+}
+
+impl Progress {
+    fn blocker(&self, waiting: OrderedRun, waits_for_later_runs: bool) -> Option<Blocker> {
+        let rollout = &self.rollout;
+        if let Some(run) = rollout.abandoned.iter().find(|run| run.was_due_with(waiting)) {
+            return Some(Blocker::Abandoned(run.id));
+        }
+        let precedes = |run: &&OrderedRun| match run.initiator {
+            _ if waiting.is_destroy => run.is_destroy && run.seq < waiting.seq,
+            Initiator::Trigger if waits_for_later_runs => true,
+            Initiator::Command(_) if waits_for_later_runs && run.initiator == waiting.initiator => true,
+            _ => run.seq < waiting.seq,
+        };
+        if let Some(run) = self.unfinished.iter().find(precedes) {
+            return Some(Blocker::Unfinished(run.id));
+        }
+        if let Some(failure) = rollout.failure_for(waiting) {
+            // The next run may resolve the failure, unless it goes the other way.
+            let next = self.unfinished.first().filter(|next| next.is_destroy == waiting.is_destroy);
+            return Some(next.map_or(failure, |next| Blocker::Unfinished(next.id)));
+        }
         // An apply counts as unfinished until its run triggers have fired, because their runs come first too.
-        let triggering = self.rollout.last_apply.filter(|_| self.awaits_triggers);
-        self.rollout.blocker(&self.unfinished, waiting).or(triggering.map(Blocker::Unfinished))
+        rollout.last_apply.filter(|_| self.awaits_triggers && !waiting.is_destroy).map(Blocker::Unfinished)
     }
 }
 
@@ -90,7 +161,10 @@ impl Rollout {
         if run.initiator == Initiator::Other {
             return;
         }
-        self.failures.retain(|old| old.initiator == Initiator::Push || old.initiator != run.initiator);
+        self.failures.retain(|old| {
+            old.initiator == Initiator::Push
+                || (old.initiator, old.is_destroy) != (run.initiator, run.is_destroy)
+        });
         self.failures.insert(self.failures.partition_point(|old| old.seq < run.seq), run);
         // The oldest blocks the most runs, and the newest is resolved last.
         if self.failures.len() > MAX_FAILURES {
@@ -100,10 +174,16 @@ impl Rollout {
         }
     }
 
-    /// Records that a run of the whole, current configuration was applied or had no changes.
-    pub fn record_success(&mut self, seq: i64) {
-        let resolved = self.failures.extract_if(.., |failure| failure.seq <= seq);
-        self.abandoned.extend(resolved.filter(|failure| matches!(failure.initiator, Initiator::Command(_))));
+    /// Records that a run of the whole, current configuration was applied or had no changes. A destroy says nothing about the
+    /// code, so it resolves only failed destroys.
+    pub fn record_success(&mut self, run: OrderedRun) {
+        let resolves =
+            |failure: &mut OrderedRun| failure.seq <= run.seq && (failure.is_destroy || !run.is_destroy);
+        let is_abandoned = |failure: &OrderedRun| match failure.initiator {
+            Initiator::Command(_) => true,
+            _ => failure.is_destroy && !run.is_destroy,
+        };
+        self.abandoned.extend(self.failures.extract_if(.., resolves).filter(is_abandoned));
         self.abandoned.drain(..self.abandoned.len().saturating_sub(MAX_FAILURES));
     }
 
@@ -112,66 +192,126 @@ impl Rollout {
         self.failures.retain(|failure| failure.initiator != Initiator::Command(change));
     }
 
+    /// Records whether the `after_apply` hooks of a successful apply passed.
+    pub fn record_hooks(&mut self, run: OrderedRun, have_passed: bool) {
+        // The runs of earlier pushes do not have the code that the hook has tested.
+        let after = if run.initiator == Initiator::Push { run.seq } else { 0 };
+        let after = self.failed_hook.map_or(after, |earlier| earlier.after.min(after));
+        self.failed_hook = (!have_passed).then_some(FailedHook { run: run.id, after });
+    }
+
+    /// Whether an `after_apply` hook has failed, and none has passed since.
+    pub const fn has_failed_hook(&self) -> bool {
+        self.failed_hook.is_some()
+    }
+
     /// Whether a push's run has ended, and its code is still not applied.
     pub fn has_failed_push(&self) -> bool {
         self.failures.iter().any(|failure| failure.initiator == Initiator::Push)
     }
 
-    /// Returns the run that blocks a pending downstream run. `unfinished` lists the runs in this workspace's queue.
-    pub fn blocker(&self, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
-        if let Some(run) = self.abandoned.iter().find(|run| run.initiator == waiting.initiator) {
-            return Some(Blocker::Abandoned(run.id));
-        }
-        let precedes = |run: &&OrderedRun| match run.initiator {
-            Initiator::Push => run.seq < waiting.seq,
-            Initiator::Trigger => true,
-            Initiator::Command(_) if run.initiator == waiting.initiator => true,
-            Initiator::Command(_) | Initiator::Other => {
-                run.seq < waiting.seq && waiting.initiator == Initiator::Push
-            }
-        };
-        if let Some(run) = unfinished.iter().find(precedes) {
-            return Some(Blocker::Unfinished(run.id));
-        }
-        // A triggered run has no new code, so its failure blocks only the runs that were waiting for it.
+    /// The failure that holds a pending run of another workspace.
+    fn failure_for(&self, waiting: OrderedRun) -> Option<Blocker> {
         let holds = |run: &&OrderedRun| match run.initiator {
-            Initiator::Push => run.seq < waiting.seq,
-            Initiator::Command(_) => run.initiator == waiting.initiator,
-            Initiator::Trigger | Initiator::Other => run.since >= waiting.since,
+            Initiator::Push => !waiting.is_destroy && run.seq < waiting.seq,
+            // A triggered run has no new code, so its failure blocks only the runs that were waiting for it.
+            Initiator::Trigger => !waiting.is_destroy && run.since >= waiting.since,
+            Initiator::Command(_) | Initiator::Schedule | Initiator::Other => run.was_due_with(waiting),
         };
-        let failure = self.failures.iter().rfind(holds)?;
-        Some(unfinished.first().map_or(Blocker::Failed(failure.id), |next| Blocker::Unfinished(next.id)))
+        let hook = self.failed_hook.filter(|hook| !waiting.is_destroy && hook.after < waiting.seq);
+        let failure = || self.failures.iter().rfind(holds).map(|run| Blocker::Failed(run.id));
+        hook.map(|hook| Blocker::FailedHook(hook.run)).or_else(failure)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Initiator::{Other, Push, Trigger};
+    use super::Initiator::{Command, Other, Push, Schedule, Trigger};
     use super::*;
+
+    fn command() -> Initiator {
+        Command(ChangeId::from_entropy([1; 16]))
+    }
 
     fn run(seq: u8, initiator: Initiator) -> OrderedRun {
         OrderedRun {
             id: RunId::from_entropy([seq; 16]),
             seq: seq.into(),
             initiator,
-            since: Timestamp::from_second(seq.into()).unwrap(),
+            since: Timestamp::from_second(i64::from(seq) * 60).unwrap(),
+            is_destroy: false,
         }
     }
 
+    fn destroy(seq: u8, initiator: Initiator) -> OrderedRun {
+        OrderedRun { is_destroy: true, ..run(seq, initiator) }
+    }
+
+    fn blocker(rollout: &Rollout, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
+        let other =
+            Progress { rollout: rollout.clone(), unfinished: unfinished.to_vec(), ..Progress::default() };
+        first_blocker(&[((), &other)], waiting).map(|((), blocker)| blocker)
+    }
+
     #[test]
-    fn later_pushes_do_not_block() {
-        let blocks = |upstream| Rollout::default().blocker(&[upstream], run(5, Push)).is_some();
-        assert_eq!([run(4, Push), run(4, Other), run(6, Trigger)].map(blocks), [true; 3]);
-        assert_eq!([run(6, Push), run(6, Other)].map(blocks), [false; 2]);
+    fn every_earlier_run_comes_first() {
+        for cause in [Push, Trigger, Schedule] {
+            let blocks = |upstream| blocker(&Rollout::default(), &[upstream], run(5, cause)).is_some();
+            assert_eq!(
+                [run(4, Push), run(4, Other), run(4, Schedule), run(6, Trigger)].map(blocks),
+                [true; 4]
+            );
+            assert_eq!([run(6, Push), run(6, Other), run(6, Schedule)].map(blocks), [false; 3]);
+        }
     }
 
     #[test]
     fn only_later_success_resolves_failure() {
         let mut rollout = Rollout::default();
         (2..100).step_by(2).for_each(|seq| rollout.record_failure(run(seq, Push)));
-        rollout.record_success(1);
-        assert_eq!(rollout.blocker(&[], run(3, Push)), Some(Blocker::Failed(run(2, Push).id)));
-        rollout.record_success(100);
-        assert_eq!(rollout.blocker(&[], run(3, Push)), None);
+        rollout.record_success(run(1, Other));
+        rollout.record_success(destroy(100, Other));
+        assert_eq!(blocker(&rollout, &[], run(3, Push)), Some(Blocker::Failed(run(2, Push).id)));
+        rollout.record_success(run(101, Other));
+        assert_eq!(blocker(&rollout, &[], run(3, Push)), None);
+    }
+
+    #[test]
+    fn failed_schedule_holds_only_runs_that_were_due_with_it() {
+        let mut rollout = Rollout::default();
+        rollout.record_failure(run(1, Schedule));
+        let is_held = |waiting| blocker(&rollout, &[], waiting).is_some();
+        assert_eq!([run(2, Schedule), run(2, Push), run(60, Schedule)].map(is_held), [true, false, false]);
+    }
+
+    #[test]
+    fn failed_hook_holds_until_hooks_pass() {
+        let (mut rollout, tested) = (Rollout::default(), run(4, Push));
+        rollout.record_hooks(tested, false);
+        rollout.record_success(run(6, Other));
+        assert_eq!(blocker(&rollout, &[], run(5, Push)), Some(Blocker::FailedHook(tested.id)));
+        assert_eq!(blocker(&rollout, &[], run(3, Push)), None);
+        rollout.record_hooks(run(7, Other), true);
+        assert_eq!(blocker(&rollout, &[], run(5, Push)), None);
+    }
+
+    #[test]
+    fn teardown_stops_at_failure_and_is_abandoned_by_another_success() {
+        let (mut rollout, first, second) = (Rollout::default(), destroy(2, command()), destroy(3, command()));
+        rollout.record_failure(run(1, Push));
+        assert_eq!(blocker(&rollout, &[], second), None);
+        assert_eq!(blocker(&rollout, &[first], second), Some(Blocker::Unfinished(first.id)));
+        rollout.record_failure(first);
+        assert_eq!(blocker(&rollout, &[], second), Some(Blocker::Failed(first.id)));
+        rollout.record_success(run(4, Other));
+        assert_eq!(blocker(&rollout, &[], second), Some(Blocker::Abandoned(first.id)));
+    }
+
+    #[test]
+    fn run_ahead_of_teardown_does_not_wait_for_trigger_behind_it() {
+        assert_eq!(
+            blocker(&Rollout::default(), &[destroy(3, command()), run(4, Trigger)], run(1, Push)),
+            None
+        );
     }
 }

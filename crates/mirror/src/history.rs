@@ -4,7 +4,43 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::git::{Error, Mirror};
 
+/// How many commits [`Mirror::log`] returns at most.
+pub const MAX_LOGGED: usize = 2000;
+
+/// A commit, compared with its first parent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LoggedCommit {
+    /// The full hash.
+    pub sha: String,
+    /// The first line of its message.
+    pub subject: String,
+    /// The paths that it changes.
+    pub paths: BTreeSet<String>,
+}
+
 impl Mirror {
+    /// The first-parent history of `to` without that of `from`, newest first.
+    pub async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<LoggedCommit>, Error> {
+        let range = from.map_or_else(|| to.to_owned(), |from| format!("{from}..{to}"));
+        // No path begins with a slash, so that marks a commit.
+        let options = ["log", "-z", "-m", "--first-parent", "--name-only", "--no-renames", "--format=/%H %s"];
+        let limit = format!("--max-count={MAX_LOGGED}");
+        let mut commits: Vec<LoggedCommit> = Vec::new();
+        for field in self.text(&[&options[..], &[&limit, &range, "--"]].concat()).await?.split('\0') {
+            let path = field.strip_prefix('\n').unwrap_or(field);
+            match (path.strip_prefix('/').and_then(|header| header.split_once(' ')), commits.last_mut()) {
+                (Some((sha, subject)), _) => commits.push(LoggedCommit {
+                    sha: sha.to_owned(),
+                    subject: subject.to_owned(),
+                    paths: BTreeSet::new(),
+                }),
+                (None, Some(commit)) if !path.is_empty() => drop(commit.paths.insert(path.to_owned())),
+                (None, _) => {}
+            }
+        }
+        Ok(commits)
+    }
+
     /// Whether the mirror has the commit.
     pub async fn has_commit(&self, commit: &str) -> Result<bool, Error> {
         let found =

@@ -15,4 +15,5 @@ mod trees;
 
 pub use fetch::Access;
 pub use git::{Error, Mirror};
+pub use history::{LoggedCommit, MAX_LOGGED};
 pub use module_files::Unpublishable;

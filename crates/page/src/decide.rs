@@ -58,6 +58,8 @@ pub(crate) async fn act(
     let done = match action.as_str() {
         "apply" => client.act_on_run(id, RunAction::Apply, comment).await,
         "release" => client.release_run(id, comment).await,
+        "waive" => client.waive_run(id, comment).await,
+        "force-execute" => client.act_on_run(id, RunAction::ForceExecute, comment).await,
         "discard" => client.act_on_run(id, RunAction::Discard, comment).await,
         "cancel" => client.act_on_run(id, RunAction::Cancel, comment).await,
         "force-cancel" => client.act_on_run(id, RunAction::ForceCancel, comment).await,

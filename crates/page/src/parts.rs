@@ -47,7 +47,7 @@ pub(crate) struct StateBadge<'r> {
 impl HtmlSafe for StateBadge<'_> {}
 
 pub(crate) fn state(run: &Run) -> StateBadge<'_> {
-    StateBadge { tone: tone(run.tone()), name: run.state_name() }
+    StateBadge { tone: tone(run.tone()), name: run.state_label() }
 }
 
 pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateBadge<'n> {

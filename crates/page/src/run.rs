@@ -79,6 +79,8 @@ struct RunPage {
     run: Run,
     spans: Vec<Span>,
     decision: AvailableActions,
+    /// What a release would ship.
+    commits: wire::UnappliedCommits,
     can_retry: bool,
     review: Option<Review>,
     changes: Changes,
@@ -156,7 +158,10 @@ async fn render(
     };
     let policies = checks.iter().flat_map(policies);
     let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
+    // The run must stay readable while its repository is not.
+    let commits = if run.can_release() { client.unapplied_commits(id).await.ok() } else { None };
     let page_of = RunPage {
+        commits: commits.unwrap_or_default(),
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
         frame: Layout::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),

@@ -14,6 +14,9 @@ pub(crate) struct AvailableActions {
     pub(crate) confirm: bool,
     pub(crate) override_policies: bool,
     pub(crate) release: bool,
+    pub(crate) waive: bool,
+    /// Whether the run can go ahead of a held one.
+    pub(crate) go_first: bool,
     pub(crate) discard: bool,
     pub(crate) cancel: bool,
     pub(crate) force_cancel: bool,
@@ -38,6 +41,9 @@ impl AvailableActions {
             confirm: can.is_confirmable && may.can_apply,
             override_policies: run.can_override(),
             release: run.can_release(),
+            waive: run.can_waive(),
+            go_first: may.can_force_execute
+                && run.wait_reason(lifecycle::catalog::BlockerKind::EarlierHeld).is_some(),
             discard: can.is_discardable && may.can_discard,
             cancel: can.is_cancelable && may.can_cancel,
             force_cancel: can_kill && later.is_none(),
@@ -54,6 +60,8 @@ impl AvailableActions {
         self.confirm
             || self.override_policies
             || self.release
+            || self.waive
+            || self.go_first
             || self.discard
             || self.cancel
             || self.force_cancel

@@ -71,6 +71,16 @@ impl Group {
         statuses.dedup();
         statuses.into_iter().map(str::to_owned).collect()
     }
+
+    /// The status filter. A held run is pending, but needs a user.
+    fn filter(self) -> Vec<String> {
+        let held = match self {
+            Self::NeedsAttention => Some("held"),
+            Self::InProgress => Some("!held"),
+            Self::Errored => None,
+        };
+        self.statuses().into_iter().chain(held.map(str::to_owned)).collect()
+    }
 }
 
 /// A filter tab with its workspace count.
@@ -162,12 +172,13 @@ fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> 
     };
     let count = |group: Group| {
         let of = group.statuses();
-        counts
-            .by_run_status
-            .iter()
-            .filter(|(status, _)| of.iter().any(|one| one == *status))
-            .map(|(_, n)| n)
-            .sum()
+        let in_group = counts.by_run_status.iter().filter(|(status, _)| of.iter().any(|one| one == *status));
+        let by_status: u64 = in_group.map(|(_, n)| n).sum();
+        match group {
+            Group::NeedsAttention => by_status + counts.held,
+            Group::InProgress => by_status.saturating_sub(counts.held),
+            Group::Errored => by_status,
+        }
     };
     let groups = Group::ALL.into_iter().map(|group| FilterTab {
         label: group.label(),
@@ -190,7 +201,7 @@ pub(crate) async fn list(
     let filter = WorkspaceFilter {
         search: text(&wanted.q),
         tags: text(&wanted.tag).into_iter().collect(),
-        run_statuses: group.map(Group::statuses).unwrap_or_default(),
+        run_statuses: group.map(Group::filter).unwrap_or_default(),
         by_attention: true,
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);

@@ -123,7 +123,7 @@ impl Demo {
 
     /// Builds three piers, plans new lamps for them, and returns the ID of that change.
     async fn plan_change(&self) -> anyhow::Result<String> {
-        let piers = change::start::select("pier-*", &[], None, &self.context).await?;
+        let piers = change::start::select("pier-*", &[], None, false, &self.context).await?;
         let settle = async |run: NewRun| {
             let (id, _) = change::start::queue(&piers, &run, RunExtras::default(), &self.context).await?;
             let id = id.context("cannot queue the runs of the piers")?;

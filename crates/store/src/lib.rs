@@ -81,23 +81,25 @@ pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BackendLocation, Cancel, Cause,
     ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
     ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, DeletedPlanExport, Delivery,
-    Destination, ExecutionMode, FileInventory, ForgeLinks, Inventory, InventorySources, JobRecord, JobUpdate,
-    JournalEntry, Labels, Link, Links, Lock, Membership, NamePattern, NewConfigurationVersion, NewRun,
-    NewStateVersion, NewWorkspace, Notification, OAuthClient, Object, ObjectData, ObjectFilter, Operation,
-    Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, PlannedMerge, Policy,
-    PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink,
-    RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask,
-    RunTrigger, RunUpdate, SALT, SCHEDULE, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding,
-    StateStorage, StateUpload, StateVersion, TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms,
-    Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable,
-    VariableCategory, VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiting,
-    Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
+    Destination, ExecutionMode, FAILED_HOOK, FileInventory, ForgeLinks, Inventory, InventorySources,
+    JobRecord, JobUpdate, JournalEntry, Labels, Link, Links, Lock, Membership, NamePattern,
+    NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient, Object,
+    ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary,
+    PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
+    PullRequestLink, RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter,
+    RunOptions, RunTask, RunTrigger, RunUpdate, SALT, SCHEDULE, Settings, SignIn, SigningKey, Slice, Source,
+    SshKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations, TagKind, TaskResult,
+    TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked,
+    TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,
+    VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
+    change_id,
 };
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,
 };
 pub use restore::{StagedRestore, restore};
 pub use revision::{Extent, Revision};
+pub use sql::baselines::Standing;
 pub use sql::run_files::RunFile;
 pub use state_check::check_state;
 pub use state_file::{

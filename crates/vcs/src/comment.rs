@@ -7,6 +7,7 @@ use crate::status::{Outcome, StatusState};
 /// GitHub allows 65,536 characters.
 const MAX_BYTES: usize = 60_000;
 const MAX_ROWS: usize = 100;
+const MAX_STARTS: usize = 20;
 const MAX_ADDRESS_CHARS: usize = 300;
 
 /// The content of a pull request comment.
@@ -22,6 +23,8 @@ pub struct Comment<'a> {
     pub number: u64,
     /// The affected workspaces.
     pub plans: Vec<Row<'a>>,
+    /// The other workspaces in which the merge starts runs, and whether a run trigger does that.
+    pub starts: Vec<(&'a str, bool)>,
     /// The runs that followed the merge.
     pub applies: Vec<Row<'a>>,
 }
@@ -39,6 +42,8 @@ pub struct Row<'a> {
     pub details: Option<&'a Details>,
     /// The `signalbox vcs` subcommand that starts the plan, if it waits for one.
     pub command: Option<&'static str>,
+    /// The run of a failed plan that may need the upstream changes, and that a user can waive.
+    pub waivable: Option<String>,
     /// Whether the target branch has changes for the workspace that are not applied.
     pub has_unapplied_base: bool,
 }
@@ -93,11 +98,30 @@ impl Comment<'_> {
         };
         let limit = if self.applies.is_empty() { MAX_BYTES } else { MAX_BYTES * 2 / 3 };
         self.section(&mut text, &self.plans, limit);
+        self.further_runs(&mut text);
         if !self.applies.is_empty() {
             text += "\n### After the merge\n\n";
             self.section(&mut text, &self.applies, MAX_BYTES);
         }
         text
+    }
+
+    fn further_runs(&self, text: &mut String) {
+        if self.starts.is_empty() || self.plans.is_empty() {
+            return;
+        }
+        let name = |(name, is_triggered): &(&str, bool)| {
+            code(name) + if *is_triggered { " (run trigger)" } else { "" }
+        };
+        let mut names: Vec<_> = self.starts.iter().take(MAX_STARTS).map(name).collect();
+        names.extend(
+            (self.starts.len() > MAX_STARTS).then(|| format!("{} more", self.starts.len() - MAX_STARTS)),
+        );
+        let _ = writeln!(
+            text,
+            "\n**The merge also starts runs that are not planned here**, and that may destroy resources: {}.",
+            text::listed(&names, "and")
+        );
     }
 
     fn section(&self, text: &mut String, rows: &[Row<'_>], limit: usize) {
@@ -128,7 +152,8 @@ impl Comment<'_> {
         for row in &rows[..listed] {
             let is_same = |other: &Row<'_>| {
                 row.command.or(other.command).is_none()
-                    && (other.details, other.has_unapplied_base) == (row.details, row.has_unapplied_base)
+                    && (other.details, other.has_unapplied_base, &other.waivable)
+                        == (row.details, row.has_unapplied_base, &row.waivable)
             };
             match groups.iter_mut().find(|group| is_same(group[0])) {
                 Some(group) => group.push(row),
@@ -151,6 +176,13 @@ impl Comment<'_> {
             let command =
                 format!("signalbox vcs {command} {} {} --commit {}", row.workspace, self.number, self.head);
             let _ = writeln!(text, "\nTo plan this commit, run {}.", code(&command));
+        }
+        if let Some(run) = &row.waivable {
+            let (name, command) = (code(row.workspace), code(&format!("signalbox run waive {run}")));
+            let _ = writeln!(
+                text,
+                "\nIf {name} fails only because it needs the upstream changes, run {command}."
+            );
         }
         let Some(details) = row.details.filter(|details| !details.lines.is_empty()) else { return };
         let names = group.iter().map(|row| code(row.workspace)).collect::<Vec<_>>().join(", ");
@@ -213,6 +245,7 @@ mod tests {
             outcome,
             details: Some(details),
             command: None,
+            waivable: None,
             has_unapplied_base: false,
         }
     }
@@ -229,8 +262,16 @@ mod tests {
         let (image, db) = (lines('!', "app.image", 1), lines('-', "db.main", 1));
         let other_attribute = Details { signature: [1; 32], ..image.clone() };
         let plans = vec![row("a", &image), row("b", &other_attribute), row("c", &image), row("d", &db)];
-        let text =
-            Comment { head: "abc", base: "main", obstacle: None, number: 1, plans, applies: vec![] }.render();
+        let text = Comment {
+            head: "abc",
+            base: "main",
+            obstacle: None,
+            number: 1,
+            plans,
+            starts: vec![],
+            applies: vec![],
+        }
+        .render();
         let headings: Vec<_> = text.lines().filter(|line| line.starts_with("**")).collect();
         assert_eq!(headings, ["**`d`**", "**`b`**", "**2 workspaces:** `a`, `c`"]);
     }
@@ -244,6 +285,7 @@ mod tests {
             obstacle: None,
             number: 1,
             plans: vec![row("a", &lines)],
+            starts: vec![],
             applies: vec![],
         }
         .render();
@@ -258,9 +300,16 @@ mod tests {
             (lines('+', &"\u{1}".repeat(1000), 200), lines('-', "aws_db_instance.main", 1));
         let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();
         let rows = || names.iter().map(|name| row(name, &created)).chain([row("z", &destroyed)]).collect();
-        let text =
-            Comment { head: "abc", base: "main", obstacle: None, number: 1, plans: rows(), applies: rows() }
-                .render();
+        let text = Comment {
+            head: "abc",
+            base: "main",
+            obstacle: None,
+            number: 1,
+            plans: rows(),
+            starts: vec![],
+            applies: rows(),
+        }
+        .render();
         assert!(text.len() < 65_000, "{}", text.len());
         assert_eq!(text.matches("aws_db_instance.main").count(), 2);
         assert_eq!(text.matches("```").count() % 2, 0);

@@ -123,8 +123,11 @@ async fn report_changes(context: WatcherPort) {
         let registry = context.watched().latest();
         match change {
             Ok(Change::Run { workspace, .. }) => {
-                if let Some((repository, _)) = registry.watch_of(workspace) {
-                    repository.live.report.notify_one();
+                // A triggered run is reported on the push that led to it.
+                for id in registry.triggers.ancestors(workspace).into_iter().chain([workspace]) {
+                    if let Some((repository, _)) = registry.watch_of(id) {
+                        repository.live.report.notify_one();
+                    }
                 }
             }
             Ok(Change::Workspace { .. }) => {}

@@ -4,7 +4,7 @@ use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 
 use crate::pull_requests::PullRequests;
 use crate::triggers::Diffs;
-use engine::repositories::Error;
+use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
     /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces.
@@ -44,6 +44,19 @@ impl PullRequests<'_> {
                 && let Impact::Affected(_) = diffs.impact(watch, planned, &to).await?
             {
                 analysis.changed.insert(watch.workspace);
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+        let refs = self.repository.live.refs();
+        let is_pushed = |watch: &&Watch| {
+            let tip = refs.as_ref().and_then(|refs| refs.resolve(&watch.reference));
+            (watch.pull_requests.is_none() && watch.tags.is_none() && watch.push != OnPush::Never)
+                && tip.is_some_and(|tip| tip.name.branch() == Some(&record.base))
+        };
+        let pushed: Vec<_> = self.repository.watches.values().filter(is_pushed).collect();
+        for watch in pushed {
+            if let Impact::Affected(_) = diffs.impact(watch, from.as_deref(), &to).await? {
+                analysis.unplanned.insert(watch.workspace, watch.name.clone());
             }
             tokio::task::coop::consume_budget().await;
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use automation::statuses::Pages;
-use automation::{Entry, PullRequest};
+use automation::{Entry, Provisional, PullRequest};
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use policy::PolicyReport;
@@ -27,31 +27,43 @@ pub(crate) struct Comments {
     details: HashMap<RunId, (State, Details)>,
 }
 
-/// The entries whose workspaces allow comments.
-pub(crate) fn shown<'a>(
-    repository: &'a Repository,
-    entries: &'a BTreeMap<WorkspaceId, Entry>,
-) -> impl Iterator<Item = (&'a WorkspaceId, &'a Entry)> {
-    entries.iter().filter(|(id, entry)| {
-        entry.is_affected() && repository.reviewer(**id).is_some_and(|(_, config)| config.comment)
-    })
+type Entries<'a> = Vec<(&'a WorkspaceId, &'a Entry)>;
+
+/// The plans and the runs after the merge that the comment lists. A workspace that plans no pull requests appears only beside
+/// one that does.
+pub(crate) fn shown<'a>(repository: &Repository, record: &'a PullRequest) -> (Entries<'a>, Entries<'a>) {
+    let select = |entries: &'a BTreeMap<WorkspaceId, Entry>, others| -> Entries<'a> {
+        entries
+            .iter()
+            .filter(|(id, entry)| entry.is_affected() && allows_comment(repository, **id).unwrap_or(others))
+            .collect()
+    };
+    let plans = select(&record.plans, false);
+    let applies = select(&record.applies, !plans.is_empty());
+    (plans, applies)
+}
+
+/// `None` if the workspace does not plan the repository's pull requests.
+fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
+    repository.reviewer(id).map(|(_, config)| config.comment)
 }
 
 impl Comments {
-    pub(crate) async fn render(
+    pub(crate) async fn render<'a>(
         &mut self,
         context: &WatcherPort,
         repository: &Repository,
-        record: &PullRequest,
+        record: &'a PullRequest,
         pages: &Pages<'_>,
     ) -> Result<String, store::Error> {
         if self.details.len() > MAX_CACHED {
             self.details.clear();
         }
-        let ids: Vec<RunId> = shown(repository, &record.plans)
-            .chain(shown(repository, &record.applies))
-            .filter_map(|(_, entry)| entry.progress.run())
-            .collect();
+        let (plans, applies) = shown(repository, record);
+        // Only a workspace that has chosen comments has its addresses published.
+        let detailed =
+            plans.iter().chain(&applies).filter(|(id, _)| allows_comment(repository, **id).is_some());
+        let ids: Vec<RunId> = detailed.filter_map(|(_, entry)| entry.progress.run()).collect();
         let mut runs: Vec<Run> = context
             .store()
             .runs_with(&ids)
@@ -78,8 +90,8 @@ impl Comments {
                 self.details.insert(run.id, (run.state, details));
             }
         }
-        let rows = |entries| {
-            let rows = shown(repository, entries).map(|(id, entry)| {
+        let rows = |entries: Entries<'a>| {
+            let rows = entries.into_iter().map(|(id, entry)| {
                 let run = entry.progress.run();
                 let details = run.and_then(|run| self.details.get(&run)).map(|(_, details)| details);
                 let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
@@ -90,18 +102,28 @@ impl Comments {
                     has_unapplied_base: entry.has_unapplied_base,
                     details,
                     command: entry.progress.command(),
+                    waivable: run
+                        .filter(|_| {
+                            record.closed.is_none() && entry.provisional == Some(Provisional::Unrelated)
+                        })
+                        .map(|run| run.to_string()),
                 }
             });
             rows.collect()
         };
         let obstacle = record.obstacle().map(|outcome| outcome.description);
-        let PullRequest { head, base, link, plans, applies, .. } = record;
+        let PullRequest { head, base, link, starts, .. } = record;
+        let starts = starts.iter().filter(|(id, _)| allows_comment(repository, **id) != Some(false));
+        let mut starts: Vec<_> =
+            starts.map(|(_, start)| (start.workspace.as_str(), start.is_triggered)).collect();
+        starts.sort_unstable();
         Ok(Comment {
             head,
             base,
             obstacle: obstacle.as_deref(),
             number: link.number,
             plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
+            starts,
             applies: rows(applies),
         }
         .render())

@@ -248,10 +248,7 @@ async fn outdated_comments<'a>(
         let known = posted.remove(&record.link.number);
         let is_outdated = match &known {
             Some(known) => known.digest != Some(record.comment_digest()),
-            None => shown(of.repository, &record.plans)
-                .chain(shown(of.repository, &record.applies))
-                .next()
-                .is_some(),
+            None => shown(of.repository, record) != (Vec::new(), Vec::new()),
         };
         if is_outdated && !record.dormant {
             let name = format!("comment {}", record.link.number);

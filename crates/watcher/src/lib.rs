@@ -18,6 +18,7 @@ mod actor;
 mod analysis;
 mod check;
 mod comments;
+mod dataflow;
 mod delivery;
 mod drift;
 mod explain;
@@ -38,6 +39,7 @@ mod schedules;
 mod supervisor;
 mod sweep;
 mod triggers;
+mod unapplied;
 
 use engine::{Engine, StartError, WatcherPort};
 use ractor::Actor as _;
@@ -47,6 +49,7 @@ pub use explain::{Explanation, PullRequestStatus};
 pub use modules::RegistryModule;
 pub use records::Assessment;
 pub use requests::Synced;
+pub use unapplied::Unapplied;
 
 use crate::supervisor::Supervisor;
 

@@ -140,6 +140,7 @@ impl<'a> PullRequests<'a> {
             merge_queue: BTreeMap::new(),
             closed: None,
             plans: BTreeMap::new(),
+            starts: BTreeMap::new(),
             applies: BTreeMap::new(),
             outdated: Vec::new(),
         };

@@ -3,12 +3,14 @@
 use std::collections::{HashMap, HashSet};
 
 use automation::{
-    Dependencies, Failure, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed, Retried,
+    Dependencies, Failure, Followed, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed,
+    Retried,
 };
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Tracked as _, Waiver};
-use vcs::Refs;
+use vcs::{Refs, StatusState};
 
+use crate::dataflow;
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
 use engine::repositories::Ranges;
@@ -46,6 +48,9 @@ impl PullRequests<'_> {
                 Some(_) if record.merge == Merge::Unknown && !analyzes_new => {}
                 Some(refs) => result = result.and(self.decide(&mut record, refs, &observed, settings).await),
                 None => record.mark_provisional(observed.dependencies),
+            }
+            if record.closed.is_none() {
+                dataflow::note_triggers(self.context, &mut record, &registry.triggers).await?;
             }
             store.track((record != stored).then(|| record.saved(key)).into_iter().collect()).await?;
             let settled = self.carry_out(&record).await?;
@@ -116,24 +121,25 @@ impl PullRequests<'_> {
         let with_parents = |id: WorkspaceId| dependencies.parents(id).iter().copied().chain([id]);
         let ids: HashSet<_> =
             self.repository.reviewers().flat_map(|(watch, _)| with_parents(watch.workspace)).collect();
-        let rollouts = self.context.store().rollouts(&Vec::from_iter(ids)).await?;
+        let standings = self.context.store().baselines(&Vec::from_iter(ids)).await?;
         let unfinished: HashSet<_> = pushes
             .iter()
-            .filter(|push| !push.followed.ended && !push.is_repeat)
+            .filter(|push| !(push.followed.ended || push.is_repeat || push.is_triggered))
             .map(|push| push.workspace)
             .collect();
         let reviewers = self.repository.reviewers().filter_map(|(watch, config)| {
             let id = watch.workspace;
             let states: Vec<_> = with_parents(id)
-                .filter_map(|id| rollouts.get(&id))
-                .map(|(state, rollout)| (state, rollout.last_apply))
+                .filter_map(|id| standings.get(&id))
+                .map(|one| (one.state, one.baseline.rollout.last_apply))
                 .collect();
             let reviewer = PlanningWorkspace {
                 name: &watch.name,
                 branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
                 config,
                 inputs: digest(&(states, watch.root.as_ref().map(|root| (&root.directory, &root.files)))),
-                has_unapplied_base: unfinished.contains(&id) || rollouts.get(&id)?.1.has_failed_push(),
+                has_unapplied_base: unfinished.contains(&id)
+                    || standings.get(&id)?.baseline.rollout.has_failed_push(),
             };
             Some((id, reviewer))
         });
@@ -164,11 +170,28 @@ impl PullRequests<'_> {
             if !followed.ended {
                 followed.update(runs.get(&followed.run), readiness.get(&followed.run));
             }
-            if record.closed.is_none()
-                && followed.failure == Some(Failure::SoftPolicy)
-                && self.context.has_waiver(followed.run, Waiver::Policies).await?
-            {
-                followed.override_policies();
+        }
+        let is_open = record.closed.is_none();
+        for entry in record.plans.values_mut() {
+            let Progress::Started(plan @ Followed { ended: true, .. }) = &mut entry.progress else {
+                continue;
+            };
+            if plan.dataflow.is_none() && (is_open || runs.contains_key(&plan.run)) {
+                let run = self.context.store().runs_with(&[plan.run]).await?.remove(&plan.run);
+                plan.dataflow = Some(Box::new(match run {
+                    Some(run) => dataflow::of(self.context, &run).await?,
+                    None => Default::default(),
+                }));
+            }
+            if !is_open || plan.outcome.state != StatusState::Failure {
+                continue;
+            }
+            if plan.failure == Some(Failure::SoftPolicy) {
+                if self.context.has_waiver(plan.run, Waiver::Policies).await? {
+                    plan.override_policies();
+                }
+            } else if self.context.has_waiver(plan.run, Waiver::Failure).await? {
+                plan.waive();
             }
         }
         Ok(record)

@@ -16,6 +16,8 @@ pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
     };
     match kind {
         Cursor::KIND => registry.workspaces.contains_key(&workspace),
+        // The engine maintains these.
+        store::StoredRelations::KIND => true,
         Fired::KIND => registry.timetables.contains_key(&workspace),
         _ => registry.drift_of(workspace).is_some(),
     }
@@ -29,6 +31,9 @@ pub(crate) struct Fired {
     pub(crate) schedule: String,
     pub(crate) at: Timestamp,
     pub(crate) run: Option<RunId>,
+    /// Whether it fires without the workspace's usual delay. It never regains that, or it would fire again for the same time.
+    #[serde(default)]
+    pub(crate) is_punctual: bool,
 }
 
 impl Tracked for Fired {

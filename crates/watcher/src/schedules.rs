@@ -1,9 +1,10 @@
 //! Queues scheduled runs, and requests drift checks, when they are due.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use automation::Dependencies;
 use config::ScheduledRun;
 use config::schedule::{Due, Schedule};
 use futures::StreamExt as _;
@@ -86,13 +87,16 @@ async fn fire_due(context: &WatcherPort, registry: &Registry) -> Result<Timestam
             schedule: job.schedule.to_string(),
             at: now,
             run: stored.as_ref().and_then(|stored| stored.run),
+            // A delay could start a workspace before the one that it waits for.
+            is_punctual: job.run.is_some() && registry.dependencies.contains(job.workspace)
+                || stored.as_ref().is_some_and(|stored| stored.is_punctual),
         };
+        let seed = if fired.is_punctual { 0 } else { u16::from_le_bytes([first, second]) };
         // A record from the future was written while the clock was wrong.
         let last = stored.filter(|stored| {
             stored.schedule == fired.schedule && stored.at.duration_since(now).as_hours() < 24
         });
-        match (last.map(|last| job.schedule.due(last.at, now, u16::from_le_bytes([first, second]))), job.run)
-        {
+        match (last.map(|last| job.schedule.due(last.at, now, seed)), job.run) {
             (Some(Due::Later(at)), _) => {
                 next = next.min(at);
                 continue;
@@ -106,7 +110,7 @@ async fn fire_due(context: &WatcherPort, registry: &Registry) -> Result<Timestam
             (None, Some(_)) | (Some(Due::Missed), Some(ScheduledRun::Destroy)) => {
                 writes.push(fired.saved(&owner))
             }
-            (Some(Due::Now | Due::Missed), Some(run)) => runs.push(queue(context, job.workspace, run, fired)),
+            (Some(Due::Now | Due::Missed), Some(run)) => runs.push((job.workspace, run, fired)),
         }
         next = now;
     }
@@ -114,18 +118,51 @@ async fn fire_due(context: &WatcherPort, registry: &Registry) -> Result<Timestam
         records.iter().filter(|_| !registry.incomplete).map(|((owner, _), removed)| removed.removed(owner)),
     );
     context.store().track(writes).await?;
-    let results: Vec<_> = futures::stream::iter(runs).buffer_unordered(QUEUED_AT_ONCE).collect().await;
-    results.into_iter().collect::<Result<(), _>>()?;
+    queue_in_order(context, &registry.dependencies, runs).await?;
     Ok(next)
 }
 
-/// Queues a schedule's run, unless its previous one has not ended.
+/// Queues each run after those that it must wait for: upstream ones, or for a destroy, downstream ones.
+async fn queue_in_order(
+    context: &WatcherPort,
+    dependencies: &Dependencies,
+    due: Vec<(WorkspaceId, ScheduledRun, Fired)>,
+) -> Result<(), store::Error> {
+    let (mut levels, mut refused) = (BTreeMap::<_, Vec<_>>::new(), HashSet::new());
+    for (id, kind, fired) in due {
+        let depth = dependencies.depth(id);
+        levels
+            .entry(if kind == ScheduledRun::Destroy { usize::MAX - depth } else { depth })
+            .or_default()
+            .push((id, kind, fired));
+    }
+    for level in levels.into_values() {
+        let queued = level.iter().map(|(id, kind, fired)| {
+            let preceding = match kind {
+                _ if refused.is_empty() => Vec::new(),
+                ScheduledRun::PlanOnly => Vec::new(),
+                ScheduledRun::Destroy => dependencies.descendants(*id),
+                _ => dependencies.ancestors(*id),
+            };
+            queue(context, *id, *kind, fired, preceding.iter().any(|id| refused.contains(id)))
+        });
+        let queued: Vec<_> = queued.collect();
+        let results: Vec<_> = futures::stream::iter(queued).buffered(QUEUED_AT_ONCE).collect().await;
+        for ((id, kind, _), has_run) in level.iter().zip(results) {
+            refused.extend((!has_run? && *kind != ScheduledRun::PlanOnly).then_some(*id));
+        }
+    }
+    Ok(())
+}
+
+/// Queues a schedule's run, unless its previous one has not ended. Returns whether either is in the queue.
 async fn queue(
     context: &WatcherPort,
     id: WorkspaceId,
     kind: ScheduledRun,
-    fired: Fired,
-) -> Result<(), store::Error> {
+    fired: &Fired,
+    is_blocked: bool,
+) -> Result<bool, store::Error> {
     let workspace = context.store().workspace(id).await?;
     let request = RunRequest {
         options: RunOptions {
@@ -138,8 +175,11 @@ async fn queue(
         destroy: kind == ScheduledRun::Destroy,
         ..RunRequest::default()
     };
-    let why = if context.store().queue(id).await?.iter().any(|entry| Some(entry.run) == fired.run) {
+    let has_run = context.store().queue(id).await?.iter().any(|entry| Some(entry.run) == fired.run);
+    let why = if has_run {
         "its previous run has not ended".to_owned()
+    } else if is_blocked {
+        "the scheduled run of a workspace that comes first could not be queued".to_owned()
     } else {
         let run = RunId::generate();
         let progress = vec![Fired { run: Some(run), ..fired.clone() }.saved(id)];
@@ -151,11 +191,11 @@ async fn queue(
             )
             .await
         {
-            Ok(_) => return Ok(()),
+            Ok(_) => return Ok(true),
             Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => why.to_string(),
         }
     };
     tracing::warn!(target: "engine::automation::schedules", workspace = %workspace.name, schedule = fired.name, why, "skipped a scheduled run");
-    context.store().track(vec![fired.saved(id)]).await
+    context.store().track(vec![fired.saved(id)]).await.map(|()| has_run)
 }

@@ -164,7 +164,7 @@ pub struct ChangeRun {
     pub policies: Option<String>,
     /// The first line of the run's error message.
     pub error: Option<String>,
-    /// The nearest upstream workspaces within the change.
+    /// The nearest workspaces of the change whose runs come first: upstream ones, or in a teardown, downstream ones.
     pub depends_on: Vec<String>,
     /// The length of the run's longest dependency chain.
     pub level: usize,

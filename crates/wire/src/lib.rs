@@ -173,8 +173,8 @@ pub use variable::{
     VariableSetRelationships, VariableSetSettings, VariableSettings,
 };
 pub use vcs::{
-    PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan, RunCommit, SyncedRepository,
-    TriggerPath, VcsExplanation, VcsRepoSettings,
+    CommitSubject, PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan, RunCommit,
+    SyncedRepository, TriggerPath, UnappliedCommits, VcsExplanation, VcsRepoSettings,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

@@ -151,12 +151,15 @@ pub struct RunExtension {
     /// A newer commit that affects the workspace. Set only for unfinished runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newer_commit: Option<String>,
-    /// Whether the run is waiting for an upstream workspace and can be released.
+    /// Whether the run is waiting for another workspace and can be released.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_releasable: bool,
     /// Whether this is a pull request's current plan, with failed policies that can be overridden.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_overridable: bool,
+    /// Whether this is a pull request's current plan, with a failure that can be waived. Lists of runs omit it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_waivable: bool,
     /// The ID of the change that the run belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
@@ -183,7 +186,7 @@ impl WaitReason {
         let reason = |(description, message): (lifecycle::catalog::Description, String)| Self {
             code: description.code.to_owned(),
             message,
-            remedy: description.remedy(run, workspace),
+            remedy: readiness.remedy(description, run, workspace),
             cleared_by: description.cleared_by.as_str().to_owned(),
         };
         readiness.all().map(reason).collect()

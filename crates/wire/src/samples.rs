@@ -103,6 +103,7 @@ fn attributes() -> RunAttributes {
             wait_reasons: Vec::new(),
             newer_commit: None,
             is_releasable: false,
+            is_waivable: false,
             change: None,
             is_overridable: false,
             exclude_addrs: Vec::new(),

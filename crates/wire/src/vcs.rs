@@ -147,3 +147,34 @@ pub struct PullRequestPlanRequest {
     /// The expected full hash of the head commit. Required for an approval.
     pub commit: Option<String>,
 }
+
+/// The commits that change a run's workspace, since its last successful run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct UnappliedCommits {
+    /// The commits, newest first. A merged pull request counts as one.
+    pub commits: Vec<CommitSubject>,
+    /// Whether there may be older ones.
+    pub has_more: bool,
+}
+
+impl UnappliedCommits {
+    /// Lists pairs of a hash and a subject.
+    pub fn new(commits: Vec<(String, String)>, has_more: bool) -> Self {
+        Self {
+            commits: commits.into_iter().map(|(sha, subject)| CommitSubject { sha, subject }).collect(),
+            has_more,
+        }
+    }
+}
+
+/// A commit in a list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct CommitSubject {
+    /// The full hash.
+    pub sha: String,
+    /// The beginning of its message.
+    pub subject: String,
+}

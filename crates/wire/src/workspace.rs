@@ -266,6 +266,9 @@ pub struct WorkspaceCounts {
     pub total: u64,
     /// Counts by the status of the current run. Workspaces without runs are omitted.
     pub by_run_status: BTreeMap<Text, u64>,
+    /// How many of the pending runs are held by a failure in another workspace.
+    #[serde(default)]
+    pub held: u64,
 }
 
 /// The relationships of a workspace.

@@ -52,6 +52,8 @@ pub(crate) fn plan() -> PlanSummary {
         plan_json: Some(Digest::of(b"{}")),
         masked_plan_json: None,
         destroys_all: false,
+        inputs: Vec::new(),
+        changed_outputs: None,
         plain_variables: None,
         reviewed: None,
         basis: None,

@@ -42,6 +42,7 @@ pub(crate) struct View<'a> {
 pub(crate) struct Workflow {
     pub(crate) readiness: Readiness,
     pub(crate) is_overridable: bool,
+    pub(crate) is_waivable: bool,
 }
 
 /// The document of a run.
@@ -166,6 +167,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             newer_commit: readiness.newer_commit.clone(),
             is_releasable: readiness.is_releasable(),
             is_overridable: view.workflow.is_overridable,
+            is_waivable: view.workflow.is_waivable,
             change: run.options.change.map(|id| id.to_string()),
         },
     }

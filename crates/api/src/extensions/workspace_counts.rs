@@ -16,5 +16,10 @@ pub(super) async fn show(on: InOrganization, _: AuthorizedRequest) -> Result<Pla
             *counts.by_run_status.entry(status::run_status(state).into()).or_default() += number;
         }
     }
+    let held = reader.api.engine().held_workspaces().await?;
+    if !held.is_empty() {
+        counts.held =
+            reader.visible_of(held).await?.values().filter(|one| one.organization == id).count() as u64;
+    }
     Ok(Plain(counts))
 }

@@ -3,7 +3,9 @@
 use engine::{Refusal, RunAction};
 use jiff::Timestamp;
 use lifecycle::confirmation::Force;
-use wire::{Comment, CreateRun, Document, Included, Many, One, RunAttributes, RunEventAttributes};
+use wire::{
+    Comment, CreateRun, Document, Included, Many, One, RunAttributes, RunEventAttributes, UnappliedCommits,
+};
 
 use super::run_create::{REMOTE_BACKEND, source, validate_run};
 use super::{configuration_versions, run_list};
@@ -11,7 +13,8 @@ use crate::compound::RUN_INCLUDES;
 use crate::document::run_event::TimelineEntry;
 use crate::jsonapi::{Include, Result};
 use crate::operation::{
-    Accepted, Action, AuthorizedRequest, Created, OnNamedWorkspace, OnRun, OnRunEvent, Operation, get, post,
+    Accepted, Action, AuthorizedRequest, Created, OnNamedWorkspace, OnRun, OnRunEvent, Operation, Plain, get,
+    post,
 };
 
 const EVENT_INCLUDES: [&str; 2] = ["actor", "comment"];
@@ -46,9 +49,17 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(force_execute),
         post("/api/signalbox/v1/runs/{run}/actions/release", Action::Apply)
-            .summary("Lets a pending run start without waiting for its upstream workspaces.")
+            .summary("Lets a pending run start without waiting for other workspaces.")
             .conflicts()
             .to(release),
+        post("/api/signalbox/v1/runs/{run}/actions/waive", Action::Apply)
+            .summary("Lets a pull request be merged although this plan failed.")
+            .conflicts()
+            .to(waive),
+        get("/api/signalbox/v1/runs/{run}/commits", Action::Read)
+            .summary("Lists the commits that change the run's workspace, since its last successful run.")
+            .conflicts()
+            .to(commits),
         get("/api/v2/runs/{run}/run-events", Action::Read)
             .summary("Lists the events of a run.")
             .includes(&EVENT_INCLUDES)
@@ -117,6 +128,16 @@ async fn force_execute(on: OnRun, request: AuthorizedRequest<Comment>) -> Result
 async fn release(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
     on.reader.api.engine().release_run(on.reader.user.principal(), on.run.id, request.body.comment).await?;
     Ok(Accepted)
+}
+
+async fn waive(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
+    on.reader.api.engine().waive_failure(on.reader.user.principal(), on.run.id, request.body.comment).await?;
+    Ok(Accepted)
+}
+
+async fn commits(on: OnRun, _: AuthorizedRequest) -> Result<Plain<UnappliedCommits>> {
+    let watcher::Unapplied { commits, has_more } = on.reader.api.watcher().unapplied_commits(&on.run).await?;
+    Ok(Plain(UnappliedCommits::new(commits, has_more)))
 }
 
 async fn events(on: OnRun, request: AuthorizedRequest) -> Result<Many<RunEventAttributes>> {

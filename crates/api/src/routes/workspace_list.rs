@@ -16,7 +16,10 @@ pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("filter[tagged][0][key]", "A required tag key. Use the indexes 1, 2, … for more."),
     Parameter::new("filter[tagged][0][value]", "The required value of the tag with the same index."),
     Parameter::new("filter[project][id]", "Project IDs, separated by commas."),
-    Parameter::new("filter[current-run][status]", "Statuses of the current run, separated by commas."),
+    Parameter::new(
+        "filter[current-run][status]",
+        "Statuses of the current run, separated by commas. `held` adds pending runs that a failure in another workspace holds, and `!held` omits them.",
+    ),
     Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
     Parameter::new(
         "sort",
@@ -52,6 +55,9 @@ impl List {
         let contains = query.get("search[name]").map(|text| NamePattern::Contains(text.to_owned()));
         let names = contains.into_iter().chain(query.get("search[wildcard-name]").map(pattern)).collect();
         let statuses = query.list("filter[current-run][status]");
+        let matches_held = [("held", true), ("!held", false)]
+            .into_iter()
+            .find_map(|(word, matches)| statuses.as_ref()?.contains(&word).then_some(matches));
         let states = statuses.map(|words| words.into_iter().flat_map(status::states_with_status).collect());
         let owned = |words: Vec<&str>| words.into_iter().map(str::to_owned).collect::<Vec<_>>();
         let with = query.list("search[tags]").map(owned).unwrap_or_default();
@@ -60,6 +66,7 @@ impl List {
         let filter = WorkspaceFilter {
             names,
             states,
+            matches_held,
             tags: with,
             without_tags: query.list("search[exclude-tags]").map(owned).unwrap_or_default(),
             // A malformed project ID matches nothing.
@@ -85,7 +92,9 @@ pub(super) async fn list(
     ask: AuthorizedRequest,
 ) -> Result<Page<WorkspaceAttributes>> {
     let List { filter, order, descending } = List::parse(&ask.query)?;
-    let filter = WorkspaceFilter { visible: reader.user.visible(id), ..filter };
+    let needs_held = filter.matches_held.is_some() || order == WorkspaceOrder::Attention;
+    let held = if needs_held { reader.api.engine().held_workspaces().await? } else { Vec::new() };
+    let filter = WorkspaceFilter { visible: reader.user.visible(id), held, ..filter };
     let mut found = reader.api.store().list_workspaces(&filter, order, descending, ask.page).await?;
     // Recheck access, because the configuration may have changed since it was synced to the store.
     found.items.retain(|workspace| reader.user.access(workspace).allows(Action::Read));

@@ -114,3 +114,12 @@ pub(crate) async fn with_message(
     };
     extended.await.or(log)
 }
+
+/// The end of a log, where Terraform prints its errors. Empty if there is no log, or it cannot be read.
+pub(crate) async fn tail(context: &Context, run: &Run, stage: Stage) -> Result<String, store::Error> {
+    const LENGTH: u64 = 256 * 1024;
+    let Some(log) = open(context, run, stage).await? else { return Ok(String::new()) };
+    let read = move || log.read(log.len(true)?.saturating_sub(LENGTH), LENGTH);
+    let tail = tokio::task::spawn_blocking(read).await.ok().and_then(Result::ok).unwrap_or_default();
+    Ok(String::from_utf8_lossy(&tail).into_owned())
+}

@@ -54,6 +54,7 @@ impl Repository {
             at,
             followed: Followed::queued(run),
             is_repeat: !commit.is_push(),
+            is_triggered: false,
         };
         Some(pushed.saved(&self.key))
     }

@@ -70,6 +70,10 @@ pub trait Git: Send + Sync {
     async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error>;
     /// See [`Mirror::commits`].
     async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error>;
+    /// See [`Mirror::log`].
+    async fn log(&self, _from: Option<&str>, _to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
+        Ok(Vec::new())
+    }
     /// See [`Mirror::tree`].
     async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error>;
     /// See [`Mirror::package`].
@@ -127,6 +131,10 @@ impl Git for Mirror {
 
     async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error> {
         Self::commits(self, from, to).await
+    }
+
+    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
+        Self::log(self, from, to).await
     }
 
     async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error> {

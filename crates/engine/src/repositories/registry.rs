@@ -9,7 +9,7 @@ use config::schedule::Schedule;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::{OAuthClientId, WorkspaceId};
-use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, Workspace};
+use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, StoredRelations, Workspace};
 use vcs::{Connection, Credentials, Root, Secret, Site};
 
 use super::api_settings;
@@ -32,10 +32,14 @@ impl Context {
                     before: &before,
                     registry: Registry::default(),
                     edges: Vec::new(),
+                    triggers: Vec::new(),
                 };
                 builder.add_config(&config).await?;
                 builder.add_api().await?;
+                builder.add_removed().await?;
+                builder.edges.extend(&builder.triggers);
                 builder.registry.dependencies = Dependencies::new(builder.edges);
+                builder.registry.triggers = Dependencies::new(builder.triggers);
                 self.watched.current.send_replace(Arc::new(builder.registry));
                 for repository in self.watched.latest().repositories.values() {
                     let is_same = |old: &Repository| {
@@ -60,6 +64,8 @@ struct Builder<'a> {
     registry: Registry,
     /// Pairs of a workspace and one that it depends on.
     edges: Vec<(WorkspaceId, WorkspaceId)>,
+    /// Pairs of a workspace and one that triggers it.
+    triggers: Vec<(WorkspaceId, WorkspaceId)>,
 }
 
 impl Builder<'_> {
@@ -97,8 +103,9 @@ impl Builder<'_> {
                 self.registry.incomplete = true;
                 continue;
             };
-            let upstream = workspace.depends_on.iter().chain(&workspace.run_triggers).filter_map(id_of);
-            self.edges.extend(upstream.map(|upstream| (id, upstream)));
+            self.edges.extend(workspace.depends_on.iter().filter_map(id_of).map(|upstream| (id, upstream)));
+            self.triggers
+                .extend(workspace.run_triggers.iter().filter_map(id_of).map(|upstream| (id, upstream)));
             if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
                 let timetable = Timetable {
                     schedules: workspace.schedules.clone(),
@@ -144,9 +151,19 @@ impl Builder<'_> {
         Ok(())
     }
 
+    /// A removed workspace is still destroyed before its former dependencies.
+    async fn add_removed(&mut self) -> Result<(), store::Error> {
+        for (owner, relations) in self.context.store.tracked_of::<StoredRelations>(None).await? {
+            if let (true, Ok(id)) = (relations.is_removed, owner.parse()) {
+                self.edges.extend(relations.upstream.iter().map(|upstream| (id, *upstream)));
+            }
+        }
+        Ok(())
+    }
+
     async fn add_api(&mut self) -> Result<(), store::Error> {
         for trigger in self.context.store.readable_objects::<RunTrigger>().await? {
-            self.edges.extend(trigger.parent.parse().ok().map(|id| (id, trigger.data.source)));
+            self.triggers.extend(trigger.parent.parse().ok().map(|id| (id, trigger.data.source)));
         }
         let mut clients = HashMap::new();
         for client in self.context.store.readable_objects::<OAuthClient>().await? {

@@ -73,6 +73,8 @@ pub struct Registry {
     pub timetables: HashMap<WorkspaceId, Timetable>,
     /// The graph of `depends_on` and run triggers.
     pub dependencies: Dependencies,
+    /// The graph of run triggers alone.
+    pub triggers: Dependencies,
     /// Whether some entries could not be loaded, in which case unlisted data must not be swept.
     pub incomplete: bool,
 }

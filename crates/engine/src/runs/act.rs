@@ -141,7 +141,7 @@ impl Engine {
             submission.cause = RunCause::Command;
         }
         // Like the runs of a push, those that roll out in order yield to single runs.
-        if submission.cause.is_ordered(request.destroy) {
+        if submission.cause.is_ordered() {
             submission.priority = Priority::Automatic;
         }
         if workspace.orphaned.is_some() {

@@ -21,7 +21,7 @@ impl Context {
         let readiness = self.readiness_of_queue(&workspace, queue).await?;
         // Newest first, so that none starts while the others are being ended.
         for (entry, ending) in
-            queue.iter().zip(&readiness).rev().filter_map(|(entry, one)| Some((entry, one.ending?)))
+            queue.iter().zip(&readiness).rev().filter_map(|(entry, one)| Some((entry, one.ending.as_ref()?)))
         {
             if let Err(RecordError::Store(error)) = self.end(entry, ending).await {
                 tracing::error!(run = %entry.run, %error, "can't end the run; trying again");
@@ -32,7 +32,7 @@ impl Context {
     }
 
     /// Does nothing if the run has started or been confirmed meanwhile.
-    async fn end(&self, entry: &Entry, ending: Ending) -> Result<(), RecordError> {
+    async fn end(&self, entry: &Entry, ending: &Ending) -> Result<(), RecordError> {
         let run = self.store.run(entry.run).await?;
         if run.state == entry.state {
             let why = Some(ending.to_string());

@@ -1,7 +1,9 @@
 //! Decides on auto-apply, and explains the decision in the run's timeline and log.
 
+use authz::Principal;
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::Decision;
+use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, Event, Rule, State, step};
 use store::{PlanSummary, Run, Workspace};
 
@@ -22,7 +24,7 @@ impl Context {
             return Ok(Decision::OFF);
         };
         let workspace = self.store.workspace(run.workspace).await?;
-        Ok(facts.consent.decide(&self.confirmations(run, &workspace, plan).await?))
+        Ok(facts.consent.decide(&self.readiness_with(run, &workspace, plan, None).await?.confirmations))
     }
 
     /// Says why a new plan unexpectedly needs confirmation, and how to give it. Terraform shows only the log, and with
@@ -36,7 +38,12 @@ impl Context {
             return Ok(None);
         }
         let workspace = self.store.workspace(run.workspace).await?;
-        let mut reasons = self.confirmations(run, &workspace, plan).await?;
+        let creator = Some(Principal::parse(&run.created_by));
+        let Readiness { confirmations: mut reasons, dependents, .. } =
+            self.readiness_with(run, &workspace, plan, creator).await?;
+        if reasons.is_empty() && !dependents.is_empty() {
+            return Ok(Some(format!("Warning: {}.", Reason::Dependents(dependents))));
+        }
         reasons.retain(|reason| {
             reason.is_unexpected() || *reason == Reason::Off && run.facts.consent != Consent::None
         });
@@ -48,16 +55,18 @@ impl Context {
         }))
     }
 
-    async fn confirmations(
+    async fn readiness_with(
         &self,
         run: &Run,
         workspace: &Workspace,
         plan: &PlanSummary,
-    ) -> Result<Vec<Reason>, store::Error> {
+        viewer: Option<Principal<'_>>,
+    ) -> Result<Readiness, store::Error> {
         let subject = [Subject { workspace, entry: run.entry(), run: Some(run), plan: Some(plan) }];
         // The queue does not affect these reasons.
-        let readiness = self.examine(&subject, Some(&[]), None).await?.pop();
-        Ok(readiness.map_or_else(|| vec![Reason::Off], |readiness| readiness.confirmations))
+        let readiness = self.examine(&subject, Some(&[]), viewer).await?.pop();
+        Ok(readiness
+            .unwrap_or_else(|| Readiness { confirmations: vec![Reason::Off], ..Readiness::default() }))
     }
 }
 

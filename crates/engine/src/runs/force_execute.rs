@@ -26,11 +26,11 @@ impl Engine {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
         let readiness = self.readiness(caller, &[(&run, &workspace)]).await?.pop().unwrap_or_default();
-        if let Some(ending) = readiness.ending {
+        if let Some(ending) = &readiness.ending {
             return Err(Refusal::Conflict(format!("the run is about to end: {ending}")));
         }
         if let Some(blocker) = readiness.blockers.iter().find(|blocker| blocker.outlasts_preemption()) {
-            let remedy = blocker.kind().description().remedy(&run.id.to_string(), &workspace.name);
+            let remedy = readiness.remedy(blocker.kind().description(), &run.id.to_string(), &workspace.name);
             return Err(Refusal::Conflict(format!(
                 "the run would not start, because it is waiting for {blocker}. {remedy}"
             )));

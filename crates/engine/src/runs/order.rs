@@ -3,52 +3,127 @@
 use std::collections::{HashMap, HashSet};
 
 use authz::Principal;
-use automation::Cursor;
+use automation::{Cursor, Dependencies};
 use lifecycle::access::Action;
+use lifecycle::doubts::Code;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::readiness::Tracking;
-use lifecycle::rollout::Blocker;
-use store::{Run, Waiver};
+use lifecycle::readiness::{Relations, Tracking};
+use lifecycle::rollout::{self, Blocker};
+use lifecycle::{State, inputs};
+use store::{PlanSummary, Run, Standing, Visibility, Waiver};
 
 use crate::Engine;
 use crate::context::Context;
 
+const HIDDEN: &str = "(hidden)";
+
+/// A run whose plan waits, or is about to be decided on.
+pub(super) struct Planned<'a> {
+    pub(super) run: &'a Run,
+    pub(super) plan: &'a PlanSummary,
+    /// `None` if only its ending matters, or it does not come from git.
+    pub(super) code: Option<Code>,
+}
+
+/// The names of other workspaces, as one user may see them.
+struct Names(HashSet<WorkspaceId>);
+
+impl Names {
+    fn of(&self, id: WorkspaceId, name: &str) -> String {
+        if self.0.contains(&id) { HIDDEN } else { name }.to_owned()
+    }
+}
+
+/// The workspaces that come first: those upstream, or for a destroy run, those downstream.
+fn preceding(dependencies: &Dependencies, run: &Run) -> Vec<WorkspaceId> {
+    if run.facts.destroy {
+        dependencies.descendants(run.workspace)
+    } else {
+        dependencies.ancestors(run.workspace)
+    }
+}
+
+fn has_resources(Standing { baseline, state, .. }: &Standing) -> bool {
+    // No run has read a state that was only uploaded.
+    baseline.state.has_resources || state.is_some() && baseline.rollout.last_apply.is_none()
+}
+
 impl Context {
-    /// The first upstream workspace and run that each of these pending, ordered runs waits for, unless it was released.
-    /// The names of workspaces that `viewer` may not read are hidden.
-    pub(crate) async fn upstream_blockers(
+    /// How other workspaces affect these pending, ordered runs and these plans. The names of workspaces that `viewer` may not
+    /// read are hidden.
+    pub(super) async fn relations(
         &self,
-        runs: &[&Run],
+        pending: &[&Run],
+        planned: &[Planned<'_>],
         viewer: Option<Principal<'_>>,
-    ) -> Result<HashMap<RunId, (String, Blocker)>, store::Error> {
-        if runs.is_empty() {
-            return Ok(HashMap::new());
+    ) -> Result<HashMap<RunId, Relations>, store::Error> {
+        let mut found: HashMap<RunId, Relations> = HashMap::new();
+        if pending.is_empty() && planned.is_empty() {
+            return Ok(found);
         }
         let dependencies = &self.registry().await?.dependencies;
-        let ancestors: Vec<_> = runs.iter().map(|run| dependencies.ancestors(run.workspace)).collect();
-        let all: HashSet<_> = ancestors.iter().flatten().copied().collect();
-        if all.is_empty() {
-            return Ok(HashMap::new());
-        }
-        let all = Vec::from_iter(all);
-        let mut upstream = self.store.upstream(&all).await?;
-        if let Some(viewer) = viewer {
-            let workspaces = self.store.workspaces_with(&all).await?;
-            let is_readable =
-                |id| workspaces.get(id).is_some_and(|one| self.access(viewer, one).allows(Action::Read));
-            for id in all.iter().filter(|id| !is_readable(*id)) {
-                upstream.entry(*id).and_modify(|hidden| hidden.name = "(hidden)".to_owned());
+        let before: Vec<_> = pending.iter().map(|run| preceding(dependencies, run)).collect();
+        let around: Vec<_> = planned
+            .iter()
+            .map(|one| {
+                if one.code.is_some() || one.run.facts.destroy {
+                    preceding(dependencies, one.run)
+                } else {
+                    Vec::new()
+                }
+            })
+            .collect();
+        let read = planned.iter().flat_map(|one| &one.plan.inputs).map(|input| input.workspace);
+        let of_pending = Vec::from_iter(before.iter().flatten().copied().collect::<HashSet<_>>());
+        let of_planned = Vec::from_iter(around.iter().flatten().copied().chain(read).collect::<HashSet<_>>());
+        let progress = self.store.progress(&of_pending).await?;
+        let standings = self.store.baselines(&of_planned).await?;
+        let names = self.names_for(viewer, [of_pending, of_planned].concat()).await?;
+
+        for (run, ids) in pending.iter().zip(before) {
+            let workspaces: Vec<_> = ids.iter().filter_map(|id| Some((*id, progress.get(id)?))).collect();
+            if let Some((id, blocker)) = rollout::first_blocker(&workspaces, run.ordered()) {
+                found.entry(run.id).or_default().blocker = Some((names.of(id, &progress[&id].name), blocker));
             }
         }
-        let first = |(run, ancestors): (&&Run, Vec<WorkspaceId>)| {
-            let mut ancestors = ancestors.iter().filter_map(|id| upstream.get(id));
-            ancestors.find_map(|one| Some((run.id, (one.name.clone(), one.blocker(run.ordered())?))))
-        };
-        let mut blocked: HashMap<_, _> = runs.iter().zip(ancestors).filter_map(first).collect();
-        for released in self.waived(&Vec::from_iter(blocked.keys().copied()), Waiver::Order).await? {
-            blocked.remove(&released);
+        for (Planned { run, plan, code }, ids) in planned.iter().zip(around) {
+            let relations = found.entry(run.id).or_default();
+            let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
+            relations.changed_input = inputs::first_changed(&plan.inputs, version)
+                .map(|input| names.of(input.workspace, &input.name));
+            for other in ids.iter().filter_map(|id| standings.get(id)) {
+                let name = || names.of(other.id, &other.name);
+                if run.facts.destroy {
+                    relations.dependents.extend(has_resources(other).then(name));
+                } else if let Some(code) = code {
+                    let suspicions = other.baseline.rollout.doubts.about(run.seq, code);
+                    relations.suspicions.extend(suspicions.map(|suspicion| (name(), suspicion)));
+                }
+            }
+            relations.dependents.sort();
+            relations.dependents.dedup();
         }
-        Ok(blocked)
+        let releasable = found.iter().filter(|(_, one)| one.blocker.is_some() || !one.suspicions.is_empty());
+        for released in self.waived(&Vec::from_iter(releasable.map(|(id, _)| *id)), Waiver::Order).await? {
+            found.entry(released).and_modify(|one| (one.blocker, one.suspicions) = (None, Vec::new()));
+        }
+        Ok(found)
+    }
+
+    async fn names_for(
+        &self,
+        viewer: Option<Principal<'_>>,
+        mut ids: Vec<WorkspaceId>,
+    ) -> Result<Names, store::Error> {
+        let sees_all = |viewer| {
+            self.authorizer().visible(viewer, lifecycle::id::OrganizationId::CONFIG_FILE) == Visibility::All
+        };
+        let Some(viewer) = viewer.filter(|viewer| !ids.is_empty() && !sees_all(*viewer)) else {
+            return Ok(Names(HashSet::new()));
+        };
+        let workspaces = self.store.workspaces_with(&ids).await?;
+        ids.retain(|id| !workspaces.get(id).is_some_and(|one| self.access(viewer, one).allows(Action::Read)));
+        Ok(Names(ids.into_iter().collect()))
     }
 
     /// Combines a workspace's cursor with its settings.
@@ -69,6 +144,11 @@ impl Context {
     }
 }
 
+/// Whether a failure in another workspace holds the run.
+pub(super) fn is_held(relations: &Relations) -> bool {
+    matches!(relations.blocker, Some((_, Blocker::Failed(_) | Blocker::FailedHook(_))))
+}
+
 impl Engine {
     /// Returns the workspaces in dependency order, each with its nearest dependencies within the set.
     pub async fn dependencies_among(
@@ -76,5 +156,36 @@ impl Engine {
         workspaces: &HashSet<WorkspaceId>,
     ) -> Result<Vec<(WorkspaceId, Vec<WorkspaceId>)>, store::Error> {
         Ok(self.context.registry().await?.dependencies.among(workspaces))
+    }
+
+    /// Returns the workspaces in the order of a teardown, each with its nearest dependents within the set.
+    pub async fn dependents_among(
+        &self,
+        workspaces: &HashSet<WorkspaceId>,
+    ) -> Result<Vec<(WorkspaceId, Vec<WorkspaceId>)>, store::Error> {
+        Ok(self.context.registry().await?.dependencies.reversed().among(workspaces))
+    }
+
+    /// Returns the workspaces whose next run is held by a failure in another workspace.
+    pub fn held_workspaces(&self) -> futures::future::BoxFuture<'_, Result<Vec<WorkspaceId>, store::Error>> {
+        Box::pin(async move {
+            let (context, mut seen) = (&self.context, HashSet::new());
+            let registry = context.registry().await?;
+            if registry.dependencies.is_empty() {
+                return Ok(Vec::new());
+            }
+            let (mut first, _) = context.store.waiting().await?;
+            first.retain(|one| !one.entry.bypasses_queue && seen.insert(one.workspace));
+            first.retain(|one| {
+                one.entry.state == State::Pending
+                    && one.entry.is_ordered
+                    && registry.dependencies.contains(one.workspace)
+            });
+            let runs =
+                context.store.runs_with(&Vec::from_iter(first.iter().map(|one| one.entry.run))).await?;
+            let relations = context.relations(&Vec::from_iter(runs.values()), &[], None).await?;
+            let held = runs.values().filter(|run| relations.get(&run.id).is_some_and(is_held));
+            Ok(held.map(|run| run.workspace).collect())
+        })
     }
 }

@@ -9,6 +9,7 @@ use lifecycle::PlanOptions;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Arrival;
+use lifecycle::rollout::Rollout;
 use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
 use vcs::{Movement, Position};
 
@@ -226,8 +227,12 @@ impl Draft<'_> {
         }
         let (store, id) = (&self.context.store, self.workspace.id);
         let of_push = self.cursor().await?.and_then(|cursor| cursor.run);
+        // Only an apply repeats a failed hook.
+        let is_unfinished = |rollout: Rollout| {
+            rollout.has_failed_push() || rollout.has_failed_hook() && self.request.allow_empty_apply
+        };
         if store.queue(id).await?.iter().any(|entry| Some(entry.run) == of_push)
-            || store.baseline(id).await?.rollout.has_failed_push()
+            || is_unfinished(store.baseline(id).await?.rollout)
         {
             self.asked.progress.extend(repository.report(watch, commit, self.asked.id, self.context.now()));
         }

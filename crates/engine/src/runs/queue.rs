@@ -290,8 +290,9 @@ fn facts(
     on_agent: bool,
 ) -> Facts {
     let requester = match submission.cause {
-        RunCause::Trigger => Requester::System,
+        RunCause::Trigger if request.auto_apply != Some(false) => Requester::System,
         RunCause::User
+        | RunCause::Trigger
         | RunCause::Command
         | RunCause::Push
         | RunCause::PullRequest

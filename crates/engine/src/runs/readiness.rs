@@ -10,12 +10,13 @@ use lifecycle::consent::AutoApplySettings;
 use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::queue::Entry;
 use lifecycle::readiness::{
-    self, AgentWait, Blocker, CommitSnapshot, Lock, PlanSnapshot, Readiness, Removal, Review, RunSnapshot,
-    Settings, Upload, WorkspaceSnapshot,
+    self, AgentWait, Blocker, CommitSnapshot, Lock, PlanSnapshot, Readiness, Relations, Removal, Review,
+    RunSnapshot, Settings, Upload, WorkspaceSnapshot,
 };
 use lifecycle::{State, gate};
 use store::{ConfigurationVersion, PlanSummary, Run, Verdict, Workspace};
 
+use super::order::{Planned, is_held};
 use crate::Engine;
 use crate::context::Context;
 
@@ -60,6 +61,13 @@ struct Batch {
     verdicts: HashMap<ConfigurationVersionId, Verdict>,
     /// The sequence number of each workspace's newest push.
     pushes: HashMap<WorkspaceId, i64>,
+}
+
+impl Batch {
+    /// The commit of a run that was not pinned to one.
+    fn fetched_commit(&self, subject: &Subject<'_>) -> Option<&str> {
+        Some(&self.configurations.get(&subject.configuration()?)?.commit.as_ref()?.sha)
+    }
 }
 
 impl Engine {
@@ -166,17 +174,14 @@ impl Context {
             self.load_history(subjects, &mut batch).await?;
             self.load_settings(subjects, &mut batch).await?;
             self.load_configurations(subjects, &mut batch).await?;
-            let ordered =
-                subjects.iter().filter(|one| one.entry.state == State::Pending && one.entry.is_ordered);
-            let ordered: Vec<_> = ordered.filter_map(|subject| subject.run).collect();
-            let mut upstream = self.upstream_blockers(&ordered, viewer).await?;
+            let mut relations = self.load_relations(subjects, &batch, viewer).await?;
             let absent = WorkspaceSnapshot::default();
             let examined = subjects.iter().map(|subject| {
                 let workspace = batch.workspaces.get(&subject.workspace.id).unwrap_or(&absent);
-                let upstream = upstream.remove(&subject.entry.run);
+                let relations = relations.remove(&subject.entry.run).unwrap_or_default();
                 readiness::of(
                     workspace,
-                    &RunSnapshot { upstream, ..self.run_snapshot(subject, workspace, &batch) },
+                    &RunSnapshot { relations, ..self.run_snapshot(subject, workspace, &batch) },
                 )
             });
             Ok(examined.collect())
@@ -252,6 +257,45 @@ impl Context {
         Ok(())
     }
 
+    async fn load_relations(
+        &self,
+        subjects: &[Subject<'_>],
+        batch: &Batch,
+        viewer: Option<Principal<'_>>,
+    ) -> Result<HashMap<RunId, Relations>, store::Error> {
+        let is_ordered = |entry: &Entry| entry.state == State::Pending && entry.is_ordered;
+        let mut pending: HashMap<_, _> = subjects
+            .iter()
+            .filter(|one| is_ordered(&one.entry))
+            .filter_map(|one| Some((one.entry.run, one.run?)))
+            .collect();
+        // The pairs of a pending run and the first run of its queue, which may be held.
+        let behind = subjects.iter().filter(|one| one.entry.state == State::Pending).filter_map(|one| {
+            let first =
+                batch.workspaces.get(&one.workspace.id)?.queue.iter().find(|entry| !entry.bypasses_queue)?;
+            (is_ordered(first) && first.run != one.entry.run).then_some((one.entry.run, first.run))
+        });
+        let behind: Vec<_> = behind.collect();
+        let unread =
+            distinct(behind.iter().map(|(_, first)| *first).filter(|first| !pending.contains_key(first)));
+        let unread = self.store.runs_with(&unread).await?;
+        pending.extend(unread.values().map(|run| (run.id, run)));
+        let planned = subjects.iter().filter_map(|subject| {
+            let run = subject.run.filter(|run| !run.facts.plan_only)?;
+            let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.waits_for_person()))?;
+            let code = subject.plan.and_then(|_| run.code(batch.fetched_commit(subject)));
+            Some(Planned { run, plan, code })
+        });
+        let (pending, planned): (Vec<_>, Vec<_>) = (pending.into_values().collect(), planned.collect());
+        let mut relations = self.relations(&pending, &planned, viewer).await?;
+        for (run, first) in behind {
+            if relations.get(&first).is_some_and(is_held) {
+                relations.entry(run).or_default().held_ahead = Some(first);
+            }
+        }
+        Ok(relations)
+    }
+
     fn run_snapshot(
         &self,
         subject: &Subject<'_>,
@@ -259,15 +303,15 @@ impl Context {
         batch: &Batch,
     ) -> RunSnapshot {
         let Some(run) = subject.run else { return RunSnapshot::new(subject.entry) };
-        let configuration = subject.configuration().and_then(|id| batch.configurations.get(&id));
         let pinned = run.options.commit.as_deref();
-        let key = run.pinned_key().or_else(|| Some(&configuration?.commit.as_ref()?.sha));
+        let key = run.pinned_key().or_else(|| batch.fetched_commit(subject));
         let is_outdated = |current: &Option<_>| {
             gate::is_outdated(run.id, run.planned_on(*current), *current, &workspace.baseline)
         };
         RunSnapshot {
             facts: run.facts,
             created_at: run.created_at,
+            is_partial: run.is_partial(),
             slots: Some(self.slots.borrow().usage_for(run.id)),
             stall: run.stall.as_deref().cloned(),
             agent: run.options.agent_pool.as_ref().map(|pool| AgentWait {
@@ -305,6 +349,7 @@ impl Context {
         };
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
+            destroys_any: plan.destructions > 0,
             destroys_all: plan.destroys_all,
             review: plan
                 .reviewed

@@ -44,7 +44,9 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
-        let auto_apply = self.auto_apply(run, run.plan.as_ref()).await?;
+        let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
+        let auto_apply =
+            if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
         let happened = RunEvent { run: run.id, event, auto_apply, by, why, at: self.now(), update };
         self.commit_event(run.state, Some(run.state), happened).await
     }

@@ -2,9 +2,9 @@
 
 use authz::Principal;
 use automation::{PullRequest, Retried};
-use lifecycle::State;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
+use lifecycle::{Stage, State};
 use store::{Comment, Object, ObjectFilter, Run, Waiver, Workspace};
 
 use crate::context::Context;
@@ -42,10 +42,10 @@ impl Context {
 }
 
 impl Engine {
-    /// Lets a pending run start without waiting for its upstream workspaces.
+    /// Lets a pending run start without waiting for other workspaces.
     ///
     /// # Errors
-    /// [`Refusal`]: no such run, no permission to apply, or the run waits for no upstream workspace.
+    /// [`Refusal`]: no such run, no permission to apply, or the run waits for no other workspace.
     pub async fn release_run(
         &self,
         caller: Principal<'_>,
@@ -66,12 +66,57 @@ impl Engine {
         &self,
         run: &Run,
     ) -> Result<Option<PullRequestOverride>, store::Error> {
-        let commit = run.options.commit.as_ref().filter(|_| run.state == State::PolicySoftFailed);
+        if run.state == State::PolicySoftFailed {
+            self.waiver_status(run, Waiver::Policies).await
+        } else {
+            Ok(None)
+        }
+    }
+
+    /// Whether the run is the current plan of a pull request, and has a failure that can be waived.
+    pub async fn is_waivable(&self, run: &Run) -> Result<bool, store::Error> {
+        Ok(run.state == State::PlanErrored(Stage::Plan)
+            && self.waiver_status(run, Waiver::Failure).await? == Some(PullRequestOverride::Possible))
+    }
+
+    /// Lets a pull request be merged although this plan failed.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no such run, no permission to apply, or the run is not waivable.
+    pub async fn waive_failure(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        comment: Option<String>,
+    ) -> Result<(), Refusal> {
+        check_text("/comment", comment.as_deref().unwrap_or_default())?;
+        let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
+        let why = match self.waiver_status(&run, Waiver::Failure).await? {
+            None => "only the failed plan of a pull request can be waived",
+            Some(_) if run.state != State::PlanErrored(Stage::Plan) => {
+                "only a failure of the plan itself can be waived, not one of a policy or a run task"
+            }
+            Some(PullRequestOverride::Possible) => {
+                return self.waive(caller, &run, &workspace, Waiver::Failure, comment).await;
+            }
+            Some(PullRequestOverride::Done) => "the failure has already been waived",
+            Some(PullRequestOverride::Outdated) => "this is not the current plan of an open pull request",
+        };
+        Err(Refusal::Conflict(why.to_owned()))
+    }
+
+    /// `None` unless the run plans a pull request.
+    async fn waiver_status(
+        &self,
+        run: &Run,
+        waiver: Waiver,
+    ) -> Result<Option<PullRequestOverride>, store::Error> {
+        let commit = run.options.commit.as_ref();
         let Some((key, link)) = commit.and_then(|commit| Some((&commit.repository, commit.pull_request()?)))
         else {
             return Ok(None);
         };
-        if self.context.has_waiver(run.id, Waiver::Policies).await? {
+        if self.context.has_waiver(run.id, waiver).await? {
             return Ok(Some(PullRequestOverride::Done));
         }
         let store = &self.context.store;
@@ -115,7 +160,9 @@ impl Engine {
         comment: Option<String>,
     ) -> Result<(), Refusal> {
         let action = match waiver {
+            Waiver::Order if run.facts.destroy => "Released the run from its downstream workspaces",
             Waiver::Order => "Released the run from its upstream workspaces",
+            Waiver::Failure => "Waived the failed plan for the pull request",
             Waiver::Policies => "Overrode the failed policies for the pull request",
         };
         let body = comment.map_or_else(|| action.to_owned(), |comment| format!("{action}: {comment}"));

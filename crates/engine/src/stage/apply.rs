@@ -6,7 +6,7 @@ use lifecycle::{ApplyOutcome, Event, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
 use source::{DetectedStorage, FetchReport};
-use store::{Lock, Run, RunUpdate};
+use store::{FAILED_HOOK, Lock, Run, RunUpdate};
 
 use super::conclusion::{Conclusion, detailed_reason};
 use super::verify;
@@ -81,9 +81,7 @@ let push = if matches!(storage, ApplyStorage::Backend(_)) { "terraform" } else {
     if trouble.is_some() {
         lock_for_recovery(context, run, &run_dir).await?;
     }
-    let hook = ended
-        .failed_after_apply()
-        .map(|hook| format!("the apply succeeded, but {hook} did not; see the log"));
+    let hook = ended.failed_after_apply().map(|hook| [FAILED_HOOK.0, hook, FAILED_HOOK.1].concat());
     let notes = trouble
         .into_iter()
         .chain(checkpoint)

@@ -10,8 +10,6 @@ use store::Run;
 use crate::context::Context;
 use crate::logs::log;
 
-/// The number of bytes read from the end of a log. Terraform prints its errors last.
-const TAIL: u64 = 256 * 1024;
 const ERROR: &str = "Error: ";
 const LOCKED: &str = "Error acquiring the state lock";
 const UNLOCK_HINT: &str = "If the lock is stale, release it with `signalbox state force-unlock WORKSPACE LOCK_ID`; the log shows the ID.";
@@ -46,13 +44,7 @@ pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage
 
 /// Returns the log's first error, or `None` if the log is unreadable.
 async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic> {
-    let log = log::open(context, run, stage).await.ok()??;
-    let read = move || {
-        let length = log.len(true)?;
-        log.read(length.saturating_sub(TAIL), TAIL)
-    };
-    let tail = tokio::task::spawn_blocking(read).await.ok()?.ok()?;
-    first(&String::from_utf8_lossy(&tail))
+    first(&log::tail(context, run, stage).await.ok()?)
 }
 
 impl Diagnostic {

@@ -8,6 +8,7 @@ mod basis;
 mod conclusion;
 mod configuration;
 mod diagnostic;
+mod inputs;
 pub(crate) mod job;
 mod plan;
 mod plan_files;

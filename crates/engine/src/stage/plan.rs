@@ -13,7 +13,7 @@ use super::conclusion::{Conclusion, detailed_reason, reason};
 use super::configuration::store_configuration;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{basis, verify};
+use super::{basis, inputs, verify};
 use crate::context::Context;
 use crate::logs::secrets;
 use crate::runs::shared_files;
@@ -78,10 +78,11 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         }
     }
     let had_resources = plan.as_ref().is_some_and(|plan| plan.file.had_resources);
-    let mut plan = plan.map(|plan| plan.summary(outcome));
+    let (mut plan, remote_states) = plan.map(|plan| (plan.summary(outcome), plan.file.remote_states)).unzip();
     if let Some(plan) = plan.as_mut().filter(|_| outcome != PlanOutcome::Failed)
         && let Some(json) = plan.plan_json
     {
+        plan.inputs = inputs::of_plan(context, run, workspace, &remote_states.unwrap_or_default()).await?;
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
             plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));

@@ -48,6 +48,8 @@ impl Plan {
             plain_variables: self.plain_variables,
             reviewed: None,
             basis: None,
+            inputs: Vec::new(),
+            changed_outputs: Some(self.file.changed_outputs.clone()),
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),
         }

@@ -92,10 +92,28 @@ async fn compare_with(
     for record in &merged {
         histories.push(reviewed_plans(context, record, run).await?);
     }
-    let Some((last, others)) = merged.split_last().filter(|_| !histories.iter().any(Vec::is_empty)) else {
+    let (Some((last, others)), Some(of_last)) = (merged.split_last(), histories.last()) else {
         return Ok(None);
     };
-    let (now, mut best) = (fingerprint(context, plan).await?, None);
+    let now = fingerprint(context, plan).await?;
+    // The plan of a fix or a revert already shows what remains of the earlier pull requests.
+    for reviewed in of_last.iter().filter(|_| !others.is_empty()) {
+        if now == fingerprint(context, reviewed.json).await? {
+            let (pull_request, run) = (last.link.clone(), reviewed.run);
+            let (others, differences) = (Vec::new(), Vec::new());
+            return Ok(Some(ReviewComparison {
+                pull_request,
+                others,
+                run,
+                difference_count: 0,
+                differences,
+            }));
+        }
+    }
+    if histories.iter().any(Vec::is_empty) {
+        return Ok(None);
+    }
+    let mut best = None;
     for age in 0..histories.iter().map(Vec::len).max().unwrap_or_default() {
         let plans: Vec<&Reviewed> =
             histories.iter().filter_map(|plans| plans.get(age).or(plans.last())).collect();

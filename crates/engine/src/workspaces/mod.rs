@@ -4,6 +4,7 @@ pub(crate) mod declare;
 mod delete;
 pub(crate) mod fingerprints;
 pub(crate) mod layers;
+mod relations;
 mod removed;
 pub(crate) mod settings;
 pub(crate) mod source_changes;

@@ -21,7 +21,7 @@ pub(crate) async fn complete_baselines(context: &Context) -> Result<(), store::E
     let workspaces = context.store.workspaces().await?;
     let baselines = context.store.baselines(&workspaces.iter().map(|one| one.id).collect::<Vec<_>>()).await?;
     let is_incomplete = |workspace: &&Workspace| {
-        let baseline = baselines.get(&workspace.id).map(|(_, baseline)| baseline);
+        let baseline = baselines.get(&workspace.id).map(|standing| &standing.baseline);
         baseline
             .is_some_and(|baseline| baseline.state.has_resources && baseline.fingerprints.values.is_empty())
     };

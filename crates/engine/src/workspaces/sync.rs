@@ -106,6 +106,9 @@ pub(crate) async fn reload(
 
 /// Refreshes the caches derived from projects and workspaces.
 async fn refresh(context: &Context) {
+    if let Err(error) = super::relations::store(context).await {
+        tracing::error!(%error, "the relations of workspaces cannot be stored; the next reload tries again");
+    }
     context.watched.invalidate();
     if let Err(error) = context.authz.reload().await {
         tracing::error!(%error, "permissions cannot be read; the next request tries again");

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use crate::catalog::BlockerKind;
 use crate::id::RunId;
 use crate::slots::{Pool, SlotUsage};
-use crate::{Stage, State};
+use crate::{Stage, State, rollout};
 
 /// A workspace's lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,15 +43,12 @@ pub struct Stall {
 pub enum Blocker {
     /// The workspace's block of the config file cannot take effect, for this reason.
     Conflict(String),
-    /// A run of an upstream workspace comes first.
-    Upstream {
-        /// The upstream workspace's name.
-        workspace: String,
-        /// The upstream run.
-        run: RunId,
-        /// Whether that run ended without being applied.
-        has_failed: bool,
-    },
+    /// A run of the upstream workspace with this name comes first.
+    Upstream(String, rollout::Blocker),
+    /// The destroy run of the downstream workspace with this name comes first.
+    Downstream(String, rollout::Blocker),
+    /// This run is first in the queue, and a failure in another workspace holds it.
+    HeldRun(RunId),
     /// The launcher of the run's pool reports this wait.
     Launcher(String),
     /// A machine has a fault.
@@ -96,8 +93,12 @@ impl Blocker {
     pub const fn kind(&self) -> BlockerKind {
         match self {
             Self::Conflict(_) => BlockerKind::Conflict,
-            Self::Upstream { has_failed: false, .. } => BlockerKind::UpstreamUnfinished,
-            Self::Upstream { has_failed: true, .. } => BlockerKind::UpstreamFailed,
+            Self::Upstream(_, rollout::Blocker::Unfinished(_)) => BlockerKind::UpstreamUnfinished,
+            Self::Upstream(_, rollout::Blocker::FailedHook(_)) => BlockerKind::UpstreamHook,
+            Self::Upstream(..) => BlockerKind::UpstreamFailed,
+            Self::Downstream(_, rollout::Blocker::Unfinished(_)) => BlockerKind::DownstreamUnfinished,
+            Self::Downstream(..) => BlockerKind::DownstreamFailed,
+            Self::HeldRun(_) => BlockerKind::EarlierHeld,
             Self::Recovery(_) => BlockerKind::Recovery,
             Self::Run { state, .. } if state.waits_for_person() => BlockerKind::EarlierDecision,
             Self::Run { .. } => BlockerKind::EarlierRun,
@@ -114,7 +115,9 @@ impl Blocker {
         match self {
             Self::Launcher(_) | Self::Recovery(_) | Self::Agent { .. } | Self::Slot(_) => true,
             Self::Conflict(_)
-            | Self::Upstream { .. }
+            | Self::Upstream(..)
+            | Self::Downstream(..)
+            | Self::HeldRun(_)
             | Self::Run { .. }
             | Self::Lock(_)
             | Self::Space(_)
@@ -125,8 +128,13 @@ impl Blocker {
     /// Whether the run would still not start after the runs ahead of it were stopped.
     pub const fn outlasts_preemption(&self) -> bool {
         match self {
-            Self::Conflict(_) | Self::Upstream { .. } | Self::Lock(_) | Self::Space(_) => true,
+            Self::Conflict(_)
+            | Self::Upstream(..)
+            | Self::Downstream(..)
+            | Self::Lock(_)
+            | Self::Space(_) => true,
             Self::Launcher(_)
+            | Self::HeldRun(_)
             | Self::Recovery(_)
             | Self::Run { .. }
             | Self::RecordingPush
@@ -138,8 +146,14 @@ impl Blocker {
     /// Whether it is worth following the run.
     pub const fn outlook(&self) -> Outlook {
         match self {
-            Self::Conflict(_) | Self::Lock(_) | Self::Upstream { has_failed: true, .. } => Outlook::Stopped,
-            Self::Upstream { run, .. } | Self::Run { run, .. } => Outlook::Behind(*run),
+            Self::Upstream(_, rollout::Blocker::Unfinished(run))
+            | Self::Downstream(_, rollout::Blocker::Unfinished(run))
+            | Self::Run { run, .. } => Outlook::Behind(*run),
+            Self::Conflict(_)
+            | Self::Lock(_)
+            | Self::Upstream(..)
+            | Self::Downstream(..)
+            | Self::HeldRun(_) => Outlook::Stopped,
             Self::Launcher(_)
             | Self::Recovery(_)
             | Self::Space(_)
@@ -154,12 +168,28 @@ impl fmt::Display for Blocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Conflict(reason) => write!(f, "a config file conflict to be resolved: {reason}"),
-            Self::Upstream { workspace, run, has_failed: false } => {
+            Self::Upstream(workspace, rollout::Blocker::Unfinished(run)) => {
                 write!(f, "upstream workspace {workspace} to finish {run}")
             }
-            Self::Upstream { workspace, run, has_failed: true } => {
+            Self::Upstream(workspace, rollout::Blocker::FailedHook(run)) => {
+                write!(
+                    f,
+                    "a successful apply in upstream workspace {workspace}, because an after_apply hook of {run} failed"
+                )
+            }
+            Self::Upstream(workspace, rollout::Blocker::Failed(run) | rollout::Blocker::Abandoned(run)) => {
                 write!(f, "a successful run in upstream workspace {workspace}, because {run} was not applied")
             }
+            Self::Downstream(workspace, rollout::Blocker::Unfinished(run)) => {
+                write!(f, "downstream workspace {workspace} to be destroyed by {run}")
+            }
+            Self::Downstream(
+                workspace,
+                rollout::Blocker::Failed(run)
+                | rollout::Blocker::FailedHook(run)
+                | rollout::Blocker::Abandoned(run),
+            ) => write!(f, "downstream workspace {workspace} to be destroyed, because {run} was not applied"),
+            Self::HeldRun(run) => write!(f, "{run}, which is held by a failure in another workspace"),
             Self::Launcher(note) => f.write_str(note),
             Self::Recovery(Stall { machine, cause }) => write!(f, "{machine}: {cause}"),
             Self::Run { run, state: State::NeedsConfirmation | State::PolicyChecked } => {

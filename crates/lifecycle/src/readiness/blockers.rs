@@ -3,7 +3,7 @@
 use super::blocker::Blocker;
 use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
 use crate::queue::{self, Entry};
-use crate::{State, Work, rollout};
+use crate::{State, Work};
 
 pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocker> {
     let (entry, state) = (&run.entry, run.entry.state);
@@ -15,14 +15,22 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
         all.extend(workspace.conflict.clone().map(Blocker::Conflict));
     }
     if is_pending && entry.is_ordered {
-        all.extend(run.upstream.clone().map(upstream));
+        let blocker = if run.facts.destroy { Blocker::Downstream } else { Blocker::Upstream };
+        all.extend(run.relations.blocker.clone().map(|(name, cause)| blocker(name, cause)));
     }
     if entry.awaits_agent().is_some() || state.execution().is_some() {
         all.extend(run.agent.as_ref().and_then(|agent| agent.note.clone()).map(Blocker::Launcher));
     }
     all.extend(run.stall.clone().map(Blocker::Recovery));
     match state {
-        State::Pending if !entry.bypasses_queue => all.extend(in_queue(workspace, Some(entry))),
+        State::Pending if !entry.bypasses_queue => {
+            // Going first would not help a run that waits for another workspace itself.
+            let held = run.relations.held_ahead.filter(|_| run.relations.blocker.is_none());
+            all.extend(in_queue(workspace, Some(entry)).into_iter().map(|blocker| match blocker {
+                Blocker::Run { run, .. } if held == Some(run) => Blocker::HeldRun(run),
+                other => other,
+            }));
+        }
         // A saved plan goes ahead of pending runs, but not of one that has started.
         State::PlannedAndSaved => all.extend(holder(workspace).into_iter().chain(lock(workspace))),
         State::NeedsConfirmation | State::PolicyChecked => all.extend(lock(workspace)),
@@ -50,15 +58,6 @@ pub(super) fn of_new_run(workspace: &WorkspaceSnapshot) -> Vec<Blocker> {
         .chain(in_queue(workspace, None))
         .chain(workspace.low_space.map(Blocker::Space))
         .collect()
-}
-
-fn upstream((workspace, blocker): (String, rollout::Blocker)) -> Blocker {
-    match blocker {
-        rollout::Blocker::Unfinished(run) => Blocker::Upstream { workspace, run, has_failed: false },
-        rollout::Blocker::Failed(run) | rollout::Blocker::Abandoned(run) => {
-            Blocker::Upstream { workspace, run, has_failed: true }
-        }
-    }
 }
 
 /// The blockers of a pending run, or with `None`, of one at the end of the queue. A lock is reported after the run that

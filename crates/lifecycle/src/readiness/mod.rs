@@ -13,8 +13,8 @@ mod snapshot;
 pub use blocker::{Blocker, Lock, LowSpace, Outlook, Stall};
 pub use ending::Ending;
 pub use snapshot::{
-    AgentWait, CommitSnapshot, PlanSnapshot, Removal, Review, RunSnapshot, Settings, Tracking, Upload,
-    WorkspaceSnapshot,
+    AgentWait, CommitSnapshot, PlanSnapshot, Relations, Removal, Review, RunSnapshot, Settings, Tracking,
+    Upload, WorkspaceSnapshot,
 };
 
 use crate::catalog::Description;
@@ -31,6 +31,8 @@ pub struct Readiness {
     pub ending: Option<Ending>,
     /// The commit that changed the workspace's code after the run's commit.
     pub newer_commit: Option<String>,
+    /// For a destroy plan, the names of the downstream workspaces that still have resources.
+    pub dependents: Vec<String>,
 }
 
 /// Returns a run's readiness.
@@ -40,6 +42,7 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
         confirmations: run.plan.as_ref().map(|plan| reasons::of(workspace, run, plan)).unwrap_or_default(),
         ending: ending::of(workspace, run),
         newer_commit: commits::newer(workspace, run),
+        dependents: run.relations.dependents.clone(),
     }
 }
 
@@ -54,9 +57,18 @@ impl Readiness {
         self.ending.is_none() && self.blockers.iter().all(Blocker::allows_slot)
     }
 
-    /// Whether the run waits for an upstream workspace, and can be released from that.
+    /// Whether the run waits for another workspace, and can be released from that.
     pub fn is_releasable(&self) -> bool {
-        self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Upstream { .. }))
+        self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Upstream(..) | Blocker::Downstream(..)))
+    }
+
+    /// What to do about one of the run's waits.
+    pub fn remedy(&self, wait: Description, run: &str, workspace: &str) -> String {
+        let upstream = self.blockers.iter().find_map(|blocker| match blocker {
+            Blocker::Upstream(name, _) => Some(wait.remedy_with(run, workspace, name)),
+            _ => None,
+        });
+        upstream.unwrap_or_else(|| wait.remedy(run, workspace))
     }
 
     /// The reasons that concern the plan itself.

@@ -16,6 +16,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
     all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
     all.extend(first_plan(workspace, run, plan));
+    all.extend(upstream_doubt(workspace, run));
     all.extend(of_code(workspace, run, plan));
     all.extend(commits::newer(workspace, run).map(Reason::NewerCommit));
     all.extend(
@@ -78,6 +79,19 @@ fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnaps
     reasons.into_iter().flatten().collect()
 }
 
+/// Code that this workspace has accepted or succeeded with needs no upstream workspace to vouch for it.
+fn upstream_doubt(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<Reason> {
+    let (baseline, key) = (&workspace.baseline, run.commit.as_ref()?.key.as_str());
+    if baseline.verdicts.is_accepted(key) || baseline.rollout.doubts.proven() == Some(key) {
+        return None;
+    }
+    let is_current = commits::newer(workspace, run).is_none();
+    let mut suspicions = run.relations.suspicions.iter();
+    let (name, suspicion) =
+        suspicions.find(|(_, suspicion)| !(is_current && suspicion.spares_current_code))?;
+    Some(Reason::UpstreamDoubt(name.clone(), *suspicion))
+}
+
 /// The reasons that only a user who chose this plan can overrule.
 fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
     let lacks_review =
@@ -96,9 +110,15 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let hides_rollback = objection.is_some_and(|objection| objection != Objection::Rollback)
         && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
     let destroys = run.facts.destroy || plan.destroys_all;
+    // No pull request shows what new upstream outputs or drift do to accepted code.
+    let is_unreviewed_destruction =
+        lacks_review && run.facts.cause.is_indirect() && plan.destroys_any && !destroys;
+    let dependents = &run.relations.dependents;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
+        is_unreviewed_destruction.then_some(Reason::UnreviewedDestruction),
+        (!dependents.is_empty()).then(|| Reason::Dependents(dependents.clone())),
         objection.map(Reason::Commit),
         hides_rollback.then_some(Reason::Commit(Objection::Rollback)),
         of_upload,

@@ -6,6 +6,7 @@ use super::blocker::{Lock, LowSpace, Stall};
 use crate::Facts;
 use crate::baseline::{Baseline, Basis};
 use crate::consent::AutoApplySettings;
+use crate::doubts::Suspicion;
 use crate::id::RunId;
 use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
@@ -81,8 +82,10 @@ pub struct RunSnapshot {
     pub facts: Facts,
     /// When it was queued.
     pub created_at: Timestamp,
-    /// The first upstream workspace that it waits for, by name. `None` once a user has released the run.
-    pub upstream: Option<(String, rollout::Blocker)>,
+    /// Whether its plan may leave out changes, as a targeted one does.
+    pub is_partial: bool,
+    /// How other workspaces affect it.
+    pub relations: Relations,
     /// The slots that it needs.
     pub slots: Option<SlotUsage>,
     /// The fault that keeps it from making progress.
@@ -104,7 +107,8 @@ impl RunSnapshot {
             entry,
             facts: Facts::default(),
             created_at: Timestamp::MIN,
-            upstream: None,
+            is_partial: false,
+            relations: Relations::default(),
             slots: None,
             stall: None,
             agent: None,
@@ -113,6 +117,21 @@ impl RunSnapshot {
             plan: None,
         }
     }
+}
+
+/// How other workspaces, given by name, affect a run. A release lifts `blocker` and `suspicions`.
+#[derive(Debug, Clone, Default)]
+pub struct Relations {
+    /// The first workspace that it waits for.
+    pub blocker: Option<(String, rollout::Blocker)>,
+    /// The first run of its queue, if a failure in another workspace holds that.
+    pub held_ahead: Option<RunId>,
+    /// The upstream workspaces that may have failed on its code.
+    pub suspicions: Vec<(String, Suspicion)>,
+    /// A workspace whose outputs have changed since its plan read them.
+    pub changed_input: Option<String>,
+    /// For a destroy plan, the downstream workspaces that have resources.
+    pub dependents: Vec<String>,
 }
 
 /// A run's agent pool.
@@ -144,6 +163,8 @@ pub struct CommitSnapshot {
 pub struct PlanSnapshot {
     /// `None` for a plan of an earlier release.
     pub basis: Option<Basis>,
+    /// Whether it destroys or replaces a resource.
+    pub destroys_any: bool,
     /// Whether it destroys every resource.
     pub destroys_all: bool,
     /// How it compares with the plan of a merged pull request.

@@ -1,6 +1,7 @@
 //! Suggests follow-up commands for a run.
 
 use client::{Progress, Run, Stage};
+use lifecycle::catalog::BlockerKind;
 
 /// A suggested command and its description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +25,9 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
     step(run.can_release(), format!("signalbox run release {id}"), "start it without waiting");
+    let is_behind_hold = run.wait_reason(BlockerKind::EarlierHeld).is_some() && may.can_force_execute;
+    step(is_behind_hold, format!("signalbox run force-execute {id}"), "discard the held run, and go first");
+    step(run.can_waive(), format!("signalbox run waive {id}"), "let its pull request be merged");
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");
     step(can.is_cancelable && may.can_cancel, format!("signalbox run cancel {id}"), "cancel it");
     let killable = run.is_canceling() && may.can_force_cancel;

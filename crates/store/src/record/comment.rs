@@ -22,10 +22,12 @@ pub struct Comment {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Waiver {
-    /// The run does not wait for upstream workspaces.
+    /// The run does not wait for other workspaces.
     Order,
     /// Its soft-mandatory policy failures do not block its pull request.
     Policies,
+    /// Its failed plan does not block its pull request.
+    Failure,
 }
 
 impl ObjectData for Comment {

@@ -16,6 +16,7 @@ mod object;
 mod organization;
 mod plan_export;
 mod policy;
+mod relations;
 mod reserved_tag_key;
 pub(crate) mod resources;
 mod run;
@@ -58,11 +59,12 @@ pub use organization::{
 };
 pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
+pub use relations::StoredRelations;
 pub use reserved_tag_key::ReservedTagKey;
 pub use resources::Resources;
 pub use run::{
-    Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,
-    RunEvent, RunFilter, RunOptions, RunUpdate, SCHEDULE, TriggeredBy, Waiting,
+    Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, NewRun, Operation, PlanSummary, PolicyCheckRecord,
+    PolicyCounts, Run, RunEvent, RunFilter, RunOptions, RunUpdate, SCHEDULE, TriggeredBy, Waiting,
 };
 pub(crate) use run::{derive_cause, entry};
 pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use lifecycle::baseline::{ApplyEffect, Basis};
 use lifecycle::consent::Decision;
+use lifecycle::doubts::Code;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::inputs::Input;
 use lifecycle::readiness::Stall;
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
@@ -23,6 +25,9 @@ pub const DRIFT_CHECK: &str = "drift-check";
 
 /// The [`Run::source`] of a scheduled run.
 pub const SCHEDULE: &str = "schedule";
+
+/// The texts before and after the name of a failed `after_apply` hook in [`Run::error`].
+pub const FAILED_HOOK: (&str, &str) = ("the apply succeeded, but ", " did not; see the log");
 
 /// A run.
 #[derive(Debug, Clone, PartialEq)]
@@ -87,7 +92,7 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
         fetch,
         on_agent: facts.on_agent,
         priority: facts.priority,
-        is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(facts.destroy),
+        is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(),
     }
 }
 
@@ -131,15 +136,34 @@ impl Run {
         let initiator = match self.facts.cause {
             RunCause::Push => Initiator::Push,
             RunCause::Trigger => Initiator::Trigger,
-            RunCause::Command => match self.options.change {
-                Some(change) if self.facts.cause.is_ordered(self.facts.destroy) => Initiator::Command(change),
-                _ => Initiator::Other,
-            },
-            RunCause::User | RunCause::PullRequest | RunCause::Schedule | RunCause::DriftCheck => {
-                Initiator::Other
-            }
+            RunCause::Command => self.options.change.map_or(Initiator::Other, Initiator::Command),
+            RunCause::Schedule => Initiator::Schedule,
+            RunCause::User | RunCause::PullRequest | RunCause::DriftCheck => Initiator::Other,
         };
-        OrderedRun { id: self.id, seq: self.seq, initiator, since: self.state_changed_at }
+        let (since, is_destroy) = (self.state_changed_at, self.facts.destroy);
+        OrderedRun { id: self.id, seq: self.seq, initiator, since, is_destroy }
+    }
+
+    /// The run's code. `fetched` is the commit of its configuration version, which counts if the run was not pinned.
+    pub fn code(&self, fetched: Option<&str>) -> Option<Code> {
+        let pinned = self.options.commit.as_deref();
+        Some(Code {
+            revision: self.pinned_key().or(fetched)?.to_owned(),
+            commit: pinned.map(|commit| commit.sha.as_str()).or(fetched)?.to_owned(),
+            origin: pinned.map(|commit| (commit.repository.clone(), commit.reference.as_str().to_owned())),
+        })
+    }
+
+    /// The workspaces whose outputs its plan has read.
+    pub fn inputs(&self) -> &[Input] {
+        self.plan.as_ref().map_or(&[], |plan| &plan.inputs)
+    }
+
+    /// Whether the apply succeeded, but an `after_apply` hook did not.
+    pub fn has_failed_hook(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| {
+            error.lines().any(|line| line.starts_with(FAILED_HOOK.0) && line.ends_with(FAILED_HOOK.1))
+        })
     }
 
     /// Returns the inputs that the plan was based on.
@@ -345,11 +369,22 @@ pub struct PlanSummary {
     /// For the run of a push: how it compares with the plan of the merged pull request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewed: Option<Box<ReviewComparison>>,
+    /// The workspaces whose outputs it has read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inputs: Vec<Input>,
+    /// The names of the outputs that it changes; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed_outputs: Option<Vec<String>>,
     /// The Terraform version that created the plan.
     pub terraform_version: String,
 }
 
 impl PlanSummary {
+    /// Whether applying it may change an output.
+    pub fn may_change_outputs(&self) -> bool {
+        self.changed_outputs.as_ref().map_or(self.has_changes, |names| !names.is_empty())
+    }
+
     /// The blob with the plan's JSON: the masked copy if there is one.
     #[must_use]
     pub fn shown_json(&self) -> Option<Digest> {

@@ -221,6 +221,10 @@ pub struct WorkspaceFilter {
     pub names: Vec<NamePattern>,
     /// Matches workspaces whose current run is in any of these states.
     pub states: Option<Vec<State>>,
+    /// The workspaces whose next run is held by a failure in another workspace. They need attention.
+    pub held: Vec<WorkspaceId>,
+    /// Together with `states`: whether the workspaces in `held` always match, or never do.
+    pub matches_held: Option<bool>,
 }
 
 /// The sort order of workspaces. Ties are broken by name.

@@ -14,11 +14,16 @@ pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<Baseline, Error> 
 }
 
 /// A workspace's baseline, with what is usually needed along with it.
-pub(crate) struct BaselineRow {
-    pub(crate) id: WorkspaceId,
-    pub(crate) name: String,
-    pub(crate) state: Option<StateVersionId>,
-    pub(crate) baseline: Baseline,
+#[derive(Debug, Clone)]
+pub struct Standing {
+    /// The workspace.
+    pub id: WorkspaceId,
+    /// Its name.
+    pub name: String,
+    /// Its current state version.
+    pub state: Option<StateVersionId>,
+    /// What its earlier runs established.
+    pub baseline: Baseline,
     /// The JSON of its progress record of the requested kind.
     pub(crate) tracked: Option<String>,
 }
@@ -28,7 +33,7 @@ pub(crate) async fn rows(
     db: &mut Db,
     ids: &[WorkspaceId],
     tracked: Option<&'static str>,
-) -> Result<Vec<BaselineRow>, Error> {
+) -> Result<Vec<Standing>, Error> {
     let mut select = Statement::new(
         "SELECT w.id, w.name, w.baseline, \
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) AS state, \
@@ -40,7 +45,7 @@ pub(crate) async fn rows(
     super::push_in(&mut select, ids);
     super::all(&select.fetch_all(db).await?, |row| {
         let record = Record::new(row)?;
-        Ok(BaselineRow {
+        Ok(Standing {
             id: record.parse("id")?,
             name: record.get("name")?,
             state: record.parse_some("state")?,

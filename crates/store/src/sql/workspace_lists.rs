@@ -70,6 +70,7 @@ pub(crate) async fn page(
         WorkspaceOrder::Attention => {
             let waiting = State::all().into_iter().filter(|state| state.waits_for_person());
             push_in(select.push("CASE WHEN r.state"), waiting.map(|state| state.as_str()));
+            push_in(select.push(" OR w.id"), &filter.held);
             select.push(" THEN 0 WHEN r.final = 0 THEN 1 ELSE 2 END").push(way).push(", ");
             // In ascending order, the most recent change breaks ties first.
             select.push(LATEST_CHANGE).push(if descending { ", " } else { " DESC, " });
@@ -121,6 +122,11 @@ fn push_conditions(sql: &mut Statement, filter: &WorkspaceFilter, by_run: bool) 
         }
     }
     if let Some(states) = &filter.states {
-        push_in(sql.push(" AND r.state"), states.iter().map(|state| state.as_str()));
+        push_in(sql.push(" AND (r.state"), states.iter().map(|state| state.as_str()));
+        // An empty list is written as `(NULL)`, and its negation would match no row.
+        if let Some(matches) = filter.matches_held.filter(|_| !filter.held.is_empty()) {
+            push_in(sql.push(if matches { " OR w.id" } else { " AND NOT w.id" }), &filter.held);
+        }
+        sql.push(")");
     }
 }

@@ -6,12 +6,12 @@ use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
 use lifecycle::consent::Decision;
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
-use lifecycle::{Event, Rule, State};
+use lifecycle::{ApplyOutcome, Event, Rule, State, inputs};
 
 use super::{Change, Records, Store};
 use crate::db::Db;
-use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate, Tracked};
-use crate::{Error, sql};
+use crate::record::{Actor, Lock, PlanSummary, Run, RunEvent, RunUpdate, Tracked};
+use crate::{Error, Standing, sql};
 
 impl Records {
     /// Returns the baseline that the workspace's earlier runs established.
@@ -22,15 +22,15 @@ impl Records {
         sql::baselines::of(&mut self.reader().await?, workspace).await
     }
 
-    /// Returns the current state version and the baseline of each workspace, omitting unknown IDs.
+    /// Returns the baseline of each workspace, omitting unknown IDs.
     pub async fn baselines(
         &self,
         workspaces: &[WorkspaceId],
-    ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Baseline)>, Error> {
+    ) -> Result<HashMap<WorkspaceId, Standing>, Error> {
         let mut found = HashMap::new();
         for batch in workspaces.chunks(500) {
             let rows = sql::baselines::rows(&mut self.reader().await?, batch, None).await?;
-            found.extend(rows.into_iter().map(|row| (row.id, (row.state, row.baseline))));
+            found.extend(rows.into_iter().map(|row| (row.id, row)));
         }
         Ok(found)
     }
@@ -89,6 +89,7 @@ impl Store {
                     &ApplyEffect::default(),
                     started_runs(tx.sql(), id, run).await?,
                 );
+                baseline.rollout.outputs_changed_at = Some(lock.at);
                 sql::baselines::set(tx.sql(), id, &baseline).await?;
                 if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none_or(|held| held.by == Lock::DAEMON)
                 {
@@ -120,8 +121,16 @@ pub(super) async fn check(
 ) -> Result<Result<Permit, Denied>, Error> {
     let workspace = sql::workspaces::by_id(db, run.workspace).await?;
     let state = workspace.current_state_version;
+    let mut versions = HashMap::new();
+    for batch in run.inputs().chunks(500) {
+        let ids: Vec<_> = batch.iter().map(|input| input.workspace).collect();
+        let rows = sql::baselines::rows(db, &ids, None).await?;
+        versions.extend(rows.iter().map(|row| (row.id, row.baseline.rollout.outputs_changed_at)));
+    }
+    let changed_input =
+        inputs::first_changed(run.inputs(), |id| versions.get(&id).copied()).map(|input| input.name.as_str());
     Ok(gate::check(
-        gate::Plan { run: run.id, state: run.planned_on(state), basis: run.basis(), approval },
+        gate::Plan { run: run.id, state: run.planned_on(state), basis: run.basis(), changed_input, approval },
         gate::Workspace {
             state,
             baseline: &sql::baselines::of(db, run.workspace).await?,
@@ -162,6 +171,17 @@ pub(super) async fn update_baseline(
     baseline.has_accepted_plan |= is_empty_preview(run);
     if let Some(effect) = effect {
         baseline.rollout.last_apply = Some(run.id);
+        // A failed apply may have written some of them.
+        if run.plan.as_ref().is_none_or(PlanSummary::may_change_outputs) {
+            baseline.rollout.outputs_changed_at = Some(happened.at);
+        }
+        // A smoke test is expected to fail after a destroy, and a targeted apply does not show that it passes.
+        if happened.event == Event::ApplyEnded(ApplyOutcome::Succeeded)
+            && !run.facts.destroy
+            && (run.has_failed_hook() || !run.is_partial())
+        {
+            baseline.rollout.record_hooks(run.ordered(), !run.has_failed_hook());
+        }
         baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
     }
     if baseline != before {

@@ -2,8 +2,11 @@
 
 use std::collections::HashMap;
 
-use lifecycle::id::{StateVersionId, WorkspaceId};
-use lifecycle::rollout::{Rollout, Upstream};
+use lifecycle::baseline::Baseline;
+use lifecycle::doubts::Code;
+use lifecycle::id::WorkspaceId;
+use lifecycle::revision::Arrival;
+use lifecycle::rollout::Progress;
 use lifecycle::{Consent, Event, State};
 
 use super::Records;
@@ -12,13 +15,16 @@ use crate::record::{Run, RunEvent};
 use crate::{Error, sql};
 
 impl Records {
-    /// Returns what the downstream runs of these workspaces wait for. One snapshot covers all, because an apply in one
+    /// Returns what the runs of other workspaces wait for in these. One snapshot covers all, because an apply in one
     /// triggers runs in another.
-    pub async fn upstream(
+    pub async fn progress(
         &self,
         workspaces: &[WorkspaceId],
-    ) -> Result<HashMap<WorkspaceId, Upstream>, Error> {
+    ) -> Result<HashMap<WorkspaceId, Progress>, Error> {
         let mut found = HashMap::new();
+        if workspaces.is_empty() {
+            return Ok(found);
+        }
         let db = &mut self.snapshot().await?;
         let followed_up = sql::follow_up::cursor(db).await?;
         for batch in workspaces.chunks(500) {
@@ -30,7 +36,7 @@ impl Records {
                 let awaits_triggers = rollout.last_apply.is_some_and(|run| triggering.contains(&run));
                 found.insert(
                     row.id,
-                    Upstream { name: row.name, unfinished: Vec::new(), rollout, awaits_triggers },
+                    Progress { name: row.name, unfinished: Vec::new(), rollout, awaits_triggers },
                 );
             }
             for run in sql::runs::unfinished_in(db, batch).await? {
@@ -42,27 +48,17 @@ impl Records {
         }
         Ok(found)
     }
-
-    /// Returns the current state version and the rollout of each workspace, omitting unknown IDs.
-    pub async fn rollouts(
-        &self,
-        workspaces: &[WorkspaceId],
-    ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Rollout)>, Error> {
-        let baselines = self.baselines(workspaces).await?.into_iter();
-        Ok(baselines.map(|(id, (state, baseline))| (id, (state, baseline.rollout))).collect())
-    }
 }
 
-/// The hash that verdicts on the run's code are recorded under; `None` if it is not known to come from git.
-async fn verdict_key(db: &mut Db, run: &Run) -> Result<Option<String>, Error> {
-    if let Some(key) = run.pinned_key() {
-        return Ok(Some(key.to_owned()));
-    }
-    let Some(id) = run.configuration_version else { return Ok(None) };
+/// `None` if the run's code is not known to come from git.
+async fn code(db: &mut Db, run: &Run) -> Result<Option<Code>, Error> {
+    let Some(id) = run.configuration_version.filter(|_| run.options.commit.is_none()) else {
+        return Ok(run.code(None));
+    };
     match sql::configurations::by_id(db, id).await {
         // Such a run cannot plan, but it must be able to end.
         Err(Error::NotFound(_) | Error::Damaged { .. }) => Ok(None),
-        found => Ok(found?.commit.map(|commit| commit.sha)),
+        found => Ok(run.code(found?.commit.as_ref().map(|commit| commit.sha.as_str()))),
     }
 }
 
@@ -70,34 +66,67 @@ async fn verdict_key(db: &mut Db, run: &Run) -> Result<Option<String>, Error> {
 pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Result<(), Error> {
     let is_rejected =
         run.cancel.is_some() || (happened.event == Event::Discard && happened.by.user().is_some());
-    if run.facts.plan_only || run.facts.destroy || !(is_rejected || run.state.is_final()) {
+    if run.facts.plan_only || !(is_rejected || run.state.is_final()) {
         return Ok(());
     }
     let before = sql::baselines::of(db, run.workspace).await?;
     let mut baseline = before.clone();
-    if let Some(sha) = verdict_key(db, run).await?.filter(|_| !run.is_partial()) {
-        let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
-        let is_approved = review.is_some_and(|review| review.matches())
-            || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
-        match run.state {
-            _ if is_rejected => baseline.verdicts.reject(&sha),
-            State::Applied | State::ApplyErrored => baseline.verdicts.accept(&sha),
-            State::NoChanges => baseline.verdicts.record_no_changes(&sha, is_approved),
-            _ => {}
-        }
+    let code = if run.facts.destroy || run.is_partial() { None } else { code(db, run).await? };
+    if let Some(code) = &code {
+        record_verdict(&mut baseline, run, &code.revision, is_rejected);
     }
     if let (State::Applied | State::NoChanges, Some(change)) = (run.state, run.options.change) {
         baseline.rollout.record_success_of(change);
     }
+    let rollout = &mut baseline.rollout;
     match run.state {
-        _ if run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
+        // A removed workspace is destroyed with the configuration that it applied last.
+        _ if !run.facts.destroy && run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
         State::Applied | State::NoChanges if run.is_partial() => {}
-        State::Applied => baseline.rollout.record_success(run.seq),
         // A user who may only plan could hide the changes with variables or an upload.
-        State::NoChanges if run.facts.queued_with_apply_right => baseline.rollout.record_success(run.seq),
-        State::NoChanges => {}
-        state if state.is_final() => baseline.rollout.record_failure(run.ordered()),
+        State::NoChanges if !run.facts.queued_with_apply_right => {}
+        State::Applied | State::NoChanges => {
+            rollout.record_success(run.ordered());
+            match code {
+                _ if run.facts.destroy => {}
+                code if !rollout.has_failed_hook() => {
+                    rollout.doubts.record_success(run.seq, code.as_ref().map(|code| code.revision.as_str()))
+                }
+                Some(code) if run.state == State::Applied => {
+                    rollout.doubts.record_failure(run.id, run.seq, code, false)
+                }
+                _ => {}
+            }
+        }
+        state if state.is_final() => {
+            rollout.record_failure(run.ordered());
+            if let Some(code) = code.filter(|code| casts_doubt(&before, run, code, is_rejected)) {
+                rollout.doubts.record_failure(run.id, run.seq, code, is_rejected);
+            }
+        }
         _ => {}
     }
     if baseline == before { Ok(()) } else { sql::baselines::set(db, run.workspace, &baseline).await }
+}
+
+fn record_verdict(baseline: &mut Baseline, run: &Run, revision: &str, is_rejected: bool) {
+    let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
+    let is_approved = review.is_some_and(|review| review.matches())
+        || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
+    match run.state {
+        _ if is_rejected => baseline.verdicts.reject(revision),
+        State::Applied | State::ApplyErrored => baseline.verdicts.accept(revision),
+        State::NoChanges => baseline.verdicts.record_no_changes(revision, is_approved),
+        _ => {}
+    }
+}
+
+/// Whether an unsuccessful run says something about its code, and not only about its own plan.
+fn casts_doubt(before: &Baseline, run: &Run, code: &Code, is_rejected: bool) -> bool {
+    let is_known =
+        before.rollout.doubts.proven() == Some(&code.revision) || before.verdicts.is_accepted(&code.revision);
+    let is_initial = run.revision().is_some_and(|revision| revision.arrival == Arrival::Initial);
+    // A saved plan is outside of the queue, so it can end long after newer code has succeeded.
+    let is_unused_saved_plan = run.facts.save_plan && !run.has_launched_apply();
+    !(is_known || is_unused_saved_plan || is_initial && is_rejected)
 }

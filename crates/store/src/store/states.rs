@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use jiff::SignedDuration;
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::queue;
+use review::Json;
 
 use super::{Change, Records, Store};
 use crate::record::{Lock, NewStateVersion, Page, PageRequest, StateUpload, StateVersion};
@@ -13,7 +14,8 @@ use crate::succession::{
 };
 use crate::writer::Tx;
 use crate::{
-    AddStateError, Digest, Error, LockError, PushStateError, ReadStateError, StateConflict, StateMeta, sql,
+    AddStateError, Digest, Error, LockError, PushStateError, ReadStateError, StateConflict, StateMeta,
+    StateOutput, sql,
 };
 
 impl Store {
@@ -63,25 +65,36 @@ impl Store {
         new: NewStateVersion,
         force: bool,
     ) -> Result<StateVersion, PushStateError> {
-        let preserved = self.state_preserved_by(&new).await?;
+        let preserved = self.preserved_by(&new, force).await?;
         self.write(move |tx| Box::pin(async move { push(tx, &new, force, preserved).await })).await
     }
 
-    /// The current state version, if `new` is known to have all of its resources.
-    async fn state_preserved_by(&self, new: &NewStateVersion) -> Result<Option<StateVersionId>, Error> {
+    /// Compares `new` with the current state. The resources of a forced state are not compared.
+    async fn preserved_by(&self, new: &NewStateVersion, force: bool) -> Result<Preserved, Error> {
         let current = self.current_state(new.workspace).await?;
-        let Some(current) = current.filter(|current| !current.meta.is_encrypted()) else { return Ok(None) };
-        let addresses = async |digest| match self.blobs().state_resources(digest).await {
-            Ok(resources) => {
-                let managed = resources.into_iter().filter(|resource| resource.mode == "managed");
-                Ok(Some(managed.map(|resource| resource.address).collect::<HashSet<_>>()))
-            }
-            Err(ReadStateError::Store(error)) if error.is_transient() => Err(error),
-            // A lost or damaged state must stay replaceable.
-            Err(_) => Ok(None),
+        let Some(current) = current.filter(|current| !current.meta.is_encrypted()) else {
+            return Ok(Preserved::default());
         };
-        let both = addresses(current.digest).await?.zip(addresses(new.digest).await?);
-        Ok(both.is_some_and(|(before, after)| before.is_subset(&after)).then_some(current.id))
+        let outputs = async |digest| {
+            let outputs = if_readable(self.blobs().state_outputs(digest).await)?;
+            let values =
+                |all: Vec<StateOutput>| all.into_iter().map(|output| (output.name, Json::of(&output.value)));
+            Ok::<_, Error>(outputs.map(|all| values(all).collect::<Vec<_>>()))
+        };
+        let addresses = async |digest| {
+            let resources =
+                if force { None } else { if_readable(self.blobs().state_resources(digest).await)? };
+            let managed = resources.map(|all| all.into_iter().filter(|resource| resource.mode == "managed"));
+            Ok::<_, Error>(managed.map(|all| all.map(|resource| resource.address).collect::<HashSet<_>>()))
+        };
+        let outputs = outputs(current.digest).await?.zip(outputs(new.digest).await?);
+        let addresses = addresses(current.digest).await?.zip(addresses(new.digest).await?);
+        Ok(Preserved {
+            resources: addresses
+                .is_some_and(|(before, after)| before.is_subset(&after))
+                .then_some(current.id),
+            outputs: outputs.is_some_and(|(before, after)| before == after).then_some(current.id),
+        })
     }
 
     /// Creates a pending state upload.
@@ -113,7 +126,7 @@ impl Store {
         &self,
         mut new: NewStateVersion,
     ) -> Result<StateVersion, PushStateError> {
-        let preserved = self.state_preserved_by(&new).await?;
+        let preserved = self.preserved_by(&new, false).await?;
         self.write(move |tx| {
             Box::pin(async move {
                 let upload = sql::state_uploads::by_id(tx.sql(), new.id).await?;
@@ -160,22 +173,42 @@ async fn check_push_lock(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Resul
     }
 }
 
-/// For `preserved`, see [`Store::state_preserved_by`].
+/// What a user's state retains of the one that it replaces. Each field is that state's version if it does.
+#[derive(Clone, Copy, Default)]
+struct Preserved {
+    resources: Option<StateVersionId>,
+    outputs: Option<StateVersionId>,
+}
+
+/// `None` for a lost, damaged or encrypted state, which must stay replaceable.
+fn if_readable<T>(read: Result<T, ReadStateError>) -> Result<Option<T>, Error> {
+    match read {
+        Err(ReadStateError::Store(error)) if error.is_transient() => Err(error),
+        read => Ok(read.ok()),
+    }
+}
+
 async fn push(
     tx: &mut Tx,
     new: &NewStateVersion,
     force: bool,
-    preserved: Option<StateVersionId>,
+    preserved: Preserved,
 ) -> Result<StateVersion, PushStateError> {
     check_push_lock(tx, new.workspace, &new.created_by).await?;
     let before = sql::states::current(tx.sql(), new.workspace).await?.map(|state| state.id);
     let version = add::<PushStateError>(tx, new, if force { forced_succession } else { succession }).await?;
-    // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
-    if before.is_some_and(|before| before != version.id) && (force || before != preserved) {
-        let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
-        baseline.record_replaced_state(version.id);
-        sql::baselines::set(tx.sql(), new.workspace, &baseline).await?;
+    if before == Some(version.id) {
+        return Ok(version);
     }
+    let mut baseline = sql::baselines::of(tx.sql(), new.workspace).await?;
+    // A forced state, such as a rollback, can have the same addresses for objects that were since replaced.
+    if before.is_some() && (force || before != preserved.resources) {
+        baseline.record_replaced_state(version.id);
+    }
+    if before.is_none() || before != preserved.outputs {
+        baseline.rollout.outputs_changed_at = Some(new.created_at);
+    }
+    sql::baselines::set(tx.sql(), new.workspace, &baseline).await?;
     Ok(version)
 }
 

@@ -130,7 +130,7 @@ pub(crate) async fn active_runs_and_current_state_never_expire(store: Store) {
         assert_eq!(store.run(run.id).await.unwrap().id, run.id);
     }
     assert_eq!(store.current_state(network.id).await.unwrap().unwrap().id, current);
-    assert_eq!(store.rollouts(&[network.id]).await.unwrap()[&network.id].0, Some(current));
+    assert_eq!(store.baselines(&[network.id]).await.unwrap()[&network.id].state, Some(current));
     store.sweep_blobs(later()).await.unwrap();
     assert!(store.blobs().read(log).await.is_err());
     store.blobs().read(store.current_state(network.id).await.unwrap().unwrap().digest).await.unwrap();

@@ -201,6 +201,8 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
         plan_json: Some(Digest::of(b"json")),
         masked_plan_json: None,
         destroys_all: false,
+        inputs: Vec::new(),
+        changed_outputs: None,
         plain_variables: None,
         reviewed: None,
         basis: None,

@@ -1,10 +1,12 @@
-//! Run triggers: an apply that changed something queues runs of other workspaces.
+//! Runs that follow from another workspace: those of run triggers, and the replacements of plans whose inputs have changed.
 
+use automation::{Followed, Pushed};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::Initiator;
-use lifecycle::{RunCause, State};
+use lifecycle::{Consent, RunCause, State, inputs};
 use store::{
-    Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
+    Actor, Digest, JournalEntry, Object, ObjectFilter, Operation, Origin, PageRequest, Run, RunFilter,
+    RunOptions, RunTrigger, Tracked as _, TrackedWrite, TriggeredBy, Workspace,
 };
 
 use engine::Submission;
@@ -21,11 +23,28 @@ pub(super) async fn fire(
     run: &Run,
     workspace: &Workspace,
 ) -> Result<(), store::Error> {
-    if entry.to != State::Applied {
-        return Ok(());
-    }
-    for target in targets(context, workspace).await? {
-        match queue(context, run, workspace, &target).await {
+    let (targets, message, auto_apply) = match entry.to {
+        // Triggered runs would create again what a teardown has just destroyed.
+        State::Applied if !run.facts.destroy => {
+            let message = format!("Triggered by the apply of {} in {}", run.id, workspace.name);
+            (targets(context, workspace).await?, message, None)
+        }
+        State::Discarded(_) | State::Canceled(_) if entry.by == Actor::System => {
+            let Some(name) = replaced_input(context, run).await? else { return Ok(()) };
+            let message = format!("Replaces {}, because the outputs of {name} have changed", run.id);
+            (vec![workspace.clone()], message, (run.facts.consent == Consent::None).then_some(false))
+        }
+        _ => return Ok(()),
+    };
+    let options = RunOptions {
+        message,
+        triggered_by: Some(TriggeredBy { run: run.id, workspace: workspace.id }),
+        change: run.options.change,
+        ..RunOptions::default()
+    };
+    let request = RunRequest { options, auto_apply, source: SOURCE.to_owned(), ..RunRequest::default() };
+    for target in targets {
+        match queue(context, run, &target, &request).await {
             Ok(()) => {}
             Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => {
@@ -34,6 +53,31 @@ pub(super) async fn fire(
         }
     }
     Ok(())
+}
+
+/// The workspace whose new outputs ended this run, if the daemon had queued the run and no later one does its work. A user's
+/// run may have had variables, so only a user can repeat it.
+async fn replaced_input<'r>(context: &WatcherPort, run: &'r Run) -> Result<Option<&'r str>, store::Error> {
+    let is_plain = |run: &Run| {
+        matches!(run.facts.cause, RunCause::Push | RunCause::Trigger | RunCause::Schedule)
+            && run.operation() == Operation::PlanAndApply
+    };
+    if run.inputs().is_empty() || !is_plain(run) || run.cancel.is_some() || run.has_launched_apply() {
+        return Ok(None);
+    }
+    let standings =
+        context.store().baselines(&Vec::from_iter(run.inputs().iter().map(|input| input.workspace))).await?;
+    let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
+    let Some(input) = inputs::first_changed(run.inputs(), version) else { return Ok(None) };
+    let operations = Some(vec![Operation::PlanAndApply]);
+    let filter = RunFilter { workspace: Some(run.workspace), operations, ..RunFilter::default() };
+    let newest = context.store().newest_runs(&filter, PageRequest::first(20)).await?.items;
+    let does_its_work = |other: &Run| {
+        other.seq > run.seq
+            && is_plain(other)
+            && !matches!(other.state, State::Discarded(_) | State::Canceled(_))
+    };
+    Ok((!newest.iter().any(does_its_work)).then_some(&input.name))
 }
 
 /// Returns the workspaces triggered by an apply in `workspace`, from both the API and the config file.
@@ -57,7 +101,12 @@ async fn targets(context: &WatcherPort, workspace: &Workspace) -> Result<Vec<Wor
     Ok(targets)
 }
 
-async fn queue(context: &WatcherPort, by: &Run, from: &Workspace, target: &Workspace) -> Result<(), Refusal> {
+async fn queue(
+    context: &WatcherPort,
+    by: &Run,
+    target: &Workspace,
+    request: &RunRequest,
+) -> Result<(), Refusal> {
     // Deriving the run ID makes this idempotent.
     let digest = Digest::of(format!("triggered/{}/{}", by.id, target.id).as_bytes());
     let id = RunId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]));
@@ -67,19 +116,42 @@ async fn queue(context: &WatcherPort, by: &Run, from: &Workspace, target: &Works
     if !context.has_settings(target).await? || has_waiting_run(context, by, target).await? {
         return Ok(());
     }
-    let message = format!("Triggered by the apply of {} in {}", by.id, from.name);
-    let request = RunRequest {
-        options: RunOptions {
-            message,
-            triggered_by: Some(TriggeredBy { run: by.id, workspace: from.id }),
-            change: by.options.change,
-            ..RunOptions::default()
-        },
-        source: SOURCE.to_owned(),
-        ..RunRequest::default()
-    };
+    let progress = Vec::from_iter(report(context, by, target, id).await?);
     // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
-    context.queue_current(target, Submission::by_daemon(id, RunCause::Trigger), &request).await.map(drop)
+    let submission = Submission { progress, ..Submission::by_daemon(id, RunCause::Trigger) };
+    context.queue_current(target, submission, request).await.map(drop)
+}
+
+/// The record by which a triggered run is reported on the push that led to it, if one did.
+async fn report(
+    context: &WatcherPort,
+    by: &Run,
+    target: &Workspace,
+    run: RunId,
+) -> Result<Option<TrackedWrite>, store::Error> {
+    let mut origin = by.clone();
+    while let Some(earlier) = origin.options.triggered_by {
+        let Some(earlier) = context.store().runs_with(&[earlier.run]).await?.remove(&earlier.run) else {
+            return Ok(None);
+        };
+        origin = earlier;
+    }
+    let (Some(commit), Some(revision)) = (&origin.options.commit, origin.revision()) else { return Ok(None) };
+    let (key, registry) = (&commit.repository, context.registry().await?);
+    let is_reported = registry.repositories.get(key).is_some_and(|repository| repository.forge.is_some())
+        && (origin.is_push()
+            || context.store().tracked_named::<Pushed>(key, &origin.id.to_string()).await?.is_some());
+    let pushed = Pushed {
+        workspace: target.id,
+        name: target.name.clone(),
+        tip: vcs::Tip { name: commit.reference.clone(), sha: revision.sha.clone() },
+        previous: revision.previous.clone(),
+        at: context.now(),
+        followed: Followed::queued(run),
+        is_repeat: false,
+        is_triggered: true,
+    };
+    Ok(is_reported.then(|| pushed.saved(key)))
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.

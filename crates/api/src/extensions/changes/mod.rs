@@ -27,6 +27,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(decide::selected::<false>),
         get("/api/signalbox/v1/organizations/{organization}/dependencies", Visible)
             .summary("Lists the workspaces in dependency order.")
+            .parameters(&read::DEPENDENCY_PARAMETERS)
             .to(read::dependencies),
     ]
 }

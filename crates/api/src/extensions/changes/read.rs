@@ -24,6 +24,11 @@ pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
 pub(super) const REVIEW_PARAMETERS: [Parameter; 1] =
     [Parameter::new("groups", "Set to false to skip plan grouping when polling for progress.")];
 
+pub(super) const DEPENDENCY_PARAMETERS: [Parameter; 1] = [Parameter::new(
+    "teardown",
+    "Set to true for the reverse order, which also has the removed workspaces that still have resources.",
+)];
+
 pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,
     ask: AuthorizedRequest,
@@ -54,7 +59,12 @@ pub(super) async fn review(
     workspaces.get(&outline.first.workspace).ok_or_else(not_found)?;
 
     let mut graph = HashMap::<_, (usize, Vec<String>)>::new();
-    for (id, parents) in engine.dependencies_among(&workspaces.keys().copied().collect()).await? {
+    let members = workspaces.keys().copied().collect();
+    let ordered = match outline.first.facts.destroy {
+        true => engine.dependents_among(&members).await?,
+        false => engine.dependencies_among(&members).await?,
+    };
+    for (id, parents) in ordered {
         let level = parents.iter().filter_map(|parent| graph.get(parent)).map(|(level, _)| level + 1).max();
         graph.insert(
             id,
@@ -79,14 +89,24 @@ pub(super) async fn review(
 
 pub(super) async fn dependencies(
     InOrganization { reader, id, .. }: InOrganization,
-    _: AuthorizedRequest,
+    ask: AuthorizedRequest,
 ) -> Result<Plain<Vec<Dependency>>> {
+    let is_teardown = ask.query.get("teardown").map_or(Ok(false), str::parse);
+    let is_teardown =
+        is_teardown.map_err(|_| ApiError::bad_parameter("teardown", "teardown must be true or false"))?;
     let mut all = reader.api.store().workspaces().await?;
     all.retain(|one| {
-        one.organization == id && one.removed_at.is_none() && reader.user.access(one).allows(Action::Read)
+        one.organization == id
+            && (one.removed_at.is_none() || is_teardown && one.orphaned.is_some())
+            && reader.user.access(one).allows(Action::Read)
     });
     let names: HashMap<_, _> = all.into_iter().map(|workspace| (workspace.id, workspace.name)).collect();
-    let ordered = reader.api.engine().dependencies_among(&names.keys().copied().collect()).await?;
+    let (engine, members) = (reader.api.engine(), names.keys().copied().collect());
+    let ordered = if is_teardown {
+        engine.dependents_among(&members).await?
+    } else {
+        engine.dependencies_among(&members).await?
+    };
     let name = |id| names[&id].clone();
     let named = ordered.into_iter().map(|(id, parents)| Dependency {
         workspace: name(id),

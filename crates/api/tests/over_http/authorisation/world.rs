@@ -81,6 +81,8 @@ impl World {
             plan_json: Some(blob.digest),
             masked_plan_json: None,
             destroys_all: false,
+            inputs: Vec::new(),
+            changed_outputs: None,
             plain_variables: None,
             reviewed: None,
             basis: None,

@@ -252,6 +252,8 @@ impl Seeding {
             plan_json: Some(json.digest),
             masked_plan_json: None,
             destroys_all: false,
+            inputs: Vec::new(),
+            changed_outputs: None,
             plain_variables: None,
             reviewed: None,
             basis: None,

@@ -4,6 +4,7 @@ use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule
 use lifecycle::baseline::{Basis, Hazard, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::consent::{AutoApplySettings, Decision};
+use lifecycle::doubts::Suspicion;
 use lifecycle::readiness::{
     self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
     WorkspaceSnapshot,
@@ -30,8 +31,12 @@ fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnap
     let upstream = |blocker| Some(("net".to_owned(), blocker));
     let (row, ()) = match kind {
         BlockerKind::Conflict           => ([1, 1, 1, 1, 1, 1, 1], workspace.conflict = Some("a rename".into())),
-        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], run.upstream = upstream(rollout::Blocker::Unfinished(id(1)))),
-        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0], run.upstream = upstream(rollout::Blocker::Failed(id(1)))),
+        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::Failed(id(1)))),
+        BlockerKind::UpstreamHook       => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::FailedHook(id(1)))),
+        BlockerKind::DownstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], tear_down(run, rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::DownstreamFailed   => ([0, 1, 1, 0, 1, 1, 0], tear_down(run, rollout::Blocker::Failed(id(1)))),
+        BlockerKind::EarlierHeld        => ([1, 1, 1, 0, 1, 1, 0], hold_first(workspace, run)),
         BlockerKind::Recovery           => ([1, 1, 1, 1, 1, 1, 1], run.stall = Some(Stall { machine: "agent".into(), cause: "full".into() })),
         BlockerKind::EarlierDecision    => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, State::NeedsConfirmation))),
         BlockerKind::EarlierRun         => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, PLANNING))),
@@ -42,6 +47,15 @@ fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnap
         BlockerKind::Slot               => ([1, 1, 1, 1, 1, 1, 1], run.slots = Some(FULL)),
     };
     row
+}
+
+fn tear_down(run: &mut RunSnapshot, blocker: rollout::Blocker) {
+    (run.facts.destroy, run.relations.blocker) = (true, Some(("app".to_owned(), blocker)));
+}
+
+fn hold_first(workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) {
+    workspace.queue.insert(0, entry(1, State::Pending));
+    run.relations.held_ahead = Some(id(1));
 }
 
 fn offer(run: &mut RunSnapshot) {
@@ -130,6 +144,16 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             return [1, 1, 0, 0, 1, 1, 0];
         }
         ReasonKind::Destroys => plan.destroys_all = true,
+        ReasonKind::UpstreamDoubt => {
+            let suspicion = Suspicion { run: id(1), is_rejected: false, spares_current_code: false };
+            run.relations.suspicions.push(("staging".into(), suspicion));
+        }
+        ReasonKind::UnreviewedDestruction => {
+            baseline.verdicts.accept("1");
+            (workspace.settings.requires_review, plan.destroys_any) = (true, true);
+            return [0, 0, 0, 0, 1, 1, 0];
+        }
+        ReasonKind::Dependents => run.relations.dependents.push("app".into()),
         ReasonKind::Rejected => {
             // A later commit may still contain the rejected code.
             baseline.verdicts.reject("0");
@@ -216,6 +240,8 @@ fn confirmation_in_advance_covers_code_but_not_state() {
         NotAccepted,
         NewerCommit,
         DiffersFromReview,
+        ReasonKind::UnreviewedDestruction,
+        ReasonKind::Dependents,
     ];
     for kind in ReasonKind::ALL {
         let (mut workspace, mut run) = unblocked(User, State::PolicyChecked);
@@ -236,8 +262,20 @@ fn runs_that_cannot_continue_are_ended() {
         workspace.removal = Some(Removal { at: jiff::Timestamp::UNIX_EPOCH, has_approver: false })
     };
     let push: Setup = |workspace, _| workspace.tracking.newest_run = Some(id(1));
-    let abandon: Setup = |_, run| run.upstream = Some(("net".into(), rollout::Blocker::Abandoned(id(1))));
-    let table: [(State, Setup, Ending, Row); 6] = [
+    let abandon: Setup =
+        |_, run| run.relations.blocker = Some(("net".into(), rollout::Blocker::Abandoned(id(1))));
+    let push_behind: Setup = |workspace, run| {
+        workspace.queue.push(entry(1, State::Pending));
+        workspace.tracking.newest_run = Some(id(1));
+        workspace.tracking.revision =
+            Some(Revision { sha: "2".into(), previous: None, arrival: Arrival::Push });
+        let (pinned, arrival) = (Some("1".into()), Some(Arrival::Push));
+        run.commit = Some(CommitSnapshot { key: "1".into(), pinned, arrival, ..CommitSnapshot::default() });
+    };
+    let change_input: Setup = |_, run| run.relations.changed_input = Some("net".into());
+    let table: [(State, Setup, Ending, Row); 8] = [
+        (State::Pending, push_behind, Ending::Superseded(id(1)), [0, 0, 1, 0, 1, 1, 0]),
+        (State::NeedsConfirmation, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1]),
         (State::Pending, push, Ending::Superseded(id(1)), [0, 0, 1, 0, 0, 0, 0]),
         (State::NeedsConfirmation, push, Ending::Superseded(id(1)), [0, 0, 0, 0, 0, 0, 0]),
         (State::Pending, abandon, Ending::UpstreamReplaced(id(1)), [0, 1, 1, 0, 1, 1, 0]),
@@ -250,7 +288,7 @@ fn runs_that_cannot_continue_are_ended() {
             let (mut workspace, mut run) = unblocked(*cause, state);
             setup(&mut workspace, &mut run);
             let found = readiness::of(&workspace, &run);
-            assert_eq!(found.ending, (ends == 1).then_some(ending), "{cause:?} {state}");
+            assert_eq!(found.ending, (ends == 1).then(|| ending.clone()), "{cause:?} {state}");
             assert_eq!(found.may_take_slot(), ends == 0, "{cause:?} {state}");
         }
     }

@@ -44,7 +44,7 @@ fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) 
     let requester =
         if cause == RunCause::Trigger { Requester::System } else { Requester::User { auto_apply: None } };
     let consent = if plan_only { Consent::None } else { Consent::of(requester, ON) };
-    let entry = Entry { bypasses_queue: plan_only, is_ordered: cause.is_ordered(false), ..entry(9, state) };
+    let entry = Entry { bypasses_queue: plan_only, is_ordered: cause.is_ordered(), ..entry(9, state) };
     let mut workspace = WorkspaceSnapshot { queue: vec![entry], ..WorkspaceSnapshot::default() };
     workspace.settings.auto_apply = ON;
     let run = RunSnapshot {

@@ -25,6 +25,7 @@ pub(crate) enum ChangeCommand {
     /// Confirm the waiting plans of a change
     ///
     /// Shows the plans and prompts first. Plans that are destructive or have warnings are left out, unless --include names them.
+    /// `latest` is the newest change with a plan that you can confirm.
     /// The exit status is 1 if a confirmation was refused. With --follow, it also reports the results of the confirmed runs.
     Confirm {
         #[command(flatten)]

@@ -71,7 +71,12 @@ pub(crate) enum RunCommand {
         #[command(flatten)]
         action: ActionArgs,
     },
-    /// Start a pending run without waiting for its upstream workspaces
+    /// Let a pull request be merged although its plan failed; needs the permission to apply
+    Waive {
+        #[command(flatten)]
+        action: ActionArgs,
+    },
+    /// Start a pending run without waiting for other workspaces, and list the commits that it ships
     Release {
         #[command(flatten)]
         action: ActionArgs,

@@ -49,10 +49,14 @@ pub(crate) fn plans_to_confirm<'c>(
         };
         output.note(&terminal::line(&format!("{name}: left out, because {why}")));
     }
-    if waiting.is_empty() { Err(Failure::refused("no plan is selected", help)) } else { Ok(waiting) }
+    match change.runs.iter().any(|run| !run.token.is_empty() && matches(run, only)) {
+        _ if !waiting.is_empty() => Ok(waiting),
+        true => Err(Failure::refused("no plan is selected", help)),
+        false => Err(Failure::refused("no plan is selected, because none waits for a confirmation", help)),
+    }
 }
 
-/// Downstream runs come first, so that none starts in between.
+/// The runs that wait for others come first, so that none starts in between.
 pub(super) fn runs_to_discard<'c>(
     change: &'c ChangeReview,
     only: &[String],
@@ -68,7 +72,7 @@ pub(super) fn runs_to_discard<'c>(
     Ok(runs)
 }
 
-fn matches(run: &ChangeRun, patterns: &[String]) -> bool {
+pub(super) fn matches(run: &ChangeRun, patterns: &[String]) -> bool {
     patterns.is_empty() || patterns.iter().any(|pattern| text::matches_wildcard(pattern, &run.workspace))
 }
 

@@ -8,9 +8,11 @@ pub(crate) mod start;
 use client::Decision;
 use lifecycle::id::ChangeId;
 
-use crate::cli::args::change::{ChangeArg, ChangeCommand};
+use crate::cli::args::change::{ChangeArg, ChangeCommand, DecisionArgs};
 use crate::cli::context::Context;
 use crate::cli::failure::{Exit, Failure};
+
+const LATEST: &str = "latest";
 
 pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exit, Failure> {
     match command {
@@ -23,7 +25,11 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             show::print(&change, false, context.output).map(|()| Exit::Success)
         }
         ChangeCommand::Confirm { decision, include, shown, follow } => {
-            let change = context.client.change(&resolve(&decision.change, context).await?, true).await?;
+            let id = match latest_to_confirm(&decision, context).await? {
+                Some(id) => id,
+                None => resolve(&decision.change, context).await?,
+            };
+            let change = context.client.change(&id, true).await?;
             let selected =
                 decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
             if shown.is_none()
@@ -68,11 +74,29 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
     }
 }
 
+/// For `latest`, the newest change with a plan that the user can confirm.
+async fn latest_to_confirm(decision: &DecisionArgs, context: &Context) -> Result<Option<String>, Failure> {
+    if decision.change.change != LATEST {
+        return Ok(None);
+    }
+    let waits =
+        |count: &wire::StateCount| count.state.known().is_some_and(lifecycle::State::waits_for_person);
+    for summary in context.client.list_changes(1, 100).await?.changes {
+        if summary.states.iter().any(waits) {
+            let change = context.client.change(&summary.id, false).await?;
+            if change.runs.iter().any(|run| run.can_confirm && decide::matches(run, &decision.only)) {
+                return Ok(Some(summary.id));
+            }
+        }
+    }
+    Ok(None)
+}
+
 async fn resolve(ChangeArg { change: name }: &ChangeArg, context: &Context) -> Result<String, Failure> {
     if name.parse::<ChangeId>().is_ok() {
         return Ok(name.clone());
     }
-    let is_latest = name == "latest";
+    let is_latest = name == LATEST;
     let mut found = context.client.list_changes(1, if is_latest { 1 } else { 100 }).await?.changes;
     // A shorter prefix could be a pull request's number.
     let is_commit = |sha: &String| name.len() >= 7 && sha.starts_with(name);

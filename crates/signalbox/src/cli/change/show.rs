@@ -2,6 +2,7 @@
 
 use client::{PlanFingerprint, Tone};
 use jiff::Timestamp;
+use lifecycle::catalog::ClearedBy;
 use review::group::{Group, GroupStep};
 use review::{Seen, StepKind};
 use wire::{ChangeReview, ChangeSummary};
@@ -55,6 +56,14 @@ pub(super) fn print(change: &ChangeReview, is_followed: bool, output: Output) ->
     }
     if change.runs.iter().any(|run| run.can_confirm && run.needs_explicit_selection()) {
         output.note("each plan that is destructive or has warnings also needs --include WORKSPACE");
+    }
+    // The first stopped run is the one to act on.
+    let mut waits = change
+        .runs
+        .iter()
+        .filter_map(|run| Some((run, run.wait_reasons.first().filter(|_| run.waits_for.is_some())?)));
+    if let Some((run, wait)) = waits.find(|(_, wait)| wait.cleared_by != ClearedBy::Daemon.as_str()) {
+        output.note(&line(&format!("{}: {}", run.workspace, wait.remedy)));
     }
     Ok(())
 }

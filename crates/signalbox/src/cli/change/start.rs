@@ -27,6 +27,7 @@ pub(crate) async fn select(
     pattern: &str,
     tags: &[String],
     project: Option<&str>,
+    with_removed: bool,
     context: &Context,
 ) -> Result<Selection, Failure> {
     let filter = WorkspaceFilter { tags: tags.to_vec(), ..WorkspaceFilter::default() };
@@ -34,7 +35,9 @@ pub(crate) async fn select(
         .await?
         .into_iter()
         .map(|one| one.workspace.resource)
-        .filter(|one| one.signalbox.removed_at.is_none() && text::matches_wildcard(pattern, &one.name))
+        .filter(|one| {
+            (with_removed || one.signalbox.removed_at.is_none()) && text::matches_wildcard(pattern, &one.name)
+        })
         .map(|one| (one.attributes.name, one.id))
         .collect();
     if selected.is_empty() {
@@ -46,38 +49,17 @@ pub(crate) async fn select(
     Ok(selected)
 }
 
-/// Destroy runs are not ordered, so an upstream workspace could be destroyed first.
-fn require_independent(selected: &Selection, dependencies: &[Dependency]) -> Result<(), Failure> {
-    let mut affected = HashSet::new();
-    for Dependency { workspace, depends_on } in dependencies {
-        match (selected.contains_key(workspace), depends_on.iter().any(|name| affected.contains(name))) {
-            (true, true) => {
-                let message = format!(
-                    "{workspace} depends on another selected workspace, and destroy runs are not ordered"
-                );
-                return Err(Failure::usage(
-                    message,
-                    "leave out --auto-apply, and confirm the downstream plans first",
-                ));
-            }
-            (false, false) => {}
-            _ => drop(affected.insert(workspace)),
-        }
-    }
-    Ok(())
-}
-
-/// Queues the runs in dependency order, and returns the change's ID if any was queued.
+/// Queues the runs in dependency order, or destroy runs in reverse, and returns the change's ID if any was queued.
 pub(crate) async fn queue(
     selected: &Selection,
     new: &NewRun,
     mut extras: RunExtras,
     context: &Context,
 ) -> Result<(Option<String>, Vec<Queued>), Failure> {
-    let dependencies = context.client.dependencies().await?;
-    if new.is_destroy && new.auto_apply == Some(true) {
-        require_independent(selected, &dependencies)?;
-    }
+    let (dependencies, preceding) = match new.is_destroy {
+        true => (context.client.teardown_order().await?, "a downstream"),
+        false => (context.client.dependencies().await?, "an upstream"),
+    };
     extras.change_key = Some(ChangeId::generate().to_string());
     let (mut change, mut results, mut skipped, mut outage) = (None, Vec::new(), HashSet::new(), None);
     for Dependency { workspace, depends_on } in dependencies {
@@ -88,7 +70,7 @@ pub(crate) async fn queue(
         };
         let queued = match outage.clone() {
             Some(error) => Err(error),
-            None if is_blocked => Err("the run of an upstream workspace was not queued".to_owned()),
+            None if is_blocked => Err(format!("the run of {preceding} workspace was not queued")),
             None => context.client.create_run_with(id, new, &extras).await.map_err(|error| {
                 outage = matches!(error, ClientError::Unreachable { .. }).then(|| error.to_string());
                 error.to_string()

@@ -91,8 +91,20 @@ pub(super) async fn force_execute(args: &ActionArgs, context: &Context) -> Resul
 }
 
 pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
+    // Once the run is applied, the list is empty.
+    let commits = context.client.unapplied_commits(&args.run.run).await;
     context.client.release_run(&args.run.run, args.comment.as_deref()).await?;
+    match commits {
+        Ok(commits) if commits.commits.is_empty() => {}
+        Ok(commits) => context.output.note(super::show::shipped(&commits, context.output.notes).trim_end()),
+        Err(error) => context.output.note(&terminal::line(&error.to_string())),
+    }
     print_result(args, "released", context).await
+}
+
+pub(super) async fn waive(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
+    context.client.waive_run(&args.run.run, args.comment.as_deref()).await?;
+    print_result(args, "failure waived", context).await
 }
 
 pub(super) async fn override_policies(

@@ -51,6 +51,10 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             names::resolve_run(&mut action.run, context).await?;
             act::force_execute(&action, context).await
         }
+        RunCommand::Waive { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::waive(&action, context).await
+        }
         RunCommand::Release { mut action } => {
             names::resolve_run(&mut action.run, context).await?;
             act::release(&action, context).await

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use client::{PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
 use jiff::Timestamp;
 use review::Review;
-use wire::PolicyResult;
+use wire::{PolicyResult, UnappliedCommits};
 
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
@@ -25,13 +25,15 @@ pub(crate) struct RunReport {
     tasks: Vec<TaskStage>,
     events: Vec<RunEvent>,
     pub(crate) review: Option<Review>,
+    /// What a release would ship.
+    commits: UnappliedCommits,
 }
 
 pub(super) async fn run(id: &str, context: &Context) -> Result<Exit, Failure> {
     let shown = RunReport::fetch(id, context).await?;
     let output = context.output;
     if output.json {
-        let RunReport { run, checks, tasks, events, review } = &shown;
+        let RunReport { run, checks, tasks, events, review, .. } = &shown;
         output.document(&RunDetails::new(run, review.as_ref(), checks, tasks, events), false)?;
     } else {
         output.print(&shown.render(Timestamp::now(), output.paint))?;
@@ -53,7 +55,10 @@ impl RunReport {
             [] => Vec::new(),
             _ => client.task_stages(id).await?,
         };
-        Ok(Self { run, checks, tasks, events, review })
+        // The run must stay readable while its repository is not.
+        let commits =
+            if run.signalbox.is_releasable { client.unapplied_commits(id).await.ok() } else { None };
+        Ok(Self { run, checks, tasks, events, review, commits: commits.unwrap_or_default() })
     }
 
     /// Renders the summary, error, timeline and next steps.
@@ -104,6 +109,9 @@ impl RunReport {
                 let _ = writeln!(text, "  Waiting for {}\n    {remedy}", terminal::line(&reason.message));
             }
         }
+        if !self.commits.commits.is_empty() {
+            let _ = write!(text, "\n{}", shipped(&self.commits, paint));
+        }
         let failed = failed_policies(checks);
         if !failed.is_empty() {
             let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Failed policies"));
@@ -131,6 +139,16 @@ impl RunReport {
         }
         text
     }
+}
+
+/// Lists the commits that a released run ships.
+pub(super) fn shipped(UnappliedCommits { commits, has_more, .. }: &UnappliedCommits, paint: Paint) -> String {
+    let mut text = paint.with(paint::HEADING, "A release ships these commits") + "\n";
+    for commit in commits {
+        let _ =
+            writeln!(text, "  {}", terminal::line(&format!("{:.SHORT_SHA$} {}", commit.sha, commit.subject)));
+    }
+    text + if *has_more { "  and possibly older ones\n" } else { "" }
 }
 
 fn fields(
@@ -394,7 +412,14 @@ mod tests {
         let json = r#"{"terraform_version":"1.11.4","resource_changes":[
             {"address":"a.b","change":{"actions":["delete"]}},{"address":"c.d","change":{"actions":["create"]}}]}"#;
         let review = Review::read(json.as_bytes()).ok();
-        let shown = RunReport { run, checks: vec![check], tasks: Vec::new(), events: events.into(), review };
+        let shown = RunReport {
+            run,
+            checks: vec![check],
+            tasks: Vec::new(),
+            events: events.into(),
+            review,
+            commits: Default::default(),
+        };
         insta::assert_snapshot!("show", shown.render(at("2026-01-01T00:03:00Z"), Paint::new(false)));
     }
 }

@@ -41,7 +41,8 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
             .remarks
             .iter()
             .for_each(|remark| context.output.note(&format!("note: {}", terminal::line(remark))));
-        let selected = change::start::select(name, &args.tag, args.project.as_deref(), context).await?;
+        let selected =
+            change::start::select(name, &args.tag, args.project.as_deref(), new.is_destroy, context).await?;
         return Box::pin(change::start::run(&selected, &new, extras, args.follow, context)).await;
     }
     let workspace = names::workspace(name, context).await?;
@@ -69,7 +70,9 @@ async fn report(
     context: &Context,
 ) -> Result<Exit, Failure> {
     let output = context.output;
-    for remark in remarks {
+    let hold = run.wait_reason(lifecycle::catalog::BlockerKind::EarlierHeld);
+    let hold = hold.map(|wait| format!("the run waits for {}. {}", wait.message, wait.remedy));
+    for remark in remarks.into_iter().chain(hold) {
         output.note(&format!("{} {}", output.notes.with(paint::ATTENTION, "note:"), terminal::line(&remark)));
     }
     if follows {
