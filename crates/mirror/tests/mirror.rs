@@ -113,3 +113,24 @@ async fn unresponsive_server_times_out() {
     let fetched = mirror.fetch(&Access { time_limit: Duration::from_millis(100), ..access }, false).await;
     assert!(matches!(fetched, Err(Error::TimedOut(_))), "{fetched:?}");
 }
+
+#[tokio::test]
+async fn log_counts_a_merge_as_one_commit() {
+    let directory = tempfile::tempdir().unwrap();
+    let first = sh(
+        directory.path(),
+        r"git init -q -b main work; cd work
+        touch old; git add -A; git commit -qm First; git rev-parse HEAD
+        git commit -q --allow-empty --allow-empty-message -m ''
+        git checkout -qb topic; git mv old 'new é'; git commit -qm Move
+        git checkout -q main; git merge -q --no-ff -m '/Merge it' topic",
+    );
+    let (mirror, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    let tip = mirror.fetch(&access, false).await.unwrap().branches["main"].clone();
+    let log = async |from| {
+        let commits = mirror.log(from, &tip).await.unwrap();
+        Vec::from_iter(commits.iter().map(|commit| format!("{}: {:?}", commit.subject, commit.paths)))
+    };
+    assert_eq!(log(Some(&first)).await, [r#"/Merge it: {"new é", "old"}"#, ": {}"]);
+    assert_eq!(log(None).await[2], r#"First: {"old"}"#);
+}
