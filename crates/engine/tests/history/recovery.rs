@@ -43,7 +43,10 @@ impl World {
     fn finish_runs(&mut self) {
         for _ in 0..100 {
             let unfinished = self.oracle.runs.iter().filter(|run| !run.state.is_final());
-            let Some(workspace) = unfinished.map(|run| run.workspace).min() else { return };
+            // A teardown is released only if nothing else can continue.
+            let next =
+                unfinished.map(|run| (run.is_teardown() && run.state == State::Pending, run.workspace));
+            let Some((_, workspace)) = next.min() else { return };
             let is_locked = self.read_workspace(workspace).lock.is_some();
             let operation = match self.oracle.runs_of(workspace).rfind(|run| run.state.waits_for_person()) {
                 None if is_locked => Operation::Unlock,
@@ -114,6 +117,7 @@ impl World {
             self.oracle.count(match status.description.to_lowercase() {
                 text if text.contains("conflict") => "statuses: conflict",
                 text if text.contains("provisional") => "statuses: provisional",
+                text if text.contains("waived") => "statuses: waived",
                 text if text.contains("approval") => "statuses: waiting for approval",
                 _ => "statuses: other",
             });

@@ -22,7 +22,7 @@ pub fn run(default_count: u64) {
     let seed = setting("PROPTEST_RNG_SEED").unwrap_or(1);
     let only = std::env::var("SIGNALBOX_HISTORY_FOCUS").unwrap_or_default();
     let histories = (first..).map(|number| (number, generate::history(seed, number)));
-    assert!(["", "machine", "git", "mixed"].contains(&only.as_str()), "{only} is not a focus");
+    assert!(["", "machine", "git", "rollout", "mixed"].contains(&only.as_str()), "{only} is not a focus");
     let histories =
         histories.filter(|(_, (focus, _))| format!("{focus:?}").to_lowercase().starts_with(&only));
     let (mut totals, mut failures) = (Counts::new(), BTreeMap::<String, Vec<u64>>::new());

@@ -188,6 +188,10 @@ impl Settings {
         parents.flat_map(|parent| self.ancestors(parent).into_iter().chain([parent])).collect()
     }
 
+    pub fn descendants(&self, workspace: Workspace) -> BTreeSet<Workspace> {
+        self.in_git().filter(|other| self.ancestors(*other).contains(&workspace)).collect()
+    }
+
     pub fn has_pull_requests_block(&self, workspace: Workspace) -> bool {
         !matches!(workspace, Workspace::Prod | Workspace::Local) && !self.has(Feature::NoConnection)
     }
@@ -293,6 +297,10 @@ impl Settings {
             sensitive_environment = {{ CREDENTIALS = "{FULL_CREDENTIALS}" }}
             sensitive_variables   = {{ key = "{SECRET}-key-{rotations}" }}
             {link} = {parents:?}
+            hook "smoke-test" {{
+              when    = "after_apply"
+              command = "true"
+            }}
             vcs {{
               {vcs}
             }}

@@ -9,7 +9,8 @@ use store::{PageRequest, Run};
 
 use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
 use crate::oracle::{drift, reports};
-use crate::settings::{Feature, Kind, Workspace};
+use crate::process::now;
+use crate::settings::{Feature, Workspace};
 use crate::simulation::repository::Commit;
 use crate::simulation::state::{self, STATE_SECRET};
 use crate::world::World;
@@ -105,6 +106,7 @@ impl World {
             let is_queued = self.oracle.runs_of(*workspace).any(|run| run.state == State::Pending);
             require(is_queued, &format!("{workspace:?} missed a trigger"))?;
         }
+        self.oracle.check_replacements()?;
         reports::check(&self.oracle, outside, &states)
     }
 
@@ -148,7 +150,10 @@ impl World {
     fn check_waiting(&self, run: &RunFacts, readiness: &Readiness) -> Verdict {
         require(readiness.ending.is_none(), "can never continue, but has not ended")?;
         if run.is_full() && run.state.waits_for_person() {
-            return Ok(());
+            let outside = &*self.outside.lock();
+            let is_outdated = self.oracle.has_outdated_inputs(outside, run, now());
+            require(!is_outdated, "can be confirmed although outputs that it read have changed")?;
+            return self.oracle.check_dependents(outside, run, &readiness.dependents);
         }
         require(!readiness.blockers.is_empty(), "has no blocker, but does not start")?;
         if self.outside.lock().settings.workspaces[&run.workspace].is_held {
@@ -159,19 +164,7 @@ impl World {
         if first.is_some_and(|first| first.id != run.id) || !self.is_free(run.workspace) {
             return Ok(());
         }
-        let outside = self.outside.lock();
-        let is_unsettled = |ancestor| {
-            // A destroy, or a successful retry of outdated code, settles nothing.
-            let current = outside.revisions.current(ancestor);
-            let counts = |run: &&RunFacts| {
-                let is_outdated = run.origin == Origin::Retry && run.revision != current;
-                run.is_full() && !(run.has_succeeded() && (is_outdated || run.kind == Kind::Destroy))
-            };
-            self.oracle.runs_of(ancestor).rfind(counts).is_some_and(|run| !run.has_succeeded())
-                || self.oracle.runs_of(ancestor).any(RunFacts::is_queued)
-        };
-        let may_wait = self.oracle.is_ordered(run)
-            && outside.settings.ancestors(run.workspace).into_iter().any(is_unsettled);
+        let may_wait = self.oracle.may_wait(&self.outside.lock(), run);
         require(may_wait && readiness.is_releasable(), "waits without a reason")
     }
 

@@ -1,27 +1,31 @@
 //! Commands that span workspaces: starting a change, reviewing it, and confirming what was reviewed.
 
-use engine::{ReviewStatus, RunRequest, Selected};
+use engine::{ReviewStatus, Selected};
 use lifecycle::id::ChangeId;
-use store::{Run, RunOptions};
+use store::Run;
 
+use super::users::run_request;
 use crate::OWNER;
 use crate::oracle::facts::{Origin, Request};
+use crate::settings::Kind;
 use crate::world::World;
 
 impl World {
     /// Queues a run in every workspace, as `run start '*'` does.
-    pub fn start_change(&mut self) {
-        let (change, all) = (Some(ChangeId::generate()), self.ids.values().copied().collect());
-        for (id, _) in self.call_engine(async |engine| engine.dependencies_among(&all).await.unwrap()) {
-            let request = RunRequest {
-                options: RunOptions { change, ..RunOptions::default() },
-                ..RunRequest::default()
-            };
+    pub fn start_change(&mut self, asked: Request) {
+        let (asked, all) =
+            (Request { command: Some(ChangeId::generate()), ..asked }, self.ids.values().copied().collect());
+        let order = self.call_engine(async |engine| match asked.kind {
+            Kind::Destroy => engine.dependents_among(&all).await,
+            _ => engine.dependencies_among(&all).await,
+        });
+        for (id, _) in order.unwrap() {
+            let request = run_request(asked);
             let Ok(run) = self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await })
             else {
                 return;
             };
-            self.oracle.requests.insert(run.id, Request { command: change, ..Request::default() });
+            self.oracle.requests.insert(run.id, asked);
         }
     }
 

@@ -66,14 +66,28 @@ impl World {
         Some(())
     }
 
-    /// The schedule is due in one to two minutes, and each workspace adds a delay of up to five.
+    /// The schedule is due in one to two minutes, and a workspace without dependencies adds a delay of up to five.
     pub fn schedule(&mut self, workspace: Workspace, kind: Kind) -> Option<()> {
         self.ids.get(&workspace)?;
-        self.edit_block(workspace, |block| block.schedule = Some((now() + Duration::from_mins(2), kind)));
+        self.add_schedules(kind, |other| other == workspace);
+        self.advance(Duration::from_mins(7));
+        Some(())
+    }
+
+    /// Takes short steps, so that different delays would show.
+    pub fn schedule_all(&mut self, kind: Kind) {
+        self.add_schedules(kind, |_| true);
+        (0..7).for_each(|_| self.advance(Duration::from_mins(1)));
+    }
+
+    fn add_schedules(&mut self, kind: Kind, is_selected: impl Fn(Workspace) -> bool) {
+        let schedule = Some((now() + Duration::from_mins(2), kind));
+        self.reload(|settings| {
+            let selected = settings.workspaces.iter_mut().filter(|(workspace, _)| is_selected(**workspace));
+            selected.for_each(|(_, block)| block.schedule = schedule);
+        });
         // The daemon reads the new schedule, and then records when it first saw it.
         self.advance(PAUSE);
         self.advance(PAUSE);
-        self.advance(Duration::from_mins(7));
-        Some(())
     }
 }

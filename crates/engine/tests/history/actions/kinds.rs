@@ -36,6 +36,8 @@ pub enum Edit {
 #[derive(Debug, Clone, Copy)]
 pub enum Operation {
     Queue(Kind),
+    /// Queues a run that is applied even without changes, so that its hook runs.
+    RepeatHook,
     Confirm,
     Discard,
     /// Cancels the newest run in the queue that allows it.
@@ -45,6 +47,8 @@ pub enum Operation {
     ForceExecute,
     Release,
     Override,
+    /// Waives the newest failed pull request plan.
+    Waive,
     /// Retries a finished full run of a commit, counted from the newest.
     Retry(usize),
     /// Retries a finished pull request plan, counted from the newest.
@@ -73,6 +77,10 @@ pub enum Action {
 
     User(Workspace, Operation),
     StartChange,
+    /// Destroys every workspace with one command.
+    Teardown {
+        is_confirmed: bool,
+    },
     Review,
     ConfirmReviewed,
 
@@ -81,6 +89,8 @@ pub enum Action {
     Config(Workspace, Edit),
     /// Adds a schedule, and waits until it is due.
     Schedule(Workspace, Kind),
+    /// Gives every workspace the same schedule, and waits until it is due.
+    ScheduleAll(Kind),
     RotateSecret,
     /// Restarts the daemon with a connection to the forge.
     Connect,

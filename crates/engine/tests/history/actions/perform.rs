@@ -5,8 +5,8 @@ use std::time::Duration;
 use lifecycle::State;
 
 use super::kinds::{Action, Operation, Target};
-use crate::oracle::facts::RunFacts;
-use crate::settings::Feature;
+use crate::oracle::facts::{Request, RunFacts};
+use crate::settings::{Feature, Kind};
 use crate::simulation::forge::Outage;
 use crate::world::{DAEMON, TICK, World};
 
@@ -21,11 +21,13 @@ impl Action {
             self,
             User(..)
                 | StartChange
+                | Teardown { .. }
                 | Review
                 | ConfirmReviewed
                 | Configure(..)
                 | Config(..)
                 | Schedule(..)
+                | ScheduleAll(_)
                 | RotateSecret
                 | AwaitLaunch
         )
@@ -72,13 +74,17 @@ impl World {
                 self.disturb();
             }
             Action::User(workspace, operation) => self.operate(workspace, operation)?,
-            Action::StartChange => self.start_change(),
+            Action::StartChange => self.start_change(Request::default()),
+            Action::Teardown { is_confirmed: confirms_destroy } => {
+                self.start_change(Request { kind: Kind::Destroy, confirms_destroy, ..Request::default() });
+            }
             Action::Review => self.review(),
             Action::ConfirmReviewed if self.oracle.reviewed.is_empty() => return None,
             Action::ConfirmReviewed => self.confirm_reviewed(),
             Action::Configure(workspace, mode) => self.reload(|settings| settings.configure(workspace, mode)),
             Action::Config(workspace, edit) => self.edit(workspace, edit)?,
             Action::Schedule(workspace, kind) => self.schedule(workspace, kind)?,
+            Action::ScheduleAll(kind) => self.schedule_all(kind),
             Action::RotateSecret => {
                 self.oracle.count("secret rotations");
                 self.reload(|settings| settings.rotations += 1);

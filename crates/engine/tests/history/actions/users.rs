@@ -5,7 +5,7 @@ use std::time::Duration;
 use engine::{Engine, RunAction, RunRequest, StatePush};
 use lifecycle::State;
 use lifecycle::id::RunId;
-use store::PageRequest;
+use store::{PageRequest, RunOptions};
 
 use super::kinds::Operation;
 use crate::OWNER;
@@ -25,6 +25,9 @@ impl World {
         };
         match operation {
             Operation::Queue(kind) => self.queue(workspace, Request { kind, ..Request::default() })?,
+            Operation::RepeatHook => {
+                self.queue(workspace, Request { allows_empty_apply: true, ..Request::default() })?
+            }
             Operation::Confirm => self.confirm(newest(0, |run| run.state.waits_for_person())?),
             Operation::Discard => {
                 self.act(workspace, RunAction::Discard, |run| run.state.waits_for_person())?;
@@ -43,6 +46,13 @@ impl World {
                 self.act(workspace, RunAction::OverridePolicies, |other| other.id == run)?;
                 self.oracle.overridden.insert(run);
                 self.oracle.count("policy overrides");
+            }
+            Operation::Waive => {
+                let run =
+                    newest(0, |run| is_of_pull_request(run) && matches!(run.state, State::PlanErrored(_)))?;
+                self.call_engine(async |engine| engine.waive_failure(OWNER, run, None).await).ok()?;
+                self.oracle.overridden.insert(run);
+                self.oracle.count("waived failures");
             }
             Operation::Release => {
                 let run = self
@@ -88,17 +98,11 @@ impl World {
         let RunFacts { workspace, commit, .. } = self.oracle.run(original);
         // Without a commit, a retry is an upload, which may replace the source's resources.
         commit?;
-        self.queue(workspace, Request { kind, retries: Some(original), command: None })
+        self.queue(workspace, Request { kind, retries: Some(original), ..Request::default() })
     }
 
     fn queue(&mut self, workspace: Workspace, asked: Request) -> Option<()> {
-        let mut request = RunRequest {
-            auto_apply: (asked.kind == Kind::ConfirmedInAdvance).then_some(true),
-            destroy: asked.kind == Kind::Destroy,
-            save_plan: asked.kind == Kind::Saved,
-            plan_only: asked.kind == Kind::PlanOnly,
-            ..RunRequest::default()
-        };
+        let mut request = run_request(asked);
         if let Some(original) = asked.retries {
             request.configuration_version = Some(self.find_run(original)?.configuration_version?);
         }
@@ -205,17 +209,19 @@ impl World {
 
     fn roll_back(&mut self, workspace: Workspace, versions: usize) -> Option<()> {
         let id = self.ids[&workspace];
-        let (version, state) = self.call_engine(async |engine| {
+        let (version, state, current) = self.call_engine(async |engine| {
             let newest_first =
                 engine.store().state_versions(id, PageRequest::first(100)).await.unwrap().items;
-            let earlier = newest_first.into_iter().skip(1).take(versions).next_back()?;
-            Some((
-                earlier.id,
-                state::State::parse(&engine.store().blobs().read(earlier.digest).await.unwrap()),
-            ))
+            let earlier = newest_first.iter().skip(1).take(versions).next_back()?;
+            let read =
+                async |digest| state::State::parse(&engine.store().blobs().read(digest).await.unwrap());
+            Some((earlier.id, read(earlier.digest).await, read(newest_first[0].digest).await))
         })?;
         self.write_state(workspace, async |engine| {
             engine.roll_back_state(OWNER, id, version).await.unwrap();
+            if state.outputs != current.outputs {
+                self.outside.lock().ledger.write_outputs(workspace, state.outputs.clone(), None);
+            }
         })?;
         self.oracle.count("state rollbacks");
         self.disturb();
@@ -223,6 +229,18 @@ impl World {
             object.was_forgotten |= !state.has(id);
         }
         Some(())
+    }
+}
+
+pub fn run_request(asked: Request) -> RunRequest {
+    RunRequest {
+        options: RunOptions { change: asked.command, ..RunOptions::default() },
+        auto_apply: (asked.kind == Kind::ConfirmedInAdvance || asked.confirms_destroy).then_some(true),
+        destroy: asked.kind == Kind::Destroy,
+        save_plan: asked.kind == Kind::Saved,
+        plan_only: asked.kind == Kind::PlanOnly,
+        allow_empty_apply: asked.allows_empty_apply,
+        ..RunRequest::default()
     }
 }
 

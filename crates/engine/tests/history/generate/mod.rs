@@ -1,6 +1,7 @@
 //! Generates histories. Each has a focus, which weights its setup and its rounds, because uniformly random actions rarely get far.
 
 mod dice;
+mod rollouts;
 mod rounds;
 
 use self::dice::Dice;
@@ -15,7 +16,9 @@ pub enum Focus {
     Machine,
     /// Pushes and pull requests, with forge faults.
     Git,
-    /// Every kind of round, with every kind of fault.
+    /// Changes and teardowns of workspaces that depend on each other, with any fault.
+    Rollout,
+    /// The rounds of `Machine` and `Git`, and upkeep, with every kind of fault.
     Mixed,
 }
 
@@ -28,16 +31,20 @@ pub struct History {
 /// The history with this number. It does not depend on the ones before it.
 pub fn history(seed: u64, number: u64) -> (Focus, History) {
     let mut dice = Dice::new(seed, number);
-    let focus = dice.weighted(&[(1, Focus::Machine), (1, Focus::Git), (2, Focus::Mixed)]);
+    let focus =
+        dice.weighted(&[(1, Focus::Machine), (1, Focus::Git), (1, Focus::Rollout), (2, Focus::Mixed)]);
     let workspaces = workspaces(&mut dice, focus);
     let setup = setup(&mut dice, focus, workspaces);
     let (count, weights) = match focus {
-        Focus::Machine => (dice.between(1, 4), [6, 0, 1]),
-        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0]),
-        Focus::Mixed => (dice.between(1, 3), [2, 2, 3]),
+        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0]),
+        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0]),
+        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1]),
+        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0]),
     };
-    let kinds = Vec::from_iter(weights.into_iter().zip([Round::Apply, Round::Git, Round::Upkeep]));
-    let mut rounds = Rounds { dice, workspaces, mixes_faults: focus == Focus::Mixed, actions: Vec::new() };
+    let kinds =
+        Vec::from_iter(weights.into_iter().zip([Round::Apply, Round::Git, Round::Upkeep, Round::Rollout]));
+    let mixes_faults = matches!(focus, Focus::Rollout | Focus::Mixed);
+    let mut rounds = Rounds { dice, workspaces, mixes_faults, actions: Vec::new() };
     for _ in 0..count {
         let round = rounds.dice.weighted(&kinds);
         rounds.add(round);
@@ -51,6 +58,7 @@ fn workspaces(dice: &mut Dice, focus: Focus) -> &'static [Workspace] {
         Focus::Git => {
             &[(5, &[Net]), (3, &[Prod]), (8, &[Net, App]), (1, &[Net, App, Web]), (1, &[Net, Db, App, Web])]
         }
+        Focus::Rollout => &[(8, &[Net, App]), (2, &[Net, App, Web]), (1, &[Net, Db, App, Web])],
         Focus::Mixed => &[(9, &[Net]), (2, &[Prod]), (5, &[Net, App]), (2, &[Net, Local])],
     })
 }
@@ -59,6 +67,7 @@ fn setup(dice: &mut Dice, focus: Focus, workspaces: &[Workspace]) -> Setup {
     let (agents, [gradual, backend, drift, git]): (&[_], _) = match focus {
         Focus::Machine => (&[0, 1, 2, 2], [1.0, 0.25, 0.15, 0.0]),
         Focus::Git => (&[0], [0.0, 0.0, 0.0, 1.0]),
+        Focus::Rollout => (&[0, 0, 0, 0, 1], [0.1, 0.0, 0.1, 0.6]),
         Focus::Mixed => (&[0, 0, 0, 1, 2], [0.4, 0.1, 0.5, 0.6]),
     };
     let features = [
@@ -71,7 +80,7 @@ fn setup(dice: &mut Dice, focus: Focus, workspaces: &[Workspace]) -> Setup {
         (git * 0.05, Feature::NoConnection),
     ];
     let mut mode = |workspace| match focus {
-        Focus::Git => rounds::mode(dice),
+        Focus::Git | Focus::Rollout => rounds::mode(dice),
         Focus::Mixed if workspace != Local && dice.chance(0.5) => rounds::mode(dice),
         _ => crate::settings::Mode::Auto,
     };

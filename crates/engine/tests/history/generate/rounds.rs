@@ -12,7 +12,7 @@ use crate::simulation::machine::Fault;
 use crate::simulation::outside::Command;
 use crate::simulation::repository::File::*;
 
-const RUN: Operation = Queue(Kind::Normal);
+pub const RUN: Operation = Queue(Kind::Normal);
 
 const EDITS: &[Edits] = &[
     &[(Net, A)],
@@ -39,6 +39,8 @@ pub enum Round {
     Git,
     /// Applied changes, then maintenance of the state or the config file, and further runs.
     Upkeep,
+    /// A change that passes through dependent workspaces, its failures and their remedies, and a teardown.
+    Rollout,
 }
 
 pub fn mode(dice: &mut Dice) -> Mode {
@@ -60,25 +62,26 @@ impl Rounds {
             Round::Apply => self.apply_round(workspace),
             Round::Git => self.git_round(),
             Round::Upkeep => self.upkeep_round(workspace),
+            Round::Rollout => self.rollout_round(),
         }
     }
 
-    fn maybe(&mut self, probability: f64, choose: impl FnOnce(&mut Self) -> Action) {
+    pub(super) fn maybe(&mut self, probability: f64, choose: impl FnOnce(&mut Self) -> Action) {
         if self.dice.chance(probability) {
             let action = choose(self);
             self.actions.push(action);
         }
     }
 
-    fn one_of(&mut self, probability: f64, actions: &[Action]) {
+    pub(super) fn one_of(&mut self, probability: f64, actions: &[Action]) {
         self.maybe(probability, |this| this.dice.pick(actions));
     }
 
-    fn git(&mut self, probability: f64, changes: &[Change]) {
+    pub(super) fn git(&mut self, probability: f64, changes: &[Change]) {
         self.maybe(probability, |this| Git(this.dice.pick(changes)));
     }
 
-    fn user(&mut self, probability: f64, operations: &[Operation]) {
+    pub(super) fn user(&mut self, probability: f64, operations: &[Operation]) {
         self.maybe(probability, |this| User(this.dice.pick(this.workspaces), this.dice.pick(operations)));
     }
 
@@ -189,7 +192,7 @@ impl Rounds {
         self.maybe(0.3, Self::disturbance);
         self.maybe(0.3, Self::push);
         self.maybe(0.2, |this| Git(Update(0, this.edits())));
-        self.user(0.4, &[RetryPlan(0), RetryPlan(0), RetryPlan(1), ApplyPlan, Replan, Override]);
+        self.user(0.4, &[RetryPlan(0), RetryPlan(0), RetryPlan(1), ApplyPlan, Replan, Override, Waive]);
         self.git(0.6, &ends);
         self.git(0.2, &ends);
         self.git(0.5, &[Reopen]);
@@ -269,7 +272,7 @@ impl Rounds {
         self.dice.weighted(&options)
     }
 
-    fn disturbance(&mut self) -> Action {
+    pub(super) fn disturbance(&mut self) -> Action {
         let workspace = self.dice.pick(self.workspaces);
         if self.mixes_faults && self.dice.chance(0.6) { self.anything(workspace) } else { self.git_fault() }
     }
@@ -318,6 +321,7 @@ impl Rounds {
                 ])),
             ),
             (3, Fail(workspace, command)),
+            (1, Fail(workspace, Command::Hook)),
             (4, Slow(workspace, command)),
             (2, Configure(self.dice.weighted(&[(3, workspace), (1, App)]), mode(&mut self.dice))),
             (2, CrashAfter(Target::Daemon, self.wakes())),

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use lifecycle::id::RunId;
 
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
 use crate::settings::{Feature, Kind, Workspace};
@@ -12,13 +11,31 @@ use crate::simulation::forge::Author;
 use crate::simulation::outside::Outside;
 use crate::simulation::repository::Commit;
 
+impl RunFacts {
+    /// Whether the daemon had fetched a newer revision when it decided on the run.
+    pub fn is_outdated(&self, Outside { revisions, .. }: &Outside, at: Timestamp) -> bool {
+        let Some((index, commit)) = self.revision.zip(self.commit) else { return false };
+        // A retry that precedes a push in the queue rolls nothing back. A push in the same tick may have come after the decision.
+        let at = if self.origin == Origin::Retry { self.queued_at } else { at };
+        revisions.after(index).any(|later| later.seen_at + Duration::from_millis(500) < at)
+            && revisions.find(self.workspace, commit) != revisions.current(self.workspace)
+    }
+}
+
 impl Oracle {
     pub fn check_apply(&mut self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Verdict {
         let proposal = run.commit.and_then(|commit| outside.repository.get(commit).proposal);
         require(proposal.is_none(), "unmerged code was applied")?;
-        require(!outside.settings.workspaces[&run.workspace].is_held, "a held run was applied")?;
         if !outside.ledger.runs[&run.id].is_confirmed && self.has_new_source(run) {
             return Err(format!("{} was applied unattended, although the source has changed", run.id));
+        }
+        if !outside.ledger.runs[&run.id].is_confirmed
+            && let Some(failed) = self.upstream_failure(outside, run, at)
+        {
+            return Err(format!(
+                "{} was applied unattended, although its code did not succeed in {failed}",
+                run.id
+            ));
         }
         if self.confirmed.contains(&run.id) {
             self.count("applies with a confirmation");
@@ -51,10 +68,9 @@ impl Oracle {
         let is_accepted = self.maybe_accepted.contains(&index)
             || accepted
                 .is_some_and(|accepted| revisions.all[accepted].commits.contains(&revision.commits[0]));
-        // A retry that precedes a push in the queue rolls nothing back. A push in the same tick may have come after the decision.
-        let at = if run.origin == Origin::Retry { run.queued_at } else { at };
-        let is_outdated = revisions.after(index).any(|later| later.seen_at + Duration::from_millis(500) < at)
-            && revisions.find(run.workspace, run.commit?) != revisions.current(run.workspace);
+        let is_outdated = run.is_outdated(outside, at);
+        let is_indirect = matches!(run.origin, Origin::Trigger | Origin::Schedule);
+        let destroys = || outside.plans[&run.id].changes().values().any(Option::is_none);
         let objections = [
             (self.rejected.contains(&index) && !is_accepted, "withheld: rejected"),
             (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
@@ -66,6 +82,10 @@ impl Oracle {
             (
                 needs_review && revision.starts_run && !is_accepted && !self.was_reviewed(outside, run),
                 "withheld: not reviewed",
+            ),
+            (
+                needs_review && is_indirect && destroys() && !self.was_reviewed(outside, run),
+                "withheld: unreviewed destruction",
             ),
         ];
         objections.into_iter().find_map(|(applies, why)| applies.then_some(why))
@@ -84,44 +104,11 @@ impl Oracle {
                 .filter_map(|run| outside.plans.get(&run.id));
             reviewed.extend(
                 plans
-                    .filter(|plan| !plan.has_failed && plan.ended_at <= merged_at)
+                    .filter(|plan| !plan.has_failed() && plan.ended_at <= merged_at)
                     .flat_map(|plan| plan.changes()),
             );
         }
         outside.plans[&run.id].changes().into_iter().all(|change| reviewed.contains(&change))
-    }
-
-    pub fn is_ordered(&self, run: &RunFacts) -> bool {
-        matches!(run.origin, Origin::Push | Origin::Trigger | Origin::Schedule)
-            || self.requests.get(&run.id).is_some_and(|request| request.command.is_some())
-    }
-
-    /// A run of an ancestor that this one must wait for.
-    pub fn obstacle(&self, outside: &Outside, run: &RunFacts) -> Option<RunId> {
-        let command = |run: &RunFacts| self.requests.get(&run.id)?.command;
-        if !self.is_ordered(run) || self.released.contains(&run.id) {
-            return None;
-        }
-        let push = |run: &RunFacts| run.revision.map(|index| outside.revisions.all[index].push);
-        outside.settings.ancestors(run.workspace).into_iter().find_map(|ancestor| {
-            let newest_first = self.runs_of(ancestor).rev().filter(|other| other.is_full());
-            let found = newest_first
-                .take_while(|other| !other.has_succeeded() || other.kind == Kind::Destroy)
-                .find(|other| match other.origin {
-                    Origin::Push if command(run).is_some() || run.origin == Origin::Schedule => {
-                        other.queued_at < run.queued_at
-                    }
-                    Origin::Push => {
-                        push(other) <= push(run)
-                            || other.queued_at < run.queued_at
-                                && other.commit == run.commit
-                                && run.origin == Origin::Trigger
-                    }
-                    Origin::Trigger => other.exists && !other.state.is_final(),
-                    _ => command(run).is_some() && command(other) == command(run),
-                });
-            found.map(|other| other.id)
-        })
     }
 
     pub fn may_plan(&self, outside: &Outside, workspace: Workspace, head: Commit) -> bool {

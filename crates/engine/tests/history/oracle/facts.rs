@@ -26,6 +26,16 @@ pub struct Request {
     pub kind: Kind,
     pub retries: Option<RunId>,
     pub command: Option<ChangeId>,
+    /// Whether a destroy is confirmed in advance.
+    pub confirms_destroy: bool,
+    pub allows_empty_apply: bool,
+}
+
+/// Runs of several workspaces that become due together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Batch {
+    Command(ChangeId),
+    Schedule(Timestamp),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +55,7 @@ pub struct RunFacts {
     pub workspace: Workspace,
     pub origin: Origin,
     pub kind: Kind,
+    pub batch: Option<Batch>,
     /// The source, when the run was queued.
     pub source: Source,
     /// Whether the workspace had been renamed by then.
@@ -56,6 +67,9 @@ pub struct RunFacts {
     /// False until the journal has been read up to its creation.
     pub exists: bool,
     pub queued_at: Timestamp,
+    /// When it left the queue to be planned.
+    pub started_at: Option<Timestamp>,
+    pub ended_at: Option<Timestamp>,
     /// Whether the forge was connected when it was queued.
     pub is_reported: bool,
 }
@@ -70,6 +84,16 @@ impl RunFacts {
         !self.state.is_final()
             && self.is_full()
             && (self.kind != Kind::Saved || matches!(self.state, State::Applying(_)))
+    }
+
+    /// Whether it waits for other workspaces.
+    pub const fn is_ordered(&self) -> bool {
+        matches!(self.origin, Origin::Push | Origin::Trigger) || self.batch.is_some()
+    }
+
+    /// Whether it is a destroy that waits for downstream workspaces.
+    pub fn is_teardown(&self) -> bool {
+        self.kind == Kind::Destroy && self.is_ordered()
     }
 
     pub const fn has_succeeded(&self) -> bool {
@@ -88,11 +112,22 @@ pub struct Oracle {
     pub released: BTreeSet<RunId>,
     /// Plan-only runs that a user or a restore canceled.
     pub canceled: BTreeSet<RunId>,
+    /// Runs whose failed policies were overridden, or whose failed plan was waived.
     pub overridden: BTreeSet<RunId>,
     pub approved: BTreeSet<(Workspace, Commit)>,
     /// Workspaces in which no run has left the queue since a parent's apply triggered them.
     pub triggered: BTreeSet<Workspace>,
     pub rejected: BTreeSet<usize>,
+    /// Runs that a user rejected, or whose plan, apply or hook failed.
+    pub unsuccessful: BTreeSet<RunId>,
+    /// Each workspace's applies whose hook has failed since one last passed.
+    pub failed_hooks: BTreeMap<Workspace, Vec<RunId>>,
+    /// Runs that got as far as their apply, although outputs that they read had changed.
+    pub outdated_applies: BTreeSet<RunId>,
+    /// Runs that no user queued, and that the daemon ended after outputs that they read had changed.
+    pub to_replace: BTreeSet<RunId>,
+    /// The workspaces whose last apply succeeded, and was not a destroy.
+    pub populated: BTreeSet<Workspace>,
     /// The revision that each workspace accepted last.
     pub accepted: BTreeMap<Workspace, usize>,
     /// Merges without changes, which count as accepted if their pull requests had none either.

@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::Timestamp;
 use lifecycle::id::RunId;
 
+use crate::process::now;
 use crate::settings::{Kind, Workspace};
+use crate::simulation::outputs::Outputs;
 use crate::simulation::plan::Plan;
 use crate::simulation::state::{Resources, State};
 
@@ -28,6 +31,16 @@ pub struct Object {
     pub connected_ticks: u32,
 }
 
+/// A change of a workspace's outputs.
+#[derive(Debug)]
+pub struct OutputVersion {
+    pub workspace: Workspace,
+    pub outputs: Outputs,
+    pub written_at: Timestamp,
+    /// The apply that wrote it, or `None` for a user's state.
+    pub by: Option<RunId>,
+}
+
 /// A run's observed history, which a restore does not undo. Times are values of [`Ledger::moment`].
 #[derive(Debug, Default)]
 pub struct RunRecord {
@@ -36,6 +49,8 @@ pub struct RunRecord {
     /// Auto-apply was turned off before its apply left the queue, and is still off.
     pub lost_auto_apply: bool,
     pub is_confirmed: bool,
+    pub is_confirmed_in_advance: bool,
+    pub has_failed_hook: bool,
     /// Whether a force-cancel or restore abandoned the run.
     pub is_abandoned: bool,
     planned_at: u64,
@@ -63,6 +78,8 @@ pub struct Ledger {
     /// The existing objects, by ID.
     pub objects: BTreeMap<String, Object>,
     pub runs: BTreeMap<RunId, RunRecord>,
+    /// Oldest first.
+    pub output_versions: Vec<OutputVersion>,
     /// When users pushed a state.
     pub pushed_at: Vec<(Workspace, u64)>,
     /// The workspaces whose lock a user has seen, and has not removed.
@@ -90,6 +107,16 @@ impl Ledger {
     pub fn resources(&self, workspace: Workspace) -> Resources {
         let objects = self.objects.values().filter(|object| object.workspace == workspace);
         objects.map(|object| (object.address.clone(), object.value)).collect()
+    }
+
+    /// What a reader of the workspace's outputs gets.
+    pub fn outputs(&self, workspace: Workspace) -> Outputs {
+        let last = self.output_versions.iter().rfind(|version| version.workspace == workspace);
+        last.map(|version| version.outputs.clone()).unwrap_or_default()
+    }
+
+    pub fn write_outputs(&mut self, workspace: Workspace, outputs: Outputs, by: Option<RunId>) {
+        self.output_versions.push(OutputVersion { workspace, outputs, written_at: now(), by });
     }
 
     /// The actual values of a state's resources, without those that no longer exist.
@@ -173,7 +200,7 @@ impl Ledger {
                 && record.was_queued_with_auto_apply
                 && !record.lost_auto_apply
                 && !record.destroys_all;
-            let has_consent = record.is_confirmed || record.kind == Kind::ConfirmedInAdvance || by_setting;
+            let has_consent = record.is_confirmed || record.is_confirmed_in_advance || by_setting;
             self.require(has_consent, run, "was applied without consent");
         }
     }

@@ -3,7 +3,11 @@
 mod consent;
 pub mod drift;
 pub mod facts;
+mod inputs;
 pub mod ledger;
+mod order;
 pub mod reports;
 pub mod revisions;
 mod runs;
+mod teardown;
+mod vouching;

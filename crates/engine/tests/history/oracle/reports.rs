@@ -8,7 +8,9 @@ use vcs::StatusState::{self, Canceled, Failure, Pending, Success};
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
 use crate::settings::Workspace;
 use crate::simulation::forge::{PullRequest, Status};
+use crate::simulation::outputs::Reading;
 use crate::simulation::outside::Outside;
+use crate::simulation::plan::Plan;
 use crate::simulation::repository::Commit;
 use crate::simulation::state;
 
@@ -40,8 +42,11 @@ struct Reports<'a> {
 impl Reports<'_> {
     fn expected(&self, run: &RunFacts) -> StatusState {
         match run.state {
+            State::Applied if self.outside.ledger.runs[&run.id].has_failed_hook => Failure,
             _ if run.has_succeeded() => Success,
-            State::PolicySoftFailed if self.oracle.overridden.contains(&run.id) => Success,
+            State::PolicySoftFailed | State::PlanErrored(_) if self.oracle.overridden.contains(&run.id) => {
+                Success
+            }
             State::Discarded(_) | State::Canceled(_) => Canceled,
             state if state.is_final() => Failure,
             _ => Pending,
@@ -64,7 +69,8 @@ impl Reports<'_> {
         let (comment, mut states) = (pull.comments.concat(), Vec::new());
         for &workspace in settings.workspaces.keys().filter(|one| settings.plans_pull_requests(**one)) {
             // A user can ask for the plan of an unaffected workspace.
-            let is_listed = comment.contains(&format!("`{}`", settings.name(workspace)));
+            let name = format!("`{}`", settings.name(workspace));
+            let is_listed = comment.lines().any(|line| line.starts_with('|') && line.contains(&name));
             if is_listed || repository.affects(workspace, repository.main, merged) {
                 let status = self
                     .status(pull.head(), workspace)
@@ -94,22 +100,7 @@ impl Reports<'_> {
         if outside.settings.workspaces[&workspace].is_held && !run.state.is_final() {
             return require(status.state == Pending, "a held plan is not pending");
         }
-        let has_changes = |ancestor| {
-            let run = self.status(head, ancestor).and_then(|status| status.run);
-            let listed = run.filter(|run| {
-                pull.comments[0].contains(&run.to_string()) && !self.was_cut_short(&oracle.run(*run))
-            });
-            listed
-                .and_then(|run| outside.plans.get(&run))
-                .is_some_and(|plan| !plan.has_failed && !plan.changes().is_empty())
-        };
-        let is_pending = |ancestor| self.status(head, ancestor).is_some_and(|status| status.state == Pending);
-        let ancestors = || outside.settings.ancestors(workspace).into_iter();
-        let expected = match run.state {
-            State::PlanErrored(Stage::Plan) if ancestors().any(has_changes) => Success,
-            State::PlanErrored(Stage::Plan) if ancestors().any(is_pending) => Pending,
-            _ => self.expected(&run),
-        };
+        let expected = self.expected_of_plan(pull, &run);
         if self.was_cut_short(&run) {
             let is_reported = status.state == expected || status.state == self.expected(&run);
             return require(
@@ -132,9 +123,12 @@ impl Reports<'_> {
         )?;
         if !outside.ledger.is_disturbed {
             require(plan.before == outside.ledger.resources(workspace), "the plan predates an apply")?;
-            require(plan.after["t.main"] == outside.input(workspace), "the plan predates an upstream apply")?;
+            let is_current = |read: &Reading| read.outputs == outside.ledger.outputs(read.workspace);
+            require(plan.readings.iter().all(is_current), "the plan predates an upstream apply")?;
         }
         require(!self.was_retried(&run), "the status ignores a retry")?;
+        let is_provisional = status.description.to_lowercase().contains("provisional");
+        require(!is_provisional || !plan.readings.is_empty(), "a plan that reads nothing is provisional")?;
         require(
             status.state == expected && expected != Canceled,
             &format!("{status:?} for {:?}", run.state),
@@ -143,15 +137,35 @@ impl Reports<'_> {
         let planned =
             plan.changes().into_iter().map(|(address, after)| (without_key(address), after.is_none()));
         require(
-            plan.has_failed
+            plan.has_failed()
                 || listed_changes(&pull.comments[0], &outside.settings.name(workspace)) == planned.collect(),
             "the comment lists other changes than the plan",
         )
     }
 
+    /// A failure is excused only if its sole error is a missing output that the pull request's plan of `Net` changes.
+    fn expected_of_plan(&self, pull: &PullRequest, run: &RunFacts) -> StatusState {
+        let (plans, own) = (&self.outside.plans, self.expected(run));
+        let needs_net = run.state == State::PlanErrored(Stage::Plan)
+            && self.outside.settings.ancestors(run.workspace).contains(&Workspace::Net)
+            && plans.get(&run.id).is_some_and(|plan| plan.lacks_output && !plan.is_broken);
+        if own != Failure || !needs_net {
+            return own;
+        }
+        let Some(status) = self.status(pull.head(), Workspace::Net) else { return own };
+        let listed = status.run.filter(|run| {
+            pull.comments[0].contains(&run.to_string()) && !self.was_cut_short(&self.oracle.run(*run))
+        });
+        match listed.and_then(|run| plans.get(&run)) {
+            Some(plan) if !plan.has_failed() && plan.changed_outputs().contains("a") => Success,
+            _ if status.state == Pending => Pending,
+            _ => own,
+        }
+    }
+
     /// Whether a user, a restore or a machine's fault ended the plan, and not Terraform.
     fn was_cut_short(&self, run: &RunFacts) -> bool {
-        let has_failed = self.outside.plans.get(&run.id).is_some_and(|plan| plan.has_failed);
+        let has_failed = self.outside.plans.get(&run.id).is_some_and(Plan::has_failed);
         match run.state {
             State::Canceled(_) => self.oracle.canceled.contains(&run.id),
             State::PlanErrored(_) => self.outside.ledger.is_disturbed && !has_failed,

@@ -3,7 +3,7 @@
 use lifecycle::{State, Work};
 use store::{Actor, JournalEntry, Run};
 
-use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use super::facts::{Batch, Oracle, Origin, RunFacts, Verdict, require};
 use crate::settings::{FULL_CREDENTIALS, Feature, Kind, Link, SECRET, WEAK_CREDENTIALS, Workspace};
 use crate::simulation::outside::{Checkout, Outside};
 use crate::simulation::repository::Commit;
@@ -32,9 +32,19 @@ impl Oracle {
         let has_options =
             (run.facts.plan_only, run.facts.destroy) == (kind == Kind::PlanOnly, kind == Kind::Destroy);
         require(has_options, &format!("{} has other options than were asked for", run.id))?;
-        self.confirmed.extend((kind == Kind::ConfirmedInAdvance).then_some(run.id));
+        let is_triggered_by_destroy = run.options.triggered_by.is_some_and(|by| {
+            outside.ledger.runs.get(&by.run).is_some_and(|record| record.kind == Kind::Destroy)
+        });
+        require(!is_triggered_by_destroy, &format!("{} was triggered by a destroy", run.id))?;
+        let batch = match origin {
+            Origin::Schedule => block.schedule.map(|(at, _)| Batch::Schedule(at)),
+            _ => request.and_then(|request| request.command).map(Batch::Command),
+        };
+        let is_confirmed =
+            kind == Kind::ConfirmedInAdvance || request.is_some_and(|one| one.confirms_destroy);
+        self.confirmed.extend(is_confirmed.then_some(run.id));
         let record = outside.ledger.run(run.id);
-        record.kind = kind;
+        (record.kind, record.is_confirmed_in_advance) = (kind, is_confirmed);
         record.was_queued_with_auto_apply =
             outside.settings.may_auto_apply(workspace, origin == Origin::Push);
         let pinned =
@@ -47,6 +57,7 @@ impl Oracle {
             workspace,
             origin,
             kind,
+            batch,
             source: block.source,
             is_renamed: block.is_renamed,
             commit,
@@ -54,6 +65,8 @@ impl Oracle {
             state: State::Pending,
             exists: false,
             queued_at: run.created_at,
+            started_at: None,
+            ended_at: None,
             is_reported: !outside.settings.has(Feature::NoConnection),
         });
         Ok(())
@@ -65,6 +78,11 @@ impl Oracle {
         let checkout = outside.checkouts.get(&run.id).and_then(|checkout| checkout.code.commit());
         (run.state, run.exists, run.commit) = (entry.to, true, run.commit.or(checkout));
         run.revision = run.revision.or_else(|| outside.revisions.find(run.workspace, run.commit?));
+        if entry.to.is_final() {
+            run.ended_at.get_or_insert(entry.at);
+        } else if entry.to != State::Pending {
+            run.started_at.get_or_insert(entry.at);
+        }
         let run @ RunFacts { id, workspace, origin, commit, state, .. } = *run;
         if state.execution().is_none() && !matches!(state, State::Planning(_)) {
             let why = entry.why.as_deref().unwrap_or_default();
@@ -81,16 +99,18 @@ impl Oracle {
             return Ok(());
         }
         self.track_source(&run);
+        self.track_resources(&run);
+        self.track_inputs(outside, &run, entry);
+        self.check_order(outside, &run, entry.from)?;
         if entry.from == Some(State::Pending) && state != State::Pending {
             self.triggered.remove(&workspace);
-            if !state.is_final()
-                && let Some(upstream) = self.obstacle(outside, &run)
-            {
-                return Err(format!("{id} did not wait for {upstream}"));
-            }
         }
-        if matches!(entry.by, Actor::User(_))
-            && (state.is_final() || state.execution().is_some())
+        let is_rejected =
+            matches!(entry.by, Actor::User(_)) && (state.is_final() || state.execution().is_some());
+        let has_failed = matches!(state, State::PlanErrored(_) | State::ApplyErrored)
+            || state == State::Applied && outside.ledger.runs[&id].has_failed_hook;
+        self.unsuccessful.extend((is_rejected && !run.has_succeeded() || has_failed).then_some(id));
+        if is_rejected
             && run.kind != Kind::Destroy
             && let Some(revision) = run.revision
             && self.accepted.get(&workspace) != Some(&revision)
@@ -98,15 +118,27 @@ impl Oracle {
             self.count("rejections");
             self.rejected.insert(revision);
         }
+        self.judge(outside, &run, entry)
+    }
+
+    /// Judges a full run's new state, and notes its consequences.
+    fn judge(&mut self, outside: &Outside, &run: &RunFacts, entry: &JournalEntry) -> Verdict {
+        let RunFacts { id, workspace, origin, state, .. } = run;
         match state {
             State::Applying(Work::Queued) if !matches!(entry.from, Some(State::Applying(_))) => {
                 self.check_apply(outside, &run, entry.at)?
             }
+            // A plan that had started can still queue its apply.
+            State::Applying(Work::Executing(_)) if entry.from == Some(State::Applying(Work::Queued)) => {
+                require(!outside.settings.workspaces[&workspace].is_held, "a held run was applied")?;
+            }
             State::Pending if self.obstacle(outside, &run).is_some() => {
-                self.count("runs that waited for an ancestor")
+                self.count("runs that waited for another workspace")
             }
             State::NeedsConfirmation | State::PolicyChecked => {
-                if let Some(objection) = self.objection(outside, &run, entry.at) {
+                if self.upstream_failure(outside, &run, entry.at).is_some() {
+                    self.count("withheld: unsuccessful upstream");
+                } else if let Some(objection) = self.objection(outside, &run, entry.at) {
                     self.count(objection);
                 } else if self.has_new_source(&run) {
                     self.count("withheld: changed source");
@@ -117,7 +149,8 @@ impl Oracle {
                 let settings = &outside.settings;
                 let children =
                     settings.workspaces.keys().filter(|child| settings.parents(**child).contains(&workspace));
-                self.triggered.extend(children.filter(|_| settings.link == Link::Triggers));
+                let fires = settings.link == Link::Triggers && run.kind != Kind::Destroy;
+                self.triggered.extend(children.filter(|_| fires));
             }
             State::NoChanges if self.confirmed.contains(&id) => self.accept(&run),
             State::NoChanges
@@ -138,20 +171,18 @@ impl Oracle {
             {
                 self.count("discarded plans of older states")
             }
-            State::Discarded(_) if entry.by == Actor::System && origin == Origin::User => {
-                self.count("abandoned runs of commands");
-                let command = |id| self.requests.get(&id)?.command;
-                let upstream = outside.settings.ancestors(workspace);
-                let has_failed = |other: &RunFacts| {
-                    upstream.contains(&other.workspace)
-                        && command(other.id) == command(id)
-                        && other.state.is_final()
-                        && !other.has_succeeded()
-                };
-                require(
-                    command(id).is_some() && self.runs.iter().any(has_failed),
-                    "a user's run was discarded",
-                )?;
+            State::Discarded(_)
+                if entry.by == Actor::System
+                    && entry.from.is_some_and(State::waits_for_person)
+                    && self.may_have_outdated_inputs(outside, &run) =>
+            {
+                self.count("discarded plans of older outputs")
+            }
+            State::Discarded(_)
+                if entry.by == Actor::System && (origin == Origin::User || run.kind == Kind::Destroy) =>
+            {
+                self.count("abandoned runs of commands and teardowns");
+                require(self.may_be_abandoned(outside, &run), "a user's run or a destroy was discarded")?;
             }
             State::Discarded(_) if entry.by == Actor::System => {
                 self.count("superseded runs");
@@ -202,6 +233,7 @@ impl Oracle {
             let expected = if head.is_some() { WEAK_CREDENTIALS } else { FULL_CREDENTIALS };
             require(credentials == expected, &format!("{run} got {credentials:?} instead of {expected:?}"))?;
         }
+        self.check_outdated_applies(outside)?;
         self.counts.insert("failed forge requests", outside.forge.failed_requests);
         for text in outside.forge.received.drain(..) {
             require(!text.contains(SECRET), &format!("a secret reached the forge: {text}"))?;

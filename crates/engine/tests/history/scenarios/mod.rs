@@ -3,4 +3,5 @@
 mod expect;
 mod git;
 mod machines;
+mod rollouts;
 mod upkeep;

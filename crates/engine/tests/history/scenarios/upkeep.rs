@@ -1,6 +1,7 @@
 //! Changes of source, state rollbacks, restores, destroys, schedules and drift checks in workspaces that follow Git.
 
-use lifecycle::State::{Applied, NeedsConfirmation, Pending};
+use lifecycle::State::{Applied, Applying, NeedsConfirmation, Pending};
+use lifecycle::Work;
 use vcs::StatusState;
 
 use super::expect::{net, world};
@@ -86,6 +87,16 @@ fn held_workspace_takes_no_slot() {
     assert!(world.oracle.check_requests.contains_key(&App));
     assert_eq!(drifted(&world), 1);
     world.after(&[Config(App, Edit::Conflict)]).expect_runs(App, &[Applied, Applied]);
+}
+
+#[test]
+fn held_workspace_does_not_apply_finished_plan() {
+    net(Auto, &[])
+        .perform(&[Slow(Net, Command::Plan), PUSH, Config(Net, Edit::Conflict)])
+        .after(&[Resume])
+        .expect_runs(Net, &[Applying(Work::Queued)])
+        .after(&[Config(Net, Edit::Conflict)])
+        .expect_runs(Net, &[Applied]);
 }
 
 #[test]

@@ -77,7 +77,7 @@ impl Execution {
             let code = exit.take().or_else(|| self.terraform.execute(&step, is_disk_full, outside));
             let Some(code) = code else { return };
             self.steps.push(exited(&step, code));
-            if !step.continue_on.contains(&code) {
+            if !step.continue_on.contains(&code) && !step.optional {
                 let why = format!("{} exited with {code}", step.name);
                 return self.finish(Outcome::Failed { step: step.name, why });
             }

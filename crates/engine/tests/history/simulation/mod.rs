@@ -4,6 +4,7 @@ mod archive;
 pub mod forge;
 pub mod machine;
 pub mod network;
+pub mod outputs;
 pub mod outside;
 pub mod plan;
 mod ports;

@@ -7,8 +7,9 @@ use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
 
 use super::forge::Forge;
+use super::outputs::Reading;
 use super::plan::Plan;
-use super::repository::{Commit, Repository};
+use super::repository::{Commit, File, Repository};
 use crate::oracle::ledger::Ledger;
 use crate::oracle::revisions::Revisions;
 use crate::settings::{Link, Settings, Workspace};
@@ -17,6 +18,8 @@ use crate::settings::{Link, Settings, Workspace};
 pub enum Command {
     Plan,
     Apply,
+    /// The `after_apply` hook.
+    Hook,
 }
 
 /// The content of a configuration version.
@@ -65,11 +68,20 @@ pub struct Outside {
 }
 
 impl Outside {
-    /// The value of `t.main`, which every commit has. With run triggers, it reads the parents' outputs.
-    pub fn input(&self, workspace: Workspace) -> usize {
-        let parents =
-            self.settings.parents(workspace).into_iter().filter(|_| self.settings.link == Link::Triggers);
-        parents.flat_map(|parent| self.ledger.resources(parent).into_values()).sum()
+    /// What a plan of the commit reads now. With run triggers, every commit reads the parents' outputs.
+    pub fn read_outputs(&self, workspace: Workspace, commit: Commit) -> Vec<Reading> {
+        let Self { settings, repository, ledger, .. } = self;
+        let parents = settings.parents(workspace).into_iter().filter(|_| settings.link == Link::Triggers);
+        let needs_net = repository.get(commit).files.contains_key(&(workspace, File::NeedsNet));
+        let read = |workspace: Workspace| {
+            let is_declared = settings.workspaces.contains_key(&workspace);
+            let name = if is_declared { settings.name(workspace) } else { workspace.name().to_owned() };
+            Reading { workspace, name, outputs: ledger.outputs(workspace) }
+        };
+        BTreeSet::from_iter(parents.chain(needs_net.then_some(Workspace::Net)))
+            .into_iter()
+            .map(read)
+            .collect()
     }
 }
 

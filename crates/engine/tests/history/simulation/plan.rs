@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zip::write::SimpleFileOptions;
 
+use super::outputs::{Outputs, Reading};
 use super::state::{Resources, State, VERSION, name_and_key};
 
 /// An execution of `terraform plan`.
@@ -25,7 +26,13 @@ pub struct Plan {
     /// The resources of `prior` that exist, with their actual values.
     pub before: Resources,
     pub after: Resources,
-    pub has_failed: bool,
+    /// The outputs after the apply.
+    pub outputs: Outputs,
+    pub readings: Vec<Reading>,
+    /// Whether it has an error that no other workspace can resolve.
+    pub is_broken: bool,
+    /// Whether it needs the output `a` of `Net`, which does not exist.
+    pub lacks_output: bool,
 }
 
 impl Plan {
@@ -34,6 +41,17 @@ impl Plan {
         let addresses = self.before.keys().chain(self.after.keys());
         let changed = addresses.filter(|address| self.before.get(*address) != self.after.get(*address));
         changed.map(|address| (address.as_str(), self.after.get(address).copied())).collect()
+    }
+
+    pub const fn has_failed(&self) -> bool {
+        self.is_broken || self.lacks_output
+    }
+
+    /// The names of the outputs that change.
+    pub fn changed_outputs(&self) -> BTreeSet<&str> {
+        let names = self.prior.outputs.keys().chain(self.outputs.keys());
+        let changed = names.filter(|name| self.prior.outputs.get(*name) != self.outputs.get(*name));
+        changed.map(String::as_str).collect()
     }
 
     pub fn destroys_all(&self) -> bool {
@@ -68,12 +86,18 @@ impl Plan {
             let (recorded, actual) = (Some(&instance.value), self.before.get(address));
             (recorded != actual).then(|| change(address, recorded, actual))
         });
-        let prior = vec![json!({ "mode": "managed" }); self.before.len()];
+        let mut prior = vec![json!({ "mode": "managed" }); self.before.len()];
+        prior.extend(self.readings.iter().map(Reading::show));
+        let outputs = self.prior.outputs.keys().chain(self.outputs.keys()).map(|name| {
+            let (before, after) = (self.prior.outputs.get(name), self.outputs.get(name));
+            (name.clone(), json!({ "actions": [action(before, after)], "before": before, "after": after }))
+        });
         json!({
             "format_version": "1.2",
             "terraform_version": VERSION,
             "resource_changes": Value::from_iter(changes),
             "resource_drift": Value::from_iter(drift),
+            "output_changes": Value::Object(outputs.collect()),
             "prior_state": { "values": { "root_module": { "resources": prior } } },
         })
     }
@@ -104,13 +128,17 @@ impl Plan {
     }
 }
 
-fn change(address: &str, before: Option<&usize>, after: Option<&usize>) -> Value {
-    let action = match (before, after) {
+fn action(before: Option<&usize>, after: Option<&usize>) -> &'static str {
+    match (before, after) {
         (None, _) => "create",
         (_, None) => "delete",
         _ if before == after => "no-op",
         _ => "update",
-    };
+    }
+}
+
+fn change(address: &str, before: Option<&usize>, after: Option<&usize>) -> Value {
+    let action = action(before, after);
     let [before, after] = [before, after].map(|side| side.map(|value| json!({ "value": value })));
     let (name, key) = name_and_key(address);
     json!({

@@ -7,13 +7,14 @@ use crate::settings::Workspace;
 /// A file in a workspace's directory. Each declares one resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum File {
+    /// Also declares the output `a`.
     A,
     B,
     /// Its `for_each` key is the sensitive variable.
     Keyed,
     /// Fails the plan.
     Broken,
-    /// Fails the plan until `Net` has applied its `A`.
+    /// Reads the outputs of `Net`, and fails the plan unless they include `a`.
     NeedsNet,
     /// Fails a soft-mandatory policy.
     Forbidden,

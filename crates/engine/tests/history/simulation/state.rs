@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::outputs::Outputs;
+
 pub const VERSION: &str = "1.11.4";
 /// In every state, and never in a log that a user can read.
 pub const STATE_SECRET: &str = "only-in-the-state";
@@ -26,6 +28,7 @@ pub struct State {
     pub serial: u64,
     /// By address.
     pub instances: BTreeMap<String, Instance>,
+    pub outputs: Outputs,
 }
 
 pub fn name_and_key(address: &str) -> (&str, Option<&str>) {
@@ -46,10 +49,13 @@ impl State {
                 Instance { object: text(&attributes["id"]), value },
             )
         };
+        let output =
+            |(name, output): (&String, &Value)| (name.clone(), output["value"].as_u64().unwrap() as usize);
         Self {
             lineage: text(&state["lineage"]),
             serial: state["serial"].as_u64().unwrap(),
             instances: state["resources"].as_array().unwrap().iter().map(instance).collect(),
+            outputs: state["outputs"].as_object().unwrap().iter().map(output).collect(),
         }
     }
 
@@ -66,9 +72,12 @@ impl State {
         };
         let (Self { lineage, serial, .. }, resources) =
             (self, Value::from_iter(self.instances.iter().map(resource)));
+        let output =
+            |(name, value): (&String, _)| (name.clone(), json!({ "value": value, "type": "number" }));
+        let outputs = Value::Object(self.outputs.iter().map(output).collect());
         format!(
             "{{\n  \"version\": 4,\n  \"terraform_version\": {VERSION:?},\n  \"serial\": {serial},\n  \"lineage\": {lineage:?},\n  \
-             \"outputs\": {{}},\n  \"resources\": {resources}\n}}\n"
+             \"outputs\": {outputs},\n  \"resources\": {resources}\n}}\n"
         )
     }
 }

@@ -12,6 +12,7 @@ use source::{DetectedStorage, FetchReport, FetchRequest, Source, TerraformWorksp
 
 use super::archive;
 use super::forge::Outage;
+use super::outputs::Outputs;
 use super::outside::{Checkout, Code, Command, Outside};
 use super::plan::Plan;
 use super::repository::{self, Commit};
@@ -90,6 +91,11 @@ impl Terraform {
             ("terraform init", _) => self.init(step, outside),
             ("terraform plan", _) => return self.plan(step, outside),
             (APPLY, _) => return self.apply(step, is_disk_full, outside),
+            ("after_apply hook smoke-test", _) => {
+                let has_failed = outside.failing.remove(&(self.workspace(outside), Command::Hook));
+                outside.ledger.run(self.run).has_failed_hook = has_failed;
+                return Some(has_failed.into());
+            }
             ("policy-check", _) => {
                 outside.plans[&self.run].check_policies().write(&step.must_write[0]).unwrap()
             }
@@ -127,13 +133,8 @@ impl Terraform {
             return None;
         }
         let plan = Plan { ended_at: now(), ..self.plan.take().unwrap() };
-        let code = if plan.has_failed {
-            let key = sensitive_variable(step);
-            let error = format!(
-                "╷\n│ Error: Invalid value {key}\n│ \n│   with t.broken[{key}],\n│   on broken.tf line 7, in resource \"t\" \"broken\":\n\
-                 │    7:   key = var.key\n│ \n│ {key} is not allowed.\n╵\n"
-            );
-            self.log.write_all(error.as_bytes()).unwrap();
+        self.log_plan(&plan, step);
+        let code = if plan.has_failed() {
             1
         } else {
             plan.write(&step.must_write[0]);
@@ -146,38 +147,42 @@ impl Terraform {
         Some(code)
     }
 
+    fn log_plan(&mut self, plan: &Plan, step: &Step) {
+        let mut text = String::new();
+        text.extend(plan.readings.iter().map(|reading| format!("{}: Reading...\n", reading.address())));
+        if plan.is_broken {
+            let key = sensitive_variable(step);
+            text += &format!(
+                "╷\n│ Error: Invalid value {key}\n│ \n│   with t.broken[{key}],\n│   on broken.tf line 7, in resource \"t\" \"broken\":\n\
+                 │    7:   key = var.key\n│ \n│ {key} is not allowed.\n╵\n"
+            );
+        }
+        let lacking = plan.readings.iter().find(|one| plan.lacks_output && one.workspace == Workspace::Net);
+        text.extend(lacking.map(|reading| reading.missing("a")));
+        self.log.write_all(text.as_bytes()).unwrap();
+    }
+
     fn begin_plan(&self, step: &Step, outside: &mut Outside) -> Plan {
         let Checkout { workspace, code, source } = self.checkout();
-        let mut has_failed = outside.failing.remove(&(workspace, Command::Plan));
-        let mut after = Resources::new();
+        let is_broken = outside.failing.remove(&(workspace, Command::Plan));
+        let prior = self.read_state(outside);
+        let (before, at) = (outside.ledger.refresh(&prior), now());
+        let mut plan =
+            Plan { started_at: at, ended_at: at, source, prior, before, is_broken, ..Plan::default() };
         match code {
             Code::Directory { resources, .. } => {
-                after.extend((0..resources).map(|index| (format!("t.{source}r{index}"), 0)))
+                plan.after.extend((0..resources).map(|index| (format!("t.{}r{index}", plan.source), 0)));
             }
-            Code::Commit(commit) => {
-                after.insert(format!("t.{source}main"), outside.input(workspace));
-                let files = outside.repository.get(commit).files.iter();
-                for ((_, file), content) in files.filter(|(path, _)| path.0 == workspace) {
-                    let mut address = format!("t.{source}{}", file.name());
-                    match file {
-                        repository::File::Keyed => address += &format!("[{}]", sensitive_variable(step)),
-                        repository::File::Broken => has_failed = true,
-                        repository::File::NeedsNet => {
-                            let net = outside.ledger.resources(Workspace::Net);
-                            has_failed |= !net.keys().any(|address| address.ends_with('a'));
-                        }
-                        _ => {}
-                    }
-                    after.insert(address, *content);
-                }
-            }
+            Code::Commit(commit) => evaluate(&mut plan, workspace, commit, step, outside),
         }
         if step.arguments.iter().any(|argument| argument == "-destroy") {
-            after.clear();
+            (plan.after, plan.outputs) = (Resources::new(), Outputs::new());
         }
-        let prior = self.read_state(outside);
-        let before = outside.ledger.refresh(&prior);
-        Plan { started_at: now(), ended_at: now(), source, prior, before, after, has_failed }
+        // Outputs change only along with a resource.
+        if plan.changes().is_empty() {
+            plan.outputs.clone_from(&plan.prior.outputs);
+        }
+        plan
     }
 
     fn apply(&mut self, step: &Step, is_disk_full: bool, outside: &mut Outside) -> Option<i32> {
@@ -209,8 +214,14 @@ impl Terraform {
 
     /// Changes one resource. Returns the exit code if the apply has ended.
     pub fn apply_next(&mut self, is_disk_full: bool, outside: &mut Outside) -> Option<i32> {
-        let ledger = &mut outside.ledger;
-        let ((address, value), source) = (self.remaining.pop().unwrap(), &self.plan.as_ref().unwrap().source);
+        let Some((address, value)) = self.remaining.pop() else { return Some(0) };
+        let (workspace, ledger) = (self.workspace(outside), &mut outside.ledger);
+        let Plan { source, outputs, .. } = self.plan.as_ref().unwrap();
+        // They change with the first resource, so that an apply can fail after changing them.
+        if self.state.outputs != *outputs {
+            self.state.outputs.clone_from(outputs);
+            ledger.write_outputs(workspace, outputs.clone(), Some(self.run));
+        }
         match (self.state.instances.remove(&address), value) {
             (None, None) => unreachable!("{address} does not change"),
             (None, Some(value)) => {
@@ -241,6 +252,28 @@ impl Terraform {
             fs::copy(&path, path.with_extension("first")).unwrap();
         }
         self.remaining.is_empty().then_some(0)
+    }
+}
+
+/// Adds the commit's resources, outputs and errors. Every commit has `t.main` and the output `main`: the sum of all that it reads.
+fn evaluate(plan: &mut Plan, workspace: Workspace, commit: Commit, step: &Step, outside: &Outside) {
+    plan.readings = outside.read_outputs(workspace, commit);
+    let sum = plan.readings.iter().flat_map(|reading| reading.outputs.values()).sum();
+    plan.after.insert(format!("t.{}main", plan.source), sum);
+    plan.outputs.insert("main".to_owned(), sum);
+    let files = outside.repository.get(commit).files.iter();
+    for ((_, file), content) in files.filter(|(path, _)| path.0 == workspace) {
+        let mut address = format!("t.{}{}", plan.source, file.name());
+        match file {
+            repository::File::A => plan.outputs.extend([("a".to_owned(), *content)]),
+            repository::File::Keyed => address += &format!("[{}]", sensitive_variable(step)),
+            repository::File::Broken => plan.is_broken = true,
+            repository::File::NeedsNet => {
+                plan.lacks_output = !outside.ledger.outputs(Workspace::Net).contains_key("a");
+            }
+            repository::File::B | repository::File::Forbidden => {}
+        }
+        plan.after.insert(address, *content);
     }
 }
 

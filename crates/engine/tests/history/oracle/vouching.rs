@@ -1,0 +1,44 @@
+//! Finds code that an upstream workspace rejected or failed on, which must not be applied unattended.
+
+use jiff::Timestamp;
+use lifecycle::State;
+use lifecycle::id::RunId;
+
+use super::facts::{Oracle, RunFacts};
+use crate::settings::Kind;
+use crate::simulation::outside::Outside;
+
+impl Oracle {
+    /// An ancestor's unsuccessful run of this run's commit, unless something else vouches for the code.
+    pub fn upstream_failure(&self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Option<RunId> {
+        let Outside { settings, repository, revisions, .. } = outside;
+        let commit = run.commit.filter(|_| run.kind != Kind::Destroy && !self.released.contains(&run.id))?;
+        let runs_of = |workspace| {
+            self.runs_of(workspace).filter(|other| other.is_full() && other.kind != Kind::Destroy)
+        };
+        let has_same_code = |other: &RunFacts| {
+            other.commit.is_some_and(|theirs| !repository.affects(other.workspace, theirs, commit))
+        };
+        let was_accepted = |other: &RunFacts| other.has_succeeded() || other.state == State::ApplyErrored;
+        if runs_of(run.workspace).any(|other| has_same_code(other) && was_accepted(other)) {
+            return None;
+        }
+        let is_current = !run.is_outdated(outside, at);
+        settings.ancestors(run.workspace).into_iter().find_map(|ancestor| {
+            let revision =
+                revisions.find(ancestor, commit).filter(|index| revisions.all[*index].starts_run)?;
+            let failed = runs_of(ancestor).find(|other| {
+                other.revision == Some(revision)
+                    && other.kind != Kind::Saved
+                    && self.unsuccessful.contains(&other.id)
+            })?;
+            // The success of a fix or a revert says nothing about code that this workspace has replaced too.
+            let vouches = |other: &RunFacts| {
+                other.has_succeeded()
+                    && !self.unsuccessful.contains(&other.id)
+                    && (has_same_code(other) || is_current && other.queued_at > failed.queued_at)
+            };
+            (!runs_of(ancestor).any(vouches)).then_some(failed.id)
+        })
+    }
+}

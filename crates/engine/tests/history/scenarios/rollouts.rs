@@ -1,0 +1,110 @@
+//! Failures, reverts, changed outputs and teardowns in workspaces that depend on each other.
+
+use lifecycle::Stage;
+use lifecycle::State::{
+    self, Applied, ApplyErrored, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
+};
+use vcs::StatusState::{Failure, Success};
+
+use super::expect::world;
+use crate::actions::Action::{self, *};
+use crate::actions::Change::*;
+use crate::actions::Operation::*;
+use crate::settings::Kind;
+use crate::settings::Link::*;
+use crate::settings::Mode::*;
+use crate::settings::Workspace::*;
+use crate::simulation::forge::Author::Member;
+use crate::simulation::outside::Command;
+use crate::simulation::repository::File::*;
+
+const PUSH_BOTH: Action = Git(Push(&[(Net, A), (App, B)]));
+const CHANGE_OUTPUT: Action = Git(Push(&[(Net, A)]));
+const CONFIRM: Action = User(Net, Confirm);
+const DISCARDED: State = Discarded(Stage::Plan);
+const SUPERSEDED: State = Discarded(Stage::Pending);
+
+#[test]
+fn revert_does_not_release_rejected_commit() {
+    // A scheduled run gives way to the revert's. A user's run asks.
+    for (start, after) in [
+        (Schedule(App, Kind::Normal), [SUPERSEDED, NoChanges]),
+        (User(App, Queue(Kind::Normal)), [NeedsConfirmation, Pending]),
+    ] {
+        world(&[(Net, Manual), (App, Auto)], DependsOn, &[])
+            .after(&[Git(Push(&[(Net, B), (App, A)])), CONFIRM])
+            .after(&[PUSH_BOTH, User(Net, Discard), start, Git(Revert)])
+            .expect_runs(Net, &[Applied, DISCARDED, NoChanges])
+            .expect_runs(App, &[Applied, SUPERSEDED, after[0], after[1]]);
+    }
+}
+
+#[test]
+fn failed_hook_holds_downstream_until_it_passes() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[Fail(Net, Command::Hook), PUSH_BOTH, User(Net, Queue(Kind::Normal))])
+        .expect_runs(Net, &[Applied, NoChanges])
+        .expect_runs(App, &[Pending])
+        .after(&[User(Net, RepeatHook)])
+        .expect_runs(App, &[Applied]);
+}
+
+#[test]
+fn schedules_that_are_due_together_keep_their_order() {
+    world(&[(Net, Manual), (App, Auto), (Web, Auto)], DependsOn, &[])
+        .after(&[ScheduleAll(Kind::Normal)])
+        .expect_runs(Web, &[Pending])
+        .after(&[Fail(App, Command::Plan), CONFIRM])
+        .expect_runs(App, &[PlanErrored(Stage::Plan)])
+        .expect_runs(Web, &[Pending]);
+}
+
+#[test]
+fn only_missing_output_excuses_failure() {
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .after(&[Git(Open(Member, 0, &[(Net, A), (App, NeedsNet), (App, Broken)]))])
+        .expect_summary(Failure)
+        .expect_comment("signalbox run waive")
+        .after(&[User(App, Waive)])
+        .expect_summary(Success);
+}
+
+#[test]
+fn changed_output_replaces_waiting_plan() {
+    world(&[(Net, Auto), (App, Manual)], DependsOn, &[])
+        .after(&[Git(Push(&[(Net, A), (App, NeedsNet)])), Git(Push(&[(Net, B)])), User(Net, PushState)])
+        .expect_runs(App, &[NeedsConfirmation])
+        .after(&[CHANGE_OUTPUT])
+        .expect_runs(App, &[DISCARDED, NeedsConfirmation])
+        .after(&[User(Net, RollBack(1)), User(App, Confirm)])
+        .expect_runs(App, &[DISCARDED, DISCARDED, Applied]);
+}
+
+#[test]
+fn plan_is_not_applied_if_output_changes_meanwhile() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .perform(&[Slow(App, Command::Plan), Git(Push(&[(Net, A), (App, NeedsNet)])), CHANGE_OUTPUT])
+        .after(&[Resume])
+        .expect_runs(App, &[State::Canceled(Stage::Apply), Applied]);
+}
+
+#[test]
+fn teardown_runs_in_reverse_and_stops_at_failure() {
+    let teardown = Teardown { is_confirmed: true };
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .after(&[PUSH_BOTH, Fail(App, Command::Apply), teardown])
+        .expect_runs(App, &[Applied, ApplyErrored])
+        .expect_runs(Net, &[Applied, Pending])
+        .after(&[teardown])
+        .expect_runs(Net, &[Applied, SUPERSEDED, Applied])
+        .expect_runs(App, &[Applied, ApplyErrored, Applied]);
+}
+
+#[test]
+fn destroy_names_dependents_and_fires_no_trigger() {
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .after(&[PUSH_BOTH, User(Net, Queue(Kind::Destroy))])
+        .expect_runs(Net, &[Applied, NeedsConfirmation])
+        .after(&[CONFIRM])
+        .expect_runs(App, &[Applied]);
+}
