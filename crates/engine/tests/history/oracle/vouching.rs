@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use lifecycle::State;
 use lifecycle::id::RunId;
 
-use super::facts::{Oracle, RunFacts};
+use super::facts::{Oracle, Origin, RunFacts};
 use crate::settings::Kind;
 use crate::simulation::outside::Outside;
 
@@ -23,7 +23,13 @@ impl Oracle {
         if runs_of(run.workspace).any(|other| has_same_code(other) && was_accepted(other)) {
             return None;
         }
-        let is_current = !run.is_outdated(outside, at);
+        let has_newer_code = |other: &RunFacts| {
+            other.exists
+                && other.origin == Origin::Push
+                && other.revision > run.revision
+                && !has_same_code(other)
+        };
+        let is_current = !run.is_outdated(outside, at) && !runs_of(run.workspace).any(has_newer_code);
         settings.ancestors(run.workspace).into_iter().find_map(|ancestor| {
             let revision =
                 revisions.find(ancestor, commit).filter(|index| revisions.all[*index].starts_run)?;
