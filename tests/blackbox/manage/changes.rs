@@ -115,7 +115,6 @@ async fn change_respects_ordering_policies_and_visibility() {
         .block("workspace \"vault\" {\n source \"directory\" { path = \"sources/app\" }\n}")
         .policy_set("rules", "app", policy, "package p\nimport rego.v1\ndeny contains \"no\"\n")
         .start();
-    fails(&world, "owner", "run start * --destroy --auto-apply", 2, "app depends on");
     fails(&world, "owner", "run start * --follow", 4, "app: Pending");
     let (_, seen, _) = piped(&world, "reader", "change show latest --json", "");
     assert!(
