@@ -236,3 +236,48 @@ def test_withdrawn_auto_apply_cancels_a_queued_apply(site, daemon, scratch):
     daemon.extra_config = ""
     site.configure(auto_apply=False)
     assert "auto-apply is off" in run.expect("Canceled").show()["error"]
+
+
+@pytest.mark.slow
+def test_push_waits_for_a_lock(site, daemon):
+    site.configure()
+    site.push().expect("Applied")
+    serial = site.state()["serial"]
+    daemon.cli("workspace", "lock", "app")
+    run = site.push()
+    shown = run.show()
+    assert (shown["state"], [reason["code"] for reason in shown["wait_reasons"]]) == ("Pending", ["locked"])
+    assert site.state()["serial"] == serial
+    daemon.cli("workspace", "unlock", "app")
+    run.expect("Applied")
+
+
+@pytest.mark.slow
+def test_stored_state_cannot_change_under_the_plan_of_a_push(site, daemon, tmp_path):
+    site.configure(auto_apply=False)
+    site.push().expect("Needs Confirmation").confirm().expect("Applied")
+    run = site.push().expect("Needs Confirmation")
+    state = site.state()
+    (tmp_path / "newer.tfstate").write_text(json.dumps(state | {"serial": state["serial"] + 1}))
+    for command in [
+        ("state", "push", "app", tmp_path / "newer.tfstate"),
+        ("state", "rollback", "app", str(state["serial"])),
+        ("workspace", "unlock", "app", "--force"),
+    ]:
+        assert daemon.cli(*command, status=None).returncode != 0, command
+    assert site.state() == state
+    run.confirm().expect("Applied")
+
+
+@pytest.mark.slow
+def test_plan_of_a_push_is_not_applied_to_a_newer_external_state(site, scratch):
+    path = scratch / "external.tfstate"
+    site.configure(auto_apply=False)
+    first = site.push({"a/backend.tf": f'terraform {{\n  backend "local" {{ path = "{path}" }}\n}}\n'})
+    first.expect("Needs Confirmation").confirm().expect("Applied")
+    run = site.push().expect("Needs Confirmation")
+    state = json.loads(path.read_text())
+    state["serial"] += 1
+    path.write_text(json.dumps(state))
+    assert "Saved plan is stale" in run.confirm().expect("Apply Errored").log()
+    assert json.loads(path.read_text()) == state
