@@ -27,7 +27,9 @@ pub(super) async fn fire(
         // Triggered runs would create again what a teardown has just destroyed.
         State::Applied if !run.facts.destroy => {
             let message = format!("Triggered by the apply of {} in {}", run.id, workspace.name);
-            (targets(context, workspace).await?, message, None)
+            let targets = targets(context, workspace).await?;
+            let asks = !targets.is_empty() && is_followed_by_destroy(context, run).await?;
+            (targets, message, asks.then_some(false))
         }
         State::Discarded(_) | State::Canceled(_) if entry.by == Actor::System => {
             let Some(name) = replaced_input(context, run).await? else { return Ok(()) };
@@ -53,6 +55,15 @@ pub(super) async fn fire(
         }
     }
     Ok(())
+}
+
+/// Whether a destroy was queued behind this apply. Its teardown may already have destroyed the workspaces that the apply triggers.
+async fn is_followed_by_destroy(context: &WatcherPort, run: &Run) -> Result<bool, store::Error> {
+    let operations = Some(vec![Operation::Destroy]);
+    let filter = RunFilter { workspace: Some(run.workspace), operations, ..RunFilter::default() };
+    let newest = context.store().newest_runs(&filter, PageRequest::first(20)).await?.items;
+    let is_withdrawn = |other: &Run| matches!(other.state, State::Discarded(_) | State::Canceled(_));
+    Ok(newest.iter().any(|other| other.seq > run.seq && !is_withdrawn(other)))
 }
 
 /// The workspace whose new outputs ended this run, if the daemon had queued the run and no later one does its work. A user's

@@ -82,7 +82,7 @@ impl Rounds {
     fn teardown(&mut self) {
         let downstream = self.dice.pick(&self.workspaces[1..]);
         self.one_of(0.5, &[Command::Plan, Command::Apply, Command::Hook].map(|one| Fail(downstream, one)));
-        self.git(0.25, &[Push(CHANGES[0])]);
+        self.git(0.35, &[Push(CHANGES[0]), Push(&[(Net, A)])]);
         let [asking, confirmed] = [false, true].map(|is_confirmed| Teardown { is_confirmed });
         let alone = User(Net, Queue(Kind::Destroy));
         self.one_of(1.0, &[asking, confirmed, confirmed, ScheduleAll(Kind::Destroy), alone]);

@@ -63,6 +63,9 @@ impl Oracle {
         if run.kind == Kind::Destroy {
             return Some("withheld: destroy");
         }
+        if self.would_undo_teardown(run) {
+            return Some("withheld: triggered during a teardown");
+        }
         let Some(index) = run.revision else { return needs_review.then_some("withheld: not reviewed") };
         let (revision, accepted) = (&revisions.all[index], self.accepted.get(&run.workspace).copied());
         let is_accepted = self.maybe_accepted.contains(&index)

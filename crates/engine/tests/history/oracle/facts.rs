@@ -56,6 +56,7 @@ pub struct RunFacts {
     pub origin: Origin,
     pub kind: Kind,
     pub batch: Option<Batch>,
+    pub triggered_by: Option<RunId>,
     /// The source, when the run was queued.
     pub source: Source,
     /// Whether the workspace had been renamed by then.

@@ -58,6 +58,7 @@ impl Oracle {
             origin,
             kind,
             batch,
+            triggered_by: run.options.triggered_by.map(|by| by.run),
             source: block.source,
             is_renamed: block.is_renamed,
             commit,

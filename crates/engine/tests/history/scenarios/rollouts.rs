@@ -101,6 +101,17 @@ fn teardown_runs_in_reverse_and_stops_at_failure() {
 }
 
 #[test]
+fn apply_ahead_of_teardown_does_not_create_dependent_again() {
+    world(&[(Net, Manual), (App, Auto)], Triggers, &[])
+        .after(&[PUSH_BOTH, CONFIRM])
+        .after(&[CHANGE_OUTPUT, Teardown { is_confirmed: true }])
+        .expect_runs(App, &[Applied, Applied])
+        .after(&[CONFIRM, Ticks(1)])
+        .expect_runs(Net, &[Applied; 3])
+        .expect_runs(App, &[Applied, Applied, NeedsConfirmation]);
+}
+
+#[test]
 fn destroy_names_dependents_and_fires_no_trigger() {
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
         .after(&[PUSH_BOTH, User(Net, Queue(Kind::Destroy))])
