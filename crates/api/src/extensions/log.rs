@@ -115,8 +115,9 @@ impl Follower {
         over: bool,
         outlet: &EventSender,
     ) -> Result<u64, StreamAborted> {
-        if self.file.is_none() {
-            self.file = self.api.engine().open_log(run, self.stage).await?.map(Arc::new);
+        // The stored log of a finished stage can end with a message that the file lacks.
+        if self.file.is_none() || over {
+            self.file = self.api.engine().open_log(run, self.stage).await?.map(Arc::new).or(self.file.take());
         }
         let Some(file) = &self.file else { return Ok(0) };
         let length = log::length(Some(file), over).await?;
