@@ -197,6 +197,14 @@ impl PullRequest {
         triggered
     }
 
+    /// Saves `starts` for [`Self::close`], if every plan has ended.
+    pub fn remember_starts(&mut self) {
+        let mut affected = self.plans.values().filter(|entry| entry.is_affected()).peekable();
+        if affected.peek().is_some() && affected.all(|entry| entry.ended().is_some()) {
+            self.planned_starts.clone_from(&self.starts);
+        }
+    }
+
     /// Finds the pull request's branches in GitHub's merge queue.
     pub fn find_merge_queue(&mut self, refs: &Refs) {
         let prefix = format!("gh-readonly-queue/{}/pr-{}-", self.base, self.link.number);
@@ -261,8 +269,12 @@ impl PullRequest {
     }
 
     /// Closes the pull request and ends its plans. A merge can appear in Git before the forge reports it, which
-    /// invalidates the plans, so the last complete ones are restored.
+    /// invalidates the plans, so the last complete ones are restored, with the runs that they announced.
     pub fn close(mut self, closed: Closed) -> Self {
+        let planned_starts = std::mem::take(&mut self.planned_starts);
+        if closed.merged_as.is_some() {
+            self.starts.extend(planned_starts);
+        }
         for entry in self.plans.values_mut() {
             self.outdated.extend(entry.progress.active_run());
             match entry.progress {

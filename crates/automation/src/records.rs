@@ -121,6 +121,9 @@ pub struct PullRequest {
     /// The other workspaces in which the merge starts runs.
     #[serde(default)]
     pub starts: BTreeMap<WorkspaceId, Start>,
+    /// `starts` as of the last complete set of plans, while the pull request is open.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub planned_starts: BTreeMap<WorkspaceId, Start>,
     /// The runs that include the merge commit, and those that they triggered.
     pub applies: BTreeMap<WorkspaceId, Entry>,
     /// Runs that are still to be canceled.

@@ -58,5 +58,6 @@ pub(crate) async fn note_triggers(
         let start = |workspace| Start { workspace, is_triggered: true };
         record.starts.extend(workspaces.into_iter().map(|(id, workspace)| (id, start(workspace.name))));
     }
+    record.remember_starts();
     Ok(())
 }

@@ -141,6 +141,7 @@ impl<'a> PullRequests<'a> {
             closed: None,
             plans: BTreeMap::new(),
             starts: BTreeMap::new(),
+            planned_starts: BTreeMap::new(),
             applies: BTreeMap::new(),
             outdated: Vec::new(),
         };
