@@ -37,12 +37,17 @@ pub struct Description {
 impl Description {
     /// What to do about the wait, with commands for this run and workspace.
     pub fn remedy(&self, run: &str, workspace: &str) -> String {
-        self.remedy.replace("{run}", run).replace("{workspace}", workspace).replace("{upstream}", "UPSTREAM")
+        self.filled(run, workspace, "UPSTREAM", "DOWNSTREAM")
     }
 
-    /// Like [`Self::remedy`], for a wait that concerns this upstream workspace.
-    pub fn remedy_with(&self, run: &str, workspace: &str, upstream: &str) -> String {
-        self.remedy.replace("{run}", run).replace("{workspace}", workspace).replace("{upstream}", upstream)
+    /// Like [`Self::remedy`], for a wait that concerns this upstream or downstream workspace.
+    pub fn remedy_with(&self, run: &str, workspace: &str, other: &str) -> String {
+        self.filled(run, workspace, other, other)
+    }
+
+    fn filled(&self, run: &str, workspace: &str, upstream: &str, downstream: &str) -> String {
+        let own = self.remedy.replace("{run}", run).replace("{workspace}", workspace);
+        own.replace("{upstream}", upstream).replace("{downstream}", downstream)
     }
 }
 
@@ -87,7 +92,7 @@ catalog! {
         DownstreamUnfinished: "downstream-unfinished", Daemon, "a downstream workspace is destroyed first",
             "Finish the downstream destroy, or skip it with `signalbox run release {run}`.";
         DownstreamFailed: "downstream-failed", User, "a downstream destroy was not applied",
-            "Retry the downstream run with `signalbox run retry`, or skip it with `signalbox run release {run}`.";
+            "Retry the downstream run with `signalbox run retry {downstream}`, or skip it with `signalbox run release {run}`.";
         Recovery: "machine-fault", Operator, "the daemon's machine or an agent has a fault",
             "Repair the machine, or stop the run with `signalbox run cancel {run}`.";
         EarlierDecision: "earlier-run-needs-user", User, "an earlier run needs a confirmation or an override",
@@ -141,7 +146,7 @@ catalog! {
         FirstPlan: "first-plan", User, "no plan was empty or confirmed yet, and `confirm_first_plan` is set",
             "Check that the plan matches the existing infrastructure, then use `signalbox run confirm {run}`.";
         UpstreamDoubt: "upstream-not-applied", User, "an upstream workspace rejected this code, or failed on it",
-            "Use `signalbox run discard {run}`, and run the current commit. To apply this code after all, use `signalbox run confirm {run}`.";
+            "Use `signalbox run discard {run}`, and run code that has succeeded upstream. To apply this code after all, use `signalbox run confirm {run}`.";
         NewExternalState: "new-external-state", User, "the first plan found no resources in an external backend",
             "Check the backend's state key. If the workspace is new, use `signalbox run confirm {run}`.";
         NotReviewed: "not-reviewed", User, "the plan matches no merged pull request's plan",

@@ -64,11 +64,13 @@ impl Readiness {
 
     /// What to do about one of the run's waits.
     pub fn remedy(&self, wait: Description, run: &str, workspace: &str) -> String {
-        let upstream = self.blockers.iter().find_map(|blocker| match blocker {
-            Blocker::Upstream(name, _) => Some(wait.remedy_with(run, workspace, name)),
+        let named = self.blockers.iter().find_map(|blocker| match blocker {
+            Blocker::Upstream(name, _) | Blocker::Downstream(name, _) => {
+                Some(wait.remedy_with(run, workspace, name))
+            }
             _ => None,
         });
-        upstream.unwrap_or_else(|| wait.remedy(run, workspace))
+        named.unwrap_or_else(|| wait.remedy(run, workspace))
     }
 
     /// The reasons that concern the plan itself.

@@ -85,7 +85,7 @@ fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> Str
         table.row([
             terminal::line(&run.id).into(),
             terminal::line(run.workspace_name.as_deref().unwrap_or_default()).into(),
-            Cell::styled(terminal::line(run.state_name()), paint::state(run)),
+            Cell::styled(terminal::line(run.state_label()), paint::state(run)),
             Cell::counts(run.plan_counts()),
             time::ago(run.created_at, now).into(),
             terminal::line(run.created_by.as_deref().unwrap_or_default()).into(),
