@@ -50,6 +50,9 @@ class Daemon(Account):
         self._workspaces[name] = f'workspace "{name}" {{\n{block}{blocks}{hcl_attributes(settings)}}}\n'
         return source
 
+    def remove_workspace(self, name):
+        del self._workspaces[name]
+
     def start(self):
         """Writes the config file and starts the daemon."""
         self._write_config()

@@ -1,6 +1,7 @@
 """A real Gitea."""
 
 import base64
+import itertools
 import json
 import os
 import subprocess
@@ -102,6 +103,11 @@ class Repository:
         config = {"url": url, "content_type": "json", "secret": secret}
         self.api("hooks", {"type": "gitea", "active": True, "events": events, "config": config})
 
+    def protect(self) -> None:
+        """Requires the `signalbox` status for every merge into main, and refuses direct pushes."""
+        checks = {"enable_status_check": True, "status_check_contexts": ["signalbox"]}
+        self.api("branch_protections", {"rule_name": "main", "block_admin_merge_override": True} | checks)
+
     def open(self, head, title="Change the configuration", user="maintainer"):
         """Opens a pull request, and returns its number. Gitea learns about a pushed branch asynchronously."""
         body = {"head": head, "base": "main", "title": title}
@@ -130,6 +136,11 @@ class Repository:
         """The latest state and description of each context."""
         statuses = self.api(f"commits/{sha}/status")["statuses"] or []
         return {status["context"]: (status["status"], status["description"]) for status in statuses}
+
+    def status_history(self, sha: str) -> list[dict]:
+        """Every status that was ever posted on the commit."""
+        pages = (self.api(f"commits/{sha}/statuses?limit=50&page={page}") for page in itertools.count(1))
+        return [status for page in itertools.takewhile(bool, pages) for status in page]
 
     def comments(self, number):
         return [comment["body"] for comment in self.api(f"issues/{number}/comments")]

@@ -32,9 +32,8 @@ def wait_for(description, condition):
 
 def execute(*command, status=0, stdin="", **options):
     """Runs a command and checks its exit status, unless `status` is None."""
-    result = subprocess.run(
-        command, input=stdin, text=True, capture_output=True, timeout=TIMEOUT_SECONDS, **options
-    )
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
+    result = subprocess.run(command, input=stdin, text=True, timeout=TIMEOUT_SECONDS, **options)
     assert status in (None, result.returncode), (
         f"{' '.join(map(str, command))} exited with {result.returncode}\n{result.stdout}{result.stderr}"
     )

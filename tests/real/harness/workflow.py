@@ -17,6 +17,20 @@ def monorepo(*names):
     return {"modules/app/main.tf": MODULE} | {f"envs/{name}/main.tf": root("small") for name in names}
 
 
+def remote_state(daemon, workspace, name=None):
+    """HCL that makes a workspace's outputs available as `local.NAME`."""
+    config = {"hostname": daemon.host, "organization": "acme", "workspaces": {"name": workspace}}
+    return state_reader(name or workspace, "remote", config)
+
+
+def state_reader(name, backend, config):
+    attributes = hcl_attributes({"backend": backend, "config": config})
+    return (
+        f'data "terraform_remote_state" "{name}" {{\n{attributes}}}\n'
+        f"locals {{ {name} = data.terraform_remote_state.{name}.outputs }}\n"
+    )
+
+
 def connect(daemon, settings):
     daemon.extra_config += f'vcs "forge" {{\n{hcl_attributes(settings)}}}\n'
 
