@@ -107,9 +107,7 @@ impl Run {
 
     /// Whether a failure in another workspace holds the run, so that it needs a user.
     pub fn is_held(&self) -> bool {
-        [BlockerKind::UpstreamFailed, BlockerKind::UpstreamHook, BlockerKind::DownstreamFailed]
-            .into_iter()
-            .any(|kind| self.wait_reason(kind).is_some())
+        self.signalbox.wait_reasons.iter().any(wire::WaitReason::is_hold)
     }
 
     /// The run's blocker of this kind.
@@ -119,7 +117,7 @@ impl Run {
 
     /// The state's display name, which also shows a hold.
     pub fn state_label(&self) -> &str {
-        if self.is_held() { "Pending (held)" } else { self.state_name() }
+        wire::WaitReason::label(&self.signalbox.wait_reasons, self.state_name())
     }
 
     /// Whether the run was canceled but has not stopped yet.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
-use crate::doubts::Suspicion;
+use crate::doubts::{Setback, Suspicion};
 use crate::revision::Objection;
 
 /// Why a plan needs confirmation. `Display` is phrased to follow "because".
@@ -147,8 +147,8 @@ impl fmt::Display for Reason {
             }
             Self::NotReviewed => "the plan does not match the plan of a merged pull request",
             Self::Destroys => "the plan destroys every resource",
-            Self::UpstreamDoubt(workspace, Suspicion { run, is_rejected, .. }) => {
-                let verb = if *is_rejected { "rejected" } else { "did not succeed with" };
+            Self::UpstreamDoubt(workspace, Suspicion { run, setback, .. }) => {
+                let verb = match setback { Setback::Skipped => "skipped", Setback::Failed => "did not succeed with", Setback::Rejected => "rejected" };
                 return write!(f, "upstream workspace {workspace} {verb} this code in {run}");
             }
             Self::UnreviewedDestruction => "the plan destroys resources, and no one has reviewed it (auto_apply_reviewed)",

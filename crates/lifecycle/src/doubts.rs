@@ -20,12 +20,24 @@ pub struct Code {
     pub origin: Option<(String, String)>,
 }
 
+/// How a run ended without success, mildest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Setback {
+    /// The daemon discarded it, usually for a newer run.
+    Skipped,
+    /// Its plan, policy check, apply or hook failed.
+    Failed,
+    /// A user discarded or canceled it.
+    Rejected,
+}
+
 /// A revision that ran without success.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Doubt {
     run: RunId,
     code: Code,
-    is_rejected: bool,
+    setback: Setback,
     /// The sequence number of its first run.
     from: i64,
     /// Once a later revision has succeeded: the sequence number of that revision's first run.
@@ -47,9 +59,9 @@ pub struct Doubts {
 pub struct Suspicion {
     /// The upstream run that did not succeed.
     pub run: RunId,
-    /// Whether a user discarded or canceled it.
-    pub is_rejected: bool,
-    /// Whether a later commit of the same branch has succeeded. That vouches for the downstream workspace's current code.
+    /// How it ended.
+    pub setback: Setback,
+    /// Whether the success of a later commit of the same branch vouches for the downstream workspace's current code.
     pub spares_current_code: bool,
 }
 
@@ -60,14 +72,14 @@ impl Doubts {
     }
 
     /// Records a run of the whole configuration that did not succeed.
-    pub fn record_failure(&mut self, run: RunId, seq: i64, code: Code, is_rejected: bool) {
+    pub fn record_failure(&mut self, run: RunId, seq: i64, code: Code, setback: Setback) {
         let is_same = |doubt: &&mut Doubt| doubt.code.revision == code.revision && doubt.until.is_none();
         if let Some(doubt) = self.all.iter_mut().find(is_same) {
             (doubt.run, doubt.from) = (run, doubt.from.min(seq));
-            doubt.is_rejected |= is_rejected;
+            doubt.setback = doubt.setback.max(setback);
             return;
         }
-        self.all.push(Doubt { run, code, is_rejected, from: seq, until: None });
+        self.all.push(Doubt { run, code, setback, from: seq, until: None });
         if self.all.len() > MAX_DOUBTS {
             // The oldest open doubt covers the most runs, and the newest lasts longest.
             self.all
@@ -85,8 +97,13 @@ impl Doubts {
         self.proven = revision.map(str::to_owned);
     }
 
-    /// The doubts about a downstream run with this sequence number and code, newest first.
-    pub fn about<'a>(&'a self, seq: i64, code: &'a Code) -> impl Iterator<Item = Suspicion> + 'a {
+    /// The doubts about a downstream run with this sequence number and code, newest first. `own` are the doubts of its workspace.
+    pub fn about<'a>(
+        &'a self,
+        seq: i64,
+        code: &'a Code,
+        own: &'a Self,
+    ) -> impl Iterator<Item = Suspicion> + 'a {
         self.all.iter().rev().filter_map(move |doubt| {
             let origins = doubt.code.origin.as_ref().zip(code.origin.as_ref());
             let is_same_code = doubt.code.revision == code.revision || doubt.code.commit == code.commit;
@@ -94,11 +111,13 @@ impl Doubts {
             let was_queued_meanwhile = origins.is_some_and(|(one, other)| one.0 == other.0)
                 && doubt.from < seq
                 && doubt.until.is_none_or(|until| seq < until);
-            // The revert of a rejected commit may have missed the downstream workspace's part of it.
+            // A fix or a revert may have missed the downstream workspace's part of the commit.
+            let has_part = is_same_code
+                || own.all.iter().any(|own| own.until.is_none() && own.code.revision == doubt.code.revision);
             let spares_current_code = doubt.until.is_some()
                 && origins.is_some_and(|(one, other)| one == other)
-                && !(doubt.is_rejected && is_same_code);
-            let suspicion = Suspicion { run: doubt.run, is_rejected: doubt.is_rejected, spares_current_code };
+                && (doubt.setback == Setback::Skipped || !has_part);
+            let suspicion = Suspicion { run: doubt.run, setback: doubt.setback, spares_current_code };
             (is_same_code || was_queued_meanwhile).then_some(suspicion)
         })
     }
@@ -112,21 +131,21 @@ mod tests {
         Code { revision: sha.into(), commit: sha.into(), origin: Some((repository.into(), reference.into())) }
     }
 
-    fn failed(is_rejected: bool) -> Doubts {
+    fn failed(setback: Setback) -> Doubts {
         let mut doubts = Doubts::default();
-        doubts.record_failure(RunId::from_entropy([1; 16]), 10, on("infra", "main", "bad"), is_rejected);
+        doubts.record_failure(RunId::from_entropy([1; 16]), 10, on("infra", "main", "bad"), setback);
         doubts
     }
 
     /// `None` without a doubt, and otherwise whether it spares current code.
     fn spares(doubts: &Doubts, seq: i64, code: &Code) -> Option<bool> {
-        doubts.about(seq, code).map(|suspicion| suspicion.spares_current_code).min()
+        doubts.about(seq, code, &Doubts::default()).map(|suspicion| suspicion.spares_current_code).min()
     }
 
     #[test]
     fn success_vouches_only_for_its_revision() {
         let (mut doubts, bad, later) =
-            (failed(false), on("infra", "main", "bad"), on("infra", "main", "later"));
+            (failed(Setback::Failed), on("infra", "main", "bad"), on("infra", "main", "later"));
         assert_eq!([9, 11].map(|seq| spares(&doubts, seq, &later)), [None, Some(false)]);
         doubts.record_success(20, Some("fix"));
         assert_eq!([11, 21].map(|seq| spares(&doubts, seq, &later)), [Some(true), None]);
@@ -137,16 +156,22 @@ mod tests {
     }
 
     #[test]
-    fn rejected_commit_stays_doubtful_where_it_was_not_reverted() {
-        let mut doubts = failed(true);
-        doubts.record_success(20, Some("revert"));
-        assert_eq!(spares(&doubts, 11, &on("infra", "main", "bad")), Some(false));
+    fn later_success_does_not_vouch_for_downstream_part_of_unsuccessful_commit() {
+        let (bad, later) = (on("infra", "main", "bad"), on("infra", "main", "later"));
+        for (setback, is_spared) in
+            [(Setback::Skipped, true), (Setback::Failed, false), (Setback::Rejected, false)]
+        {
+            let (mut doubts, superseded) = (failed(setback), failed(Setback::Skipped));
+            doubts.record_success(20, Some("fix"));
+            assert_eq!(spares(&doubts, 11, &bad), Some(is_spared));
+            assert_eq!(doubts.about(12, &later, &superseded).next().unwrap().spares_current_code, is_spared);
+        }
     }
 
     #[test]
     fn retried_fix_vouches_for_runs_since_its_push() {
-        let (mut doubts, fix) = (failed(false), on("infra", "main", "fix"));
-        doubts.record_failure(RunId::from_entropy([2; 16]), 20, fix.clone(), false);
+        let (mut doubts, fix) = (failed(Setback::Failed), on("infra", "main", "fix"));
+        doubts.record_failure(RunId::from_entropy([2; 16]), 20, fix.clone(), Setback::Failed);
         doubts.record_success(30, Some("fix"));
         assert_eq!(spares(&doubts, 21, &fix), None);
     }

@@ -10,6 +10,7 @@ use crate::doubts::Doubts;
 use crate::id::{ChangeId, RunId};
 
 const MAX_FAILURES: usize = 16;
+const MAX_BLOCKERS: usize = 20;
 /// Scheduled runs that are due together are queued in turn, so one can fail this long before the last is queued.
 const QUEUEING_TIME: SignedDuration = SignedDuration::from_mins(10);
 
@@ -119,15 +120,21 @@ pub struct Progress {
     pub awaits_triggers: bool,
 }
 
-/// Returns the first of the workspaces that blocks a pending run, and how. They are its upstream workspaces, or for a destroy
-/// run, its downstream ones.
-pub fn first_blocker<K: Copy>(workspaces: &[(K, &Progress)], waiting: OrderedRun) -> Option<(K, Blocker)> {
+/// Returns the first of the workspaces that blocks a pending run, and then those with a failure that holds it. They are its
+/// upstream workspaces, or for a destroy run, its downstream ones.
+pub fn blockers<K: Copy>(
+    workspaces: &[(K, &Progress)],
+    waiting: OrderedRun,
+) -> impl Iterator<Item = (K, Blocker)> {
     // A teardown waits for earlier runs downstream. If those also waited for later runs upstream, none could start.
     let waits_for_later_runs = !waiting.is_destroy
         && !workspaces.iter().flat_map(|(_, workspace)| &workspace.unfinished).any(OrderedRun::is_teardown);
-    workspaces
+    let mut all = workspaces
         .iter()
-        .find_map(|(key, workspace)| Some((*key, workspace.blocker(waiting, waits_for_later_runs)?)))
+        .filter_map(move |(key, workspace)| Some((*key, workspace.blocker(waiting, waits_for_later_runs)?)));
+    let first = all.next();
+    let failures = all.filter(|(_, blocker)| matches!(blocker, Blocker::Failed(_) | Blocker::FailedHook(_)));
+    first.into_iter().chain(failures).take(MAX_BLOCKERS)
 }
 
 impl Progress {
@@ -250,7 +257,7 @@ mod tests {
     fn blocker(rollout: &Rollout, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
         let other =
             Progress { rollout: rollout.clone(), unfinished: unfinished.to_vec(), ..Progress::default() };
-        first_blocker(&[((), &other)], waiting).map(|((), blocker)| blocker)
+        blockers(&[((), &other)], waiting).next().map(|((), blocker)| blocker)
     }
 
     #[test]
@@ -263,6 +270,15 @@ mod tests {
             );
             assert_eq!([run(6, Push), run(6, Other), run(6, Schedule)].map(blocks), [false; 3]);
         }
+    }
+
+    #[test]
+    fn every_failure_is_named_but_only_the_first_unfinished_run() {
+        let busy = Progress { unfinished: vec![run(1, Push)], ..Progress::default() };
+        let mut failed = Progress::default();
+        failed.rollout.record_failure(run(2, Push));
+        let workspaces = [('a', &busy), ('b', &failed), ('c', &busy), ('d', &failed)];
+        assert_eq!(String::from_iter(blockers(&workspaces, run(3, Push)).map(|(name, _)| name)), "abd");
     }
 
     #[test]

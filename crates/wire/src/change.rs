@@ -187,6 +187,11 @@ pub struct ChangeRun {
 }
 
 impl ChangeRun {
+    /// The state's display name, which also shows a hold.
+    pub fn state_label(&self) -> &str {
+        crate::WaitReason::label(&self.wait_reasons, &self.state_name)
+    }
+
     /// Whether the user must select this run explicitly.
     pub fn needs_explicit_selection(&self) -> bool {
         self.destructive || !self.warnings.is_empty()

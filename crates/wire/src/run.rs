@@ -183,13 +183,27 @@ pub struct WaitReason {
 impl WaitReason {
     /// Lists the reasons of a run in this workspace.
     pub fn all(readiness: &lifecycle::readiness::Readiness, run: &str, workspace: &str) -> Vec<Self> {
-        let reason = |(description, message): (lifecycle::catalog::Description, String)| Self {
-            code: description.code.to_owned(),
-            message,
-            remedy: readiness.remedy(description, run, workspace),
-            cleared_by: description.cleared_by.as_str().to_owned(),
-        };
-        readiness.all().map(reason).collect()
+        let reason =
+            |(description, message, remedy): (lifecycle::catalog::Description, String, String)| Self {
+                code: description.code.to_owned(),
+                message,
+                remedy,
+                cleared_by: description.cleared_by.as_str().to_owned(),
+            };
+        readiness.all(run, workspace).map(reason).collect()
+    }
+
+    /// Whether it is a failure in another workspace, which holds the run.
+    pub fn is_hold(&self) -> bool {
+        use lifecycle::catalog::BlockerKind::{DownstreamFailed, UpstreamFailed, UpstreamHook};
+        [UpstreamFailed, UpstreamHook, DownstreamFailed]
+            .iter()
+            .any(|kind| kind.description().code == self.code)
+    }
+
+    /// The display name of a run's state, which also shows a hold among its reasons.
+    pub fn label<'a>(reasons: &[Self], state_name: &'a str) -> &'a str {
+        if reasons.iter().any(Self::is_hold) { "Pending (held)" } else { state_name }
     }
 }
 

@@ -30,7 +30,7 @@ impl Engine {
             return Err(Refusal::Conflict(format!("the run is about to end: {ending}")));
         }
         if let Some(blocker) = readiness.blockers.iter().find(|blocker| blocker.outlasts_preemption()) {
-            let remedy = readiness.remedy(blocker.kind().description(), &run.id.to_string(), &workspace.name);
+            let remedy = blocker.remedy(&run.id.to_string(), &workspace.name);
             return Err(Refusal::Conflict(format!(
                 "the run would not start, because it is waiting for {blocker}. {remedy}"
             )));

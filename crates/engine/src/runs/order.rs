@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use authz::Principal;
 use automation::{Cursor, Dependencies};
 use lifecycle::access::Action;
-use lifecycle::doubts::Code;
+use lifecycle::doubts::{Code, Doubts};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::{Relations, Tracking};
 use lifecycle::rollout::{self, Blocker};
@@ -23,6 +23,8 @@ pub(super) struct Planned<'a> {
     pub(super) plan: &'a PlanSummary,
     /// `None` if only its ending matters, or it does not come from git.
     pub(super) code: Option<Code>,
+    /// The unsuccessful revisions of its own workspace.
+    pub(super) doubts: &'a Doubts,
 }
 
 /// The names of other workspaces, as one user may see them.
@@ -82,11 +84,11 @@ impl Context {
 
         for (run, ids) in pending.iter().zip(before) {
             let workspaces: Vec<_> = ids.iter().filter_map(|id| Some((*id, progress.get(id)?))).collect();
-            if let Some((id, blocker)) = rollout::first_blocker(&workspaces, run.ordered()) {
-                found.entry(run.id).or_default().blocker = Some((names.of(id, &progress[&id].name), blocker));
-            }
+            let blockers = rollout::blockers(&workspaces, run.ordered());
+            found.entry(run.id).or_default().blockers =
+                blockers.map(|(id, blocker)| (names.of(id, &progress[&id].name), blocker)).collect();
         }
-        for (Planned { run, plan, code }, ids) in planned.iter().zip(around) {
+        for (Planned { run, plan, code, doubts }, ids) in planned.iter().zip(around) {
             let relations = found.entry(run.id).or_default();
             let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
             relations.changed_input = inputs::first_changed(&plan.inputs, version)
@@ -96,16 +98,17 @@ impl Context {
                 if run.facts.destroy {
                     relations.dependents.extend(has_resources(other).then(name));
                 } else if let Some(code) = code {
-                    let suspicions = other.baseline.rollout.doubts.about(run.seq, code);
+                    let suspicions = other.baseline.rollout.doubts.about(run.seq, code, doubts);
                     relations.suspicions.extend(suspicions.map(|suspicion| (name(), suspicion)));
                 }
             }
             relations.dependents.sort();
             relations.dependents.dedup();
         }
-        let releasable = found.iter().filter(|(_, one)| one.blocker.is_some() || !one.suspicions.is_empty());
+        let releasable =
+            found.iter().filter(|(_, one)| !one.blockers.is_empty() || !one.suspicions.is_empty());
         for released in self.waived(&Vec::from_iter(releasable.map(|(id, _)| *id)), Waiver::Order).await? {
-            found.entry(released).and_modify(|one| (one.blocker, one.suspicions) = (None, Vec::new()));
+            found.entry(released).and_modify(|one| (one.blockers, one.suspicions) = (Vec::new(), Vec::new()));
         }
         Ok(found)
     }
@@ -146,7 +149,10 @@ impl Context {
 
 /// Whether a failure in another workspace holds the run.
 pub(super) fn is_held(relations: &Relations) -> bool {
-    matches!(relations.blocker, Some((_, Blocker::Failed(_) | Blocker::FailedHook(_))))
+    relations
+        .blockers
+        .iter()
+        .any(|(_, blocker)| matches!(blocker, Blocker::Failed(_) | Blocker::FailedHook(_)))
 }
 
 impl Engine {

@@ -284,7 +284,8 @@ impl Context {
             let run = subject.run.filter(|run| !run.facts.plan_only)?;
             let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.waits_for_person()))?;
             let code = subject.plan.and_then(|_| run.code(batch.fetched_commit(subject)));
-            Some(Planned { run, plan, code })
+            let doubts = &batch.workspaces.get(&subject.workspace.id)?.baseline.rollout.doubts;
+            Some(Planned { run, plan, code, doubts })
         });
         let (pending, planned): (Vec<_>, Vec<_>) = (pending.into_values().collect(), planned.collect());
         let mut relations = self.relations(&pending, &planned, viewer).await?;

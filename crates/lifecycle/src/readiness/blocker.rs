@@ -89,6 +89,17 @@ pub enum Outlook {
 }
 
 impl Blocker {
+    /// What to do about it, with commands for this run and workspace.
+    pub fn remedy(&self, run: &str, workspace: &str) -> String {
+        let description = self.kind().description();
+        match self {
+            Self::Upstream(other, _) | Self::Downstream(other, _) => {
+                description.remedy_with(run, workspace, other)
+            }
+            _ => description.remedy(run, workspace),
+        }
+    }
+
     /// The blocker's entry in the catalog.
     pub const fn kind(&self) -> BlockerKind {
         match self {

@@ -16,7 +16,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
     }
     if is_pending && entry.is_ordered {
         let blocker = if run.facts.destroy { Blocker::Downstream } else { Blocker::Upstream };
-        all.extend(run.relations.blocker.clone().map(|(name, cause)| blocker(name, cause)));
+        all.extend(run.relations.blockers.iter().cloned().map(|(name, cause)| blocker(name, cause)));
     }
     if entry.awaits_agent().is_some() || state.execution().is_some() {
         all.extend(run.agent.as_ref().and_then(|agent| agent.note.clone()).map(Blocker::Launcher));
@@ -25,7 +25,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
     match state {
         State::Pending if !entry.bypasses_queue => {
             // Going first would not help a run that waits for another workspace itself.
-            let held = run.relations.held_ahead.filter(|_| run.relations.blocker.is_none());
+            let held = run.relations.held_ahead.filter(|_| run.relations.blockers.is_empty());
             all.extend(in_queue(workspace, Some(entry)).into_iter().map(|blocker| match blocker {
                 Blocker::Run { run, .. } if held == Some(run) => Blocker::HeldRun(run),
                 other => other,

@@ -56,7 +56,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<End
     if let Some(name) = run.relations.changed_input.as_ref().filter(|_| awaits_user) {
         return Some(Ending::InputChanged(name.clone()));
     }
-    match (workspace.removal, &run.relations.blocker) {
+    match (workspace.removal, run.relations.blockers.first()) {
         // A removed workspace accepts destroy runs.
         (Some(removal), _) if is_pending && !(run.facts.destroy && run.created_at > removal.at) => {
             Some(Ending::Removed)

@@ -62,17 +62,6 @@ impl Readiness {
         self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Upstream(..) | Blocker::Downstream(..)))
     }
 
-    /// What to do about one of the run's waits.
-    pub fn remedy(&self, wait: Description, run: &str, workspace: &str) -> String {
-        let named = self.blockers.iter().find_map(|blocker| match blocker {
-            Blocker::Upstream(name, _) | Blocker::Downstream(name, _) => {
-                Some(wait.remedy_with(run, workspace, name))
-            }
-            _ => None,
-        });
-        named.unwrap_or_else(|| wait.remedy(run, workspace))
-    }
-
     /// The reasons that concern the plan itself.
     pub fn warnings(&self) -> impl Iterator<Item = &Reason> {
         self.confirmations.iter().filter(|reason| reason.is_warning())
@@ -86,13 +75,15 @@ impl Readiness {
         self.blockers.first().map(ToString::to_string).or_else(|| reason.map(confirmation))
     }
 
-    /// Every blocker and reason, each phrased to follow "waiting for".
-    pub fn all(&self) -> impl Iterator<Item = (Description, String)> {
-        let blockers =
-            self.blockers.iter().map(|blocker| (blocker.kind().description(), blocker.to_string()));
-        blockers.chain(
-            self.confirmations.iter().map(|reason| (reason.kind().description(), confirmation(reason))),
-        )
+    /// Every blocker and reason, each phrased to follow "waiting for", and its remedy for this run and workspace.
+    pub fn all(&self, run: &str, workspace: &str) -> impl Iterator<Item = (Description, String, String)> {
+        let blockers = self.blockers.iter().map(move |blocker| {
+            (blocker.kind().description(), blocker.to_string(), blocker.remedy(run, workspace))
+        });
+        blockers.chain(self.confirmations.iter().map(move |reason| {
+            let description = reason.kind().description();
+            (description, confirmation(reason), description.remedy(run, workspace))
+        }))
     }
 }
 

@@ -119,11 +119,11 @@ impl RunSnapshot {
     }
 }
 
-/// How other workspaces, given by name, affect a run. A release lifts `blocker` and `suspicions`.
+/// How other workspaces, given by name, affect a run. A release lifts `blockers` and `suspicions`.
 #[derive(Debug, Clone, Default)]
 pub struct Relations {
-    /// The first workspace that it waits for.
-    pub blocker: Option<(String, rollout::Blocker)>,
+    /// The first workspace that it waits for, and the others that hold it.
+    pub blockers: Vec<(String, rollout::Blocker)>,
     /// The first run of its queue, if a failure in another workspace holds that.
     pub held_ahead: Option<RunId>,
     /// The upstream workspaces that may have failed on its code.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use lifecycle::baseline::Baseline;
-use lifecycle::doubts::Code;
+use lifecycle::doubts::{Code, Setback};
 use lifecycle::id::WorkspaceId;
 use lifecycle::revision::Arrival;
 use lifecycle::rollout::Progress;
@@ -93,7 +93,7 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
                     rollout.doubts.record_success(run.seq, code.as_ref().map(|code| code.revision.as_str()))
                 }
                 Some(code) if run.state == State::Applied => {
-                    rollout.doubts.record_failure(run.id, run.seq, code, false)
+                    rollout.doubts.record_failure(run.id, run.seq, code, Setback::Failed)
                 }
                 _ => {}
             }
@@ -101,7 +101,12 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
         state if state.is_final() => {
             rollout.record_failure(run.ordered());
             if let Some(code) = code.filter(|code| casts_doubt(&before, run, code, is_rejected)) {
-                rollout.doubts.record_failure(run.id, run.seq, code, is_rejected);
+                let setback = match state {
+                    _ if is_rejected => Setback::Rejected,
+                    State::Discarded(_) => Setback::Skipped,
+                    _ => Setback::Failed,
+                };
+                rollout.doubts.record_failure(run.id, run.seq, code, setback);
             }
         }
         _ => {}

@@ -38,11 +38,14 @@ impl Oracle {
                     && other.kind != Kind::Saved
                     && self.unsuccessful.contains(&other.id)
             })?;
-            // The success of a fix or a revert says nothing about code that this workspace has replaced too.
+            // The success of a fix or a revert says nothing about this workspace's part of the commit, or about its older code.
+            let has_part = run
+                .revision
+                .is_some_and(|own| revisions.all[own].commits[0] == revisions.all[revision].commits[0]);
             let vouches = |other: &RunFacts| {
                 other.has_succeeded()
                     && !self.unsuccessful.contains(&other.id)
-                    && (has_same_code(other) || is_current && other.queued_at > failed.queued_at)
+                    && (has_same_code(other) || is_current && !has_part && other.queued_at > failed.queued_at)
             };
             (!runs_of(ancestor).any(vouches)).then_some(failed.id)
         })

@@ -40,6 +40,21 @@ fn revert_does_not_release_rejected_commit() {
 }
 
 #[test]
+fn upstream_fix_does_not_vouch_for_downstream_part_of_failed_commit() {
+    for failing in [Command::Plan, Command::Apply, Command::Hook] {
+        world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+            .after(&[Fail(Net, failing), PUSH_BOTH])
+            .after(&[Git(Push(&[(Net, B)]))])
+            .expect_runs(App, &[NeedsConfirmation]);
+    }
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[Fail(Net, Command::Plan), CHANGE_OUTPUT])
+        .after(&[Git(Push(&[(App, B)]))])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .expect_runs(App, &[Applied]);
+}
+
+#[test]
 fn failed_hook_holds_downstream_until_it_passes() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[Fail(Net, Command::Hook), PUSH_BOTH, User(Net, Queue(Kind::Normal))])
@@ -76,14 +91,20 @@ fn changed_output_replaces_waiting_plan() {
         .expect_runs(App, &[NeedsConfirmation])
         .after(&[CHANGE_OUTPUT])
         .expect_runs(App, &[DISCARDED, NeedsConfirmation])
-        .after(&[User(Net, RollBack(1)), User(App, Confirm)])
+        .after(&[User(Net, RollBack(1))])
+        .after(&[User(App, Confirm)])
         .expect_runs(App, &[DISCARDED, DISCARDED, Applied]);
 }
 
 #[test]
 fn plan_is_not_applied_if_output_changes_meanwhile() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
-        .perform(&[Slow(App, Command::Plan), Git(Push(&[(Net, A), (App, NeedsNet)])), CHANGE_OUTPUT])
+        .perform(&[
+            Slow(App, Command::Plan),
+            Git(Push(&[(Net, A), (App, NeedsNet)])),
+            Ticks(1),
+            CHANGE_OUTPUT,
+        ])
         .after(&[Resume])
         .expect_runs(App, &[State::Canceled(Stage::Apply), Applied]);
 }
@@ -92,7 +113,8 @@ fn plan_is_not_applied_if_output_changes_meanwhile() {
 fn teardown_runs_in_reverse_and_stops_at_failure() {
     let teardown = Teardown { is_confirmed: true };
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
-        .after(&[PUSH_BOTH, Fail(App, Command::Apply), teardown])
+        .after(&[PUSH_BOTH])
+        .after(&[Fail(App, Command::Apply), teardown])
         .expect_runs(App, &[Applied, ApplyErrored])
         .expect_runs(Net, &[Applied, Pending])
         .after(&[teardown])
@@ -114,7 +136,8 @@ fn apply_ahead_of_teardown_does_not_create_dependent_again() {
 #[test]
 fn destroy_names_dependents_and_fires_no_trigger() {
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
-        .after(&[PUSH_BOTH, User(Net, Queue(Kind::Destroy))])
+        .after(&[PUSH_BOTH])
+        .after(&[User(Net, Queue(Kind::Destroy))])
         .expect_runs(Net, &[Applied, NeedsConfirmation])
         .after(&[CONFIRM])
         .expect_runs(App, &[Applied]);

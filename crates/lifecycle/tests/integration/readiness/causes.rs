@@ -28,12 +28,12 @@ type Row = [u8; CAUSES.len()];
 /// Sets up a blocker, and returns whom it blocks.
 #[rustfmt::skip]
 fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) -> Row {
-    let upstream = |blocker| Some(("net".to_owned(), blocker));
+    let upstream = |blocker| vec![("net".to_owned(), blocker)];
     let (row, ()) = match kind {
         BlockerKind::Conflict           => ([1, 1, 1, 1, 1, 1, 1], workspace.conflict = Some("a rename".into())),
-        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::Unfinished(id(1)))),
-        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::Failed(id(1)))),
-        BlockerKind::UpstreamHook       => ([0, 1, 1, 0, 1, 1, 0], run.relations.blocker = upstream(rollout::Blocker::FailedHook(id(1)))),
+        BlockerKind::UpstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], run.relations.blockers = upstream(rollout::Blocker::Unfinished(id(1)))),
+        BlockerKind::UpstreamFailed     => ([0, 1, 1, 0, 1, 1, 0], run.relations.blockers = upstream(rollout::Blocker::Failed(id(1)))),
+        BlockerKind::UpstreamHook       => ([0, 1, 1, 0, 1, 1, 0], run.relations.blockers = upstream(rollout::Blocker::FailedHook(id(1)))),
         BlockerKind::DownstreamUnfinished => ([0, 1, 1, 0, 1, 1, 0], tear_down(run, rollout::Blocker::Unfinished(id(1)))),
         BlockerKind::DownstreamFailed   => ([0, 1, 1, 0, 1, 1, 0], tear_down(run, rollout::Blocker::Failed(id(1)))),
         BlockerKind::EarlierHeld        => ([1, 1, 1, 0, 1, 1, 0], hold_first(workspace, run)),
@@ -50,7 +50,7 @@ fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnap
 }
 
 fn tear_down(run: &mut RunSnapshot, blocker: rollout::Blocker) {
-    (run.facts.destroy, run.relations.blocker) = (true, Some(("app".to_owned(), blocker)));
+    (run.facts.destroy, run.relations.blockers) = (true, vec![("app".to_owned(), blocker)]);
 }
 
 fn hold_first(workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) {
@@ -145,7 +145,11 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         }
         ReasonKind::Destroys => plan.destroys_all = true,
         ReasonKind::UpstreamDoubt => {
-            let suspicion = Suspicion { run: id(1), is_rejected: false, spares_current_code: false };
+            let suspicion = Suspicion {
+                run: id(1),
+                setback: lifecycle::doubts::Setback::Failed,
+                spares_current_code: false,
+            };
             run.relations.suspicions.push(("staging".into(), suspicion));
         }
         ReasonKind::UnreviewedDestruction => {
@@ -263,7 +267,7 @@ fn runs_that_cannot_continue_are_ended() {
     };
     let push: Setup = |workspace, _| workspace.tracking.newest_run = Some(id(1));
     let abandon: Setup =
-        |_, run| run.relations.blocker = Some(("net".into(), rollout::Blocker::Abandoned(id(1))));
+        |_, run| run.relations.blockers = vec![("net".into(), rollout::Blocker::Abandoned(id(1)))];
     let push_behind: Setup = |workspace, run| {
         workspace.queue.push(entry(1, State::Pending));
         workspace.tracking.newest_run = Some(id(1));

@@ -91,7 +91,7 @@ pub(crate) fn text(change: &ChangeReview, paint: Paint) -> String {
             run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
         table.row([
             line(&run.workspace).into(),
-            Cell::styled(line(&run.state_name), paint::tone(Tone::of(&run.state))),
+            Cell::styled(line(run.state_label()), paint::tone(Tone::of(&run.state))),
             Cell::counts(run.counts),
             line(&run.id).into(),
             line(&notes.join("; ")).into(),
