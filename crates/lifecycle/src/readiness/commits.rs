@@ -35,6 +35,11 @@ pub(super) fn objection(
     if verdicts.is_accepted(&commit.key) {
         return None;
     }
+    // A run that fetched its own commit may have applied newer code from an earlier place in the queue.
+    let is_accepted = |sha: &String| verdicts.is_accepted(sha);
+    if newer(workspace, run).is_some_and(|sha| is_accepted(&sha) || tracking.tip.iter().any(is_accepted)) {
+        return Some(Objection::Superseded);
+    }
     // A run without a revision was rejected under its commit.
     if commit.pinned.as_ref().is_some_and(|sha| verdicts.is_rejected(sha)) {
         return Some(Objection::Rejected);

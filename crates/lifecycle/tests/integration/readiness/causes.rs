@@ -226,6 +226,21 @@ fn rejected_rollback_has_both_reasons() {
 }
 
 #[test]
+fn older_commit_is_not_auto_applied_over_newer_one() {
+    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
+    withhold(ReasonKind::NewerCommit, &mut workspace, &mut run);
+    let is_superseded = |workspace: &WorkspaceSnapshot| {
+        readiness::of(workspace, &run)
+            .confirmations
+            .iter()
+            .any(|reason| reason.kind() == ReasonKind::Superseded)
+    };
+    assert!(!is_superseded(&workspace));
+    workspace.baseline.verdicts.accept("2");
+    assert!(is_superseded(&workspace));
+}
+
+#[test]
 fn confirmation_in_advance_covers_code_but_not_state() {
     use ReasonKind::{
         Destroys, DiffersFromReview, NewExternalState, NewerCommit, NotAccepted, NotReviewed, Off, Rejected,
