@@ -162,7 +162,23 @@ async fn report(
         is_repeat: false,
         is_triggered: true,
     };
+    let is_reported = is_reported && !has_later_push(context, target, &revision.sha).await?;
     Ok(is_reported.then(|| pushed.saved(key)))
+}
+
+/// Whether the commit changed the workspace, and a later push has too. The commit's status is then about its own run, because a
+/// triggered run has the later code.
+async fn has_later_push(
+    context: &WatcherPort,
+    workspace: &Workspace,
+    sha: &str,
+) -> Result<bool, store::Error> {
+    let operations = Some(vec![Operation::PlanAndApply]);
+    let filter = RunFilter { workspace: Some(workspace.id), operations, ..RunFilter::default() };
+    let newest = context.store().newest_runs(&filter, PageRequest::first(100)).await?.items;
+    let mut pushed =
+        newest.iter().filter(|run| run.is_push()).filter_map(Run::revision).map(|revision| &revision.sha);
+    Ok(pushed.next().is_some_and(|last| last != sha) && pushed.any(|earlier| earlier == sha))
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.

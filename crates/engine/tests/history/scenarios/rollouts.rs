@@ -55,6 +55,16 @@ fn upstream_fix_does_not_vouch_for_downstream_part_of_failed_commit() {
 }
 
 #[test]
+fn triggered_run_of_later_code_leaves_status_of_superseded_push_alone() {
+    world(&[(Net, Manual), (App, Auto)], Triggers, &[])
+        .after(&[PUSH_BOTH])
+        .after(&[Git(Push(&[(App, A)]))])
+        .after(&[User(App, Cancel), CONFIRM])
+        .expect_runs(App, &[SUPERSEDED, State::Canceled(Stage::Pending), NeedsConfirmation])
+        .recover_and_verify();
+}
+
+#[test]
 fn failed_hook_holds_downstream_until_it_passes() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[Fail(Net, Command::Hook), PUSH_BOTH, User(Net, Queue(Kind::Normal))])
