@@ -111,6 +111,10 @@ impl Oracle {
         let has_failed = matches!(state, State::PlanErrored(_) | State::ApplyErrored)
             || state == State::Applied && outside.ledger.runs[&id].has_failed_hook;
         self.unsuccessful.extend((is_rejected && !run.has_succeeded() || has_failed).then_some(id));
+        // A cancel can come too late to stop an apply.
+        if state == State::Applied && !has_failed {
+            self.unsuccessful.remove(&id);
+        }
         if is_rejected
             && run.kind != Kind::Destroy
             && let Some(revision) = run.revision
@@ -125,6 +129,11 @@ impl Oracle {
     /// Judges a full run's new state, and notes its consequences.
     fn judge(&mut self, outside: &Outside, &run: &RunFacts, entry: &JournalEntry) -> Verdict {
         let RunFacts { id, workspace, origin, state, .. } = run;
+        // The daemon cannot tell that the agent of a force-canceled apply never began it.
+        let never_began = |other: &RunFacts| {
+            other.state == State::Canceled(lifecycle::Stage::Apply)
+                && outside.ledger.runs[&other.id].applied_in.is_none()
+        };
         match state {
             State::Applying(Work::Queued) if !matches!(entry.from, Some(State::Applying(_))) => {
                 self.check_apply(outside, &run, entry.at)?
@@ -168,7 +177,8 @@ impl Oracle {
             State::Discarded(_)
                 if entry.by == Actor::System
                     && entry.from.is_some_and(State::waits_for_person)
-                    && outside.ledger.may_be_outdated(id, workspace) =>
+                    && (outside.ledger.may_be_outdated(id, workspace)
+                        || self.runs_of(workspace).any(never_began)) =>
             {
                 self.count("discarded plans of older states")
             }
