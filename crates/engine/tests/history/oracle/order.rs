@@ -103,11 +103,17 @@ impl Oracle {
             let counts = |other: &&RunFacts| {
                 // A destroy settles only other destroys, and a successful retry of outdated code settles nothing.
                 let is_outdated = other.origin == Origin::Retry && other.revision != current;
+                // A saved plan can be applied before an earlier run fails.
+                let is_overtaken = other.kind == Kind::Saved
+                    && self.runs_of(workspace).any(|failed| {
+                        failed.is_full() && !failed.has_succeeded() && failed.ended_at >= other.ended_at
+                    });
                 match run.kind {
                     Kind::Destroy => other.kind == Kind::Destroy,
                     _ => {
                         other.is_full()
-                            && !(other.has_succeeded() && (is_outdated || other.kind == Kind::Destroy))
+                            && !(other.has_succeeded()
+                                && (is_outdated || is_overtaken || other.kind == Kind::Destroy))
                     }
                 }
             };
