@@ -4,9 +4,7 @@ import base64
 import hashlib
 import hmac
 import json
-import os
 import re
-import subprocess
 import threading
 import time
 from dataclasses import dataclass, field
@@ -19,7 +17,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
 from .api_description import Description
-from .git import Clone
+from .git import Clone, http_backend
 from .tools import TOOLS
 from .util import execute
 
@@ -503,21 +501,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _serve_git(self, url, body):
         self.server.fetches += url.path.endswith("/info/refs")
-        env = {
-            "PATH": os.environ["PATH"],
-            "GIT_PROJECT_ROOT": self.server.directory,
-            "GIT_HTTP_EXPORT_ALL": "1",
-            "REQUEST_METHOD": self.command,
-            "PATH_INFO": url.path,
-            "QUERY_STRING": url.query,
-            "CONTENT_TYPE": self.headers.get("Content-Type", ""),
-            "GIT_PROTOCOL": self.headers.get("Git-Protocol", ""),
-            "HTTP_CONTENT_ENCODING": self.headers.get("Content-Encoding", ""),
-        }
-        output = subprocess.run(("git", "http-backend"), input=body, env=env, capture_output=True).stdout
-        head, _, content = output.partition(b"\r\n\r\n")
-        headers = dict(line.split(": ", 1) for line in head.decode().split("\r\n"))
-        self._send(int(headers.pop("Status", "200")[:3]), headers, content)
+        self._send(*http_backend(self.server.directory, self, body))
 
     def _send(self, status, headers, content):
         self.send_response(status)

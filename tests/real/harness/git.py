@@ -1,6 +1,10 @@
-"""A user's clone of a repository."""
+"""A user's clone of a repository, and git's HTTP backend."""
 
 import os
+import subprocess
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from urllib.parse import urlsplit
 
 from .util import execute, write_files
 
@@ -34,3 +38,25 @@ class Clone:
         self.git("fetch", "--quiet", self.url, branch)
         self.git("reset", "--quiet", "--hard", "FETCH_HEAD")
         return self
+
+
+def http_backend(
+    root: Path, request: BaseHTTPRequestHandler, body: bytes
+) -> tuple[int, dict[str, str], bytes]:
+    """The status, headers and content of the response, for the repositories under `root`."""
+    url = urlsplit(request.path)
+    env = {
+        "PATH": os.environ["PATH"],
+        "GIT_PROJECT_ROOT": str(root),
+        "GIT_HTTP_EXPORT_ALL": "1",
+        "REQUEST_METHOD": request.command,
+        "PATH_INFO": url.path,
+        "QUERY_STRING": url.query,
+        "CONTENT_TYPE": request.headers.get("Content-Type", ""),
+        "GIT_PROTOCOL": request.headers.get("Git-Protocol", ""),
+        "HTTP_CONTENT_ENCODING": request.headers.get("Content-Encoding", ""),
+    }
+    output = subprocess.run(("git", "http-backend"), input=body, env=env, capture_output=True).stdout
+    head, _, content = output.partition(b"\r\n\r\n")
+    headers = dict(line.split(": ", 1) for line in head.decode().split("\r\n"))
+    return int(headers.pop("Status", "200")[:3]), headers, content

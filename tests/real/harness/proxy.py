@@ -121,3 +121,28 @@ class Proxy(socketserver.ThreadingTCPServer):
         self.heal()
         self.shutdown()
         self.server_close()
+
+
+class CountingProxy(Proxy):
+    """Counts the bytes that its clients send and receive."""
+
+    def __init__(self, target: tuple[str, int]) -> None:
+        self._lock = threading.Lock()
+        self._sent = self._received = 0
+        super().__init__(target)
+
+    def _receive(self, connection: socket.socket) -> bytes:
+        data: bytes = super()._receive(connection)
+        with self._lock:
+            if connection.getsockname()[1] == self.port:
+                self._sent += len(data)
+            else:
+                self._received += len(data)
+        return data
+
+    def take_counts(self) -> tuple[int, int]:
+        """The bytes sent and received since the last call."""
+        with self._lock:
+            counts = self._sent, self._received
+            self._sent = self._received = 0
+        return counts

@@ -1,0 +1,90 @@
+"""The CPU time and disk space that daemons and agents use."""
+
+import os
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from .util import execute, wait_for
+
+TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
+# Processes are idle if they use less than this CPU time in this period. A daemon's timers never stop.
+IDLE_CPU_SECONDS, IDLE_PERIOD_SECONDS = 0.01, 0.5
+
+
+@dataclass
+class _Reading:
+    at: float
+    processes: set[int]
+    cpu_seconds: float
+
+
+def _stat(directory: Path) -> list[str]:
+    """The fields of proc_pid_stat(5), from the state onwards."""
+    return (directory / "stat").read_text().rpartition(")")[2].split()
+
+
+def _read_if_asleep(excluded: set[int]) -> _Reading | None:
+    """None if a thread is running or waiting for the disk, or has just exited."""
+    processes = {int(path.name) for path in Path("/proc").glob("[0-9]*")} - excluded
+    seconds = 0.0
+    try:
+        for pid in processes:
+            directory = Path(f"/proc/{pid}")
+            if any(_stat(thread)[0] in "RD" for thread in (directory / "task").iterdir()):
+                return None
+            reaped = sum(map(int, _stat(directory)[13:15])) / TICKS_PER_SECOND
+            # Linux's clock ID for the CPU time of a process, as from clock_getcpuclockid(3).
+            seconds += reaped + time.clock_gettime(~pid << 3 | 2)
+    except OSError:
+        return None
+    return _Reading(time.monotonic(), processes, seconds)
+
+
+def _cpu_seconds_when_idle(excluded: set[int]) -> float:
+    first: _Reading | None = None
+
+    def idle() -> _Reading | None:
+        nonlocal first
+        now = _read_if_asleep(excluded)
+        if (
+            now
+            and first
+            and now.processes == first.processes
+            and now.cpu_seconds - first.cpu_seconds < IDLE_CPU_SECONDS
+        ):
+            return now if now.at - first.at >= IDLE_PERIOD_SECONDS else None
+        first = now
+        return None
+
+    reading: _Reading = wait_for("all processes to be idle", idle)
+    return reading.cpu_seconds
+
+
+class CpuMeter:
+    """Measures every other process in the PID namespace of .ci/real-python, with the children that it reaped.
+
+    That includes orphans, which PID 1 reaps. It excludes this process and the commands that it has run to
+    completion. Create the meter before starting a daemon, and discard it before stopping one.
+    """
+
+    def __init__(self) -> None:
+        assert os.getppid() == 1, "other processes would be measured; run this through .ci/real-python"
+        self.excluded = {os.getpid()}
+        self._last = _cpu_seconds_when_idle(self.excluded)
+
+    def lap(self) -> float:
+        """Waits for background work to end, and returns the CPU seconds since the last lap."""
+        before, self._last = self._last, _cpu_seconds_when_idle(self.excluded)
+        return self._last - before
+
+
+def allocated_bytes(*directories: Path) -> int:
+    """Counts a file with several hard links once. Unreadable directories cause a warning."""
+    options = ("--summarize", "--total", "--block-size=1")
+    return int(execute("du", *options, *directories, status=None, stderr=None).stdout.split()[-2])
+
+
+def cpu_model() -> str:
+    lines = execute("lscpu").stdout.splitlines()
+    return next((line.split(":", 1)[1].strip() for line in lines if "Model name:" in line), "unknown CPU")
