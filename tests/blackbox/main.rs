@@ -38,6 +38,7 @@ mod load;
 mod logs;
 mod maintenance;
 mod manage;
+mod module_cache;
 mod monitoring;
 mod onboarding;
 mod page;

@@ -10,6 +10,8 @@ pub const FETCH: &str = "take-configuration";
 pub const PREPARE_UNIT: &str = "prepare-unit";
 /// Finds the backend and the variables of that module.
 pub const INSPECT_UNIT: &str = "inspect-unit";
+/// Installs git modules from the cache.
+pub const MODULES: &str = "install-modules";
 /// Warns if OpenTofu has yet to rewrite the state with another encryption.
 pub const CHECK_ENCRYPTION: &str = "check-state-encryption";
 /// Creates the plan.
@@ -31,5 +33,5 @@ pub(crate) fn is_hook(step: &str, point: HookPoint) -> bool {
 
 /// Whether this step of a plan waits for the network rather than for the CPU.
 pub fn is_download(step: &str) -> bool {
-    step.starts_with(INIT) || [INSTALL, GET, PROVIDERS].contains(&step)
+    step.starts_with(INIT) || [INSTALL, MODULES, GET, PROVIDERS].contains(&step)
 }

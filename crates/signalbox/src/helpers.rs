@@ -33,6 +33,7 @@ fn helper(name: &str) -> Option<Helper> {
     match name {
         steps::PREPARE_UNIT => Some(terragrunt::run_prepare),
         steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
+        steps::MODULES => Some(modules::run_install),
         "executor" => Some(executor::run),
         "policy-check" => Some(policy::run_check),
         "take-configuration" => Some(source::run_fetch),

@@ -1,13 +1,12 @@
 //! Finds the providers that a configuration requires.
 
 mod module;
-mod syntax;
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::path::PathBuf;
 
-use serde::Deserialize;
+use modules::Manifest;
 
 use self::module::Module;
 use crate::address::Address;
@@ -65,19 +64,8 @@ fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, Module>, B
     Ok(modules)
 }
 
-/// The directories that `terraform get` recorded, by module key.
+/// The directories of the installed modules, by module key.
 fn installed_modules(request: &InstallRequest) -> Result<BTreeMap<String, PathBuf>, Bypass> {
-    #[derive(Deserialize)]
-    #[serde(rename_all = "PascalCase")]
-    struct Manifest {
-        modules: Vec<Record>,
-    }
-    #[derive(Deserialize)]
-    #[serde(rename_all = "PascalCase")]
-    struct Record {
-        key: String,
-        dir: PathBuf,
-    }
     let path = request.data_dir().join("modules/modules.json");
     let Some(text) = request.read(&path)? else { return Ok(BTreeMap::new()) };
     let manifest: Manifest =

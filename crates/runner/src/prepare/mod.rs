@@ -7,6 +7,7 @@ mod confinement;
 mod environment;
 mod hooks;
 mod install;
+mod module_cache;
 mod passed;
 mod plan;
 mod provider_cache;

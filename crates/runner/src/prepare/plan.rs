@@ -12,7 +12,7 @@ use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{checkout, confinement, provider_cache, unit};
+use super::{checkout, confinement, module_cache, provider_cache, unit};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -85,6 +85,7 @@ pub(super) async fn plan(
     } else {
         spec.steps.extend(variables.into_iter().chain(before_init));
     }
+    spec.steps.extend(module_cache::step(runner, job, &plan.setup.access, &place, &stages)?);
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
     spec.steps.extend(steps);

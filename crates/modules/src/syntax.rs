@@ -3,19 +3,29 @@
 use hcl_reader::{Body, Expression, Kind, json};
 use serde::Deserialize;
 
-#[derive(Deserialize)]
+/// A configuration file, or a part of one.
+#[derive(Debug, Deserialize)]
 #[serde(from = "json::Node")]
-pub(super) enum Node {
+pub enum Node {
     /// A string, a number, or the first name of a reference.
     Text(String),
     /// Keys may repeat.
     Object(Vec<(String, Node)>),
+    /// A JSON array.
     List(Vec<Node>),
+    /// Any other expression.
     Other,
 }
 
 impl Node {
-    pub(super) fn from_hcl(text: &str) -> Result<Self, String> {
+    /// Parses a file in the syntax that its name implies.
+    ///
+    /// # Errors
+    /// A description of the syntax error.
+    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
+        if name.ends_with(".json") {
+            return serde_json::from_str(text).map_err(|error| error.to_string());
+        }
         let document = hcl_reader::parse(text, text.len()).map_err(|error| error.to_string())?;
         Ok(Self::from_body(&document.body, text))
     }
@@ -52,7 +62,7 @@ impl Node {
     }
 
     /// The node itself, or each element if it is a list of repeated blocks.
-    pub(super) fn repeated(&self) -> &[Self] {
+    pub fn repeated(&self) -> &[Self] {
         match self {
             Self::List(nodes) => nodes,
             node => std::slice::from_ref(node),
@@ -60,7 +70,7 @@ impl Node {
     }
 
     /// Keys and values, without JSON comments.
-    pub(super) fn members(&self) -> impl Iterator<Item = (&str, &Self)> {
+    pub fn members(&self) -> impl Iterator<Item = (&str, &Self)> {
         let members = self.repeated().iter().flat_map(|node| match node {
             Self::Object(members) => members.as_slice(),
             _ => &[],
@@ -68,12 +78,16 @@ impl Node {
         members.map(|(key, value)| (key.as_str(), value)).filter(|(key, _)| *key != "//")
     }
 
-    pub(super) fn all<'n>(&'n self, name: &'n str) -> impl Iterator<Item = &'n Self> {
+    /// The values of the members with this name.
+    pub fn all<'n>(&'n self, name: &'n str) -> impl Iterator<Item = &'n Self> {
         self.members().filter(move |(key, _)| *key == name).map(|(_, value)| value)
     }
 
     /// The value of an optional attribute, which must be a literal.
-    pub(super) fn text(&self, name: &str) -> Result<Option<String>, String> {
+    ///
+    /// # Errors
+    /// If it is another expression.
+    pub fn text(&self, name: &str) -> Result<Option<String>, String> {
         match self.all(name).next() {
             None => Ok(None),
             Some(Self::Text(text)) => Ok(Some(text.clone())),
