@@ -221,3 +221,38 @@ fn init_validates_and_configures_git_source() {
     let json: serde_json::Value = serde_json::from_str(&account.run_ok("init -json -o second.hcl")).unwrap();
     assert_eq!(json["workspaces"], serde_json::json!(["live-prod"]));
 }
+
+#[test]
+fn init_summarizes_a_large_repository() {
+    let account = Account::new();
+    let state = r#"{"version":4,"serial":3,"lineage":"x","outputs":{},"resources":[{}]}"#;
+    for number in 0..60 {
+        let root = account.infra().join(format!("teams/t{number}/stack"));
+        std::fs::create_dir_all(&root).unwrap();
+        std::fs::write(root.join("main.tf"), format!("variable \"v{number}\" {{}}")).unwrap();
+        std::fs::write(root.join("terraform.tfstate"), state).unwrap();
+    }
+    let said = account.run_ok("init --data-dir ../data --listen 127.0.0.1:0");
+    assert!(said.lines().count() < 40, "{said}");
+    for part in ["60 workspaces", "59 similar remarks", "58 more state commands", "The full report is at"] {
+        assert!(said.contains(part), "{part} is not in:\n{said}");
+    }
+    account.run_ok("config check");
+
+    // The file and the JSON output omit nothing.
+    let file = std::fs::read_to_string(account.infra().join("signalbox.hcl")).unwrap();
+    assert_eq!(
+        (file.matches("#   set v").count(), file.matches("#   signalbox state push").count()),
+        (60, 60)
+    );
+    let json = |line| serde_json::from_str::<serde_json::Value>(&account.run_ok(line)).unwrap();
+    std::fs::write(account.infra().join("signalbox.hcl"), file.replace("\"t0\"", "\"renamed\"")).unwrap();
+    let second = json("init --json --data-dir ../data -o second.hcl");
+    assert_eq!(second["workspaces"][0], "renamed");
+    assert_eq!(second["to_check"].as_array().unwrap().len(), 60);
+
+    // Without the file, the names in a used data directory are unknown.
+    std::fs::remove_file(account.infra().join("signalbox.hcl")).unwrap();
+    std::fs::create_dir_all(account.home.path().join("data/runs")).unwrap();
+    assert!(account.run_ok("init --data-dir ../data").contains("set `renamed_from`"));
+}

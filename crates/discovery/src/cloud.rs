@@ -7,7 +7,7 @@ use lifecycle::names::{check_project_name, is_tag_key, is_tag_value};
 use serde_json::Value;
 
 use crate::module::{Backend, Module, Modules};
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::file_name;
 use crate::workspace::{State, Workspace};
 
@@ -64,7 +64,7 @@ pub(crate) fn apply(workspace: &mut Workspace, modules: &Modules, notes: &mut No
             Some(Value::String(value)) if is_key && is_tag_value(value) => {
                 workspace.tags.insert(key.into(), value.as_str().into());
             }
-            _ => notes.untranslated(&directory, format!("the tag `{key:.60}` is invalid")),
+            _ => notes.untranslated(&directory, remark!("the tag `{key:.60}` is invalid")),
         }
     }
 }
@@ -79,8 +79,8 @@ pub(crate) fn organization(workspaces: &[Workspace], notes: &mut Notes) -> Optio
     }
     let chosen = *members.iter().min_by_key(|(_, members)| Reverse(members.len()))?.0;
     for (name, members) in members.iter().filter(|(name, _)| **name != chosen) {
-        let text = format!("the organization {name}: a config file has one organization, here {chosen}");
-        members.iter().for_each(|workspace| notes.untranslated(&workspace.directory, &text));
+        let text = || remark!("the organization {name}: a config file has one organization, here {chosen}");
+        members.iter().for_each(|workspace| notes.untranslated(&workspace.directory, text()));
     }
     Some(chosen.into())
 }
@@ -95,7 +95,7 @@ pub(crate) fn report_private_modules(workspace: &Workspace, modules: &[&Module],
         let is_registry =
             host.contains('.') && !host.contains('@') && system.chars().all(char::is_alphanumeric);
         if is_registry && !host.contains("::") && !PUBLIC.contains(&host) {
-            let text = format!(
+            let text = remark!(
                 "{address} is in a private registry; serve it with a `module` block and `hostname_aliases = [\"{host}\"]`, \
                  or give runs a token for that host"
             );

@@ -6,9 +6,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::expression::{Scope, Values};
-use crate::location::Location;
+use crate::location::{Location, Locations};
 use crate::module::{Backend, Modules, StateRead};
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::terramate;
 use crate::tree::Tree;
 use crate::units::Units;
@@ -59,7 +59,7 @@ impl Graph<'_> {
         }
         for &other in upstream.iter().filter(|other| **other != index) {
             if later.contains(&other) {
-                let text = format!("the dependency on {} would form a cycle", self.workspaces[other].name);
+                let text = remark!("the dependency on {} would form a cycle", self.workspaces[other].name);
                 self.notes.untranslated(&self.workspaces[index].directory, text);
             } else {
                 self.downstream[other].insert(index);
@@ -76,7 +76,7 @@ impl Graph<'_> {
             for path in units.found.get(directory).into_iter().flat_map(|unit| &unit.dependencies) {
                 if !by_directory.contains_key(path.as_path()) {
                     self.notes
-                        .untranslated(directory, format!("the dependency {} is not a unit", path.display()));
+                        .untranslated(directory, remark!("the dependency {} is not a unit", path.display()));
                 }
                 earlier.push(path);
             }
@@ -98,7 +98,7 @@ impl Graph<'_> {
                 if let Some(found) = by_name.get(name) {
                     upstream.extend(found);
                 } else {
-                    let text = format!("`depends_on`: there is no project {name:.100}");
+                    let text = remark!("`depends_on`: there is no project {name:.100}");
                     self.notes.untranslated(&workspace.directory, text);
                 }
             }
@@ -118,13 +118,12 @@ impl Graph<'_> {
     }
 
     fn add_state_reads(&mut self, tree: &Tree, modules: &Modules) {
-        let locations: Vec<_> = self.workspaces.iter().map(Location::of).collect();
+        let locations = Locations::of(self.workspaces);
         for (index, workspace) in self.workspaces.iter().enumerate() {
             let directory = &workspace.directory;
             let mut upstream = Vec::new();
             for (backend, location) in states_read(workspace, tree, modules) {
-                let matches = |i: &usize| locations[*i].iter().zip(&location).any(|(a, b)| a.may_be(b));
-                if let [only] = (0..locations.len()).filter(matches).collect::<Vec<_>>()[..] {
+                if let Some(only) = location.and_then(|location| locations.only_match(&location)) {
                     upstream.push(only);
                     self.consumers[only].extend(backend.is_cloud().then_some(index));
                 } else {

@@ -7,7 +7,7 @@ use lifecycle::CommandOptions;
 use lifecycle::option_kinds::check_terraform_workspace;
 use source::{DetectedStorage, Survey, terraform_workspace_of};
 
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::{environment_of, normal};
 use crate::workspace::{State, Workspace};
 
@@ -109,7 +109,7 @@ pub(crate) fn split(
         let mut terraform_workspace = workspaces.get(name).cloned();
         if terraform_workspace.is_none() && by_workspace && check_terraform_workspace(name).is_ok() {
             terraform_workspace = Some(name.clone());
-            let text = format!(
+            let text = remark!(
                 "{name} is assumed to be a Terraform workspace; compare with `terraform workspace list`, and use \
                  `backend_config` instead if it has its own backend key"
             );
@@ -154,7 +154,7 @@ pub(crate) fn assign_states(workspaces: &mut [Workspace], survey: &Survey, notes
 fn report_unassigned(states: Vec<(PathBuf, String)>, notes: &mut Notes) {
     for (path, summary) in states {
         let text =
-            format!("a state ({summary}) of no known environment; upload it with `signalbox state push`");
+            remark!("a state ({summary}) of no known environment; upload it with `signalbox state push`");
         notes.leave_out(&path, text);
     }
 }

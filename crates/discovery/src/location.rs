@@ -6,7 +6,7 @@ use std::path::Path;
 use source::Survey;
 
 use crate::module::{Backend, Modules};
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::normal;
 use crate::tree::Tree;
 use crate::workspace::{State, Workspace};
@@ -66,7 +66,7 @@ impl Location {
         })
     }
 
-    pub(crate) fn of(workspace: &Workspace) -> Option<Self> {
+    fn of(workspace: &Workspace) -> Option<Self> {
         let selected = workspace.options.terraform_workspace.as_deref().unwrap_or("default");
         let mut backend = workspace.backend.clone().unwrap_or_else(|| Backend {
             kind: "local".into(),
@@ -78,10 +78,45 @@ impl Location {
         Self::new(&backend, selected, &workspace.directory)
     }
 
+    fn first_container(&self) -> Option<String> {
+        self.container.first().cloned().flatten()
+    }
+
     /// Whether both locations may be the same. Unknown arguments match anything.
-    pub(crate) fn may_be(&self, other: &Self) -> bool {
+    fn may_be(&self, other: &Self) -> bool {
         self.name == other.name
             && self.container.iter().zip(&other.container).all(|(a, b)| a.is_none() || b.is_none() || a == b)
+    }
+}
+
+/// The state locations of workspaces, which are identified by index.
+pub(crate) struct Locations(BTreeMap<String, ByContainer>);
+
+/// The locations with one name, by their first container argument.
+type ByContainer = BTreeMap<Option<String>, Vec<(usize, Location)>>;
+
+impl Locations {
+    pub(crate) fn of(workspaces: &[Workspace]) -> Self {
+        let mut all: BTreeMap<_, ByContainer> = BTreeMap::new();
+        for (index, location) in
+            workspaces.iter().enumerate().filter_map(|(i, one)| Some((i, Location::of(one)?)))
+        {
+            let named = all.entry(location.name.clone()).or_default();
+            named.entry(location.first_container()).or_default().push((index, location));
+        }
+        Self(all)
+    }
+
+    /// Returns the workspace whose state may be at a location, unless there are several.
+    pub(crate) fn only_match(&self, wanted: &Location) -> Option<usize> {
+        let named = self.0.get(&wanted.name)?;
+        let candidates: Box<dyn Iterator<Item = _>> = match wanted.first_container() {
+            None => Box::new(named.values()),
+            known => Box::new(named.get(&known).into_iter().chain(named.get(&None))),
+        };
+        let mut matches = candidates.flatten().filter(|(_, location)| location.may_be(wanted));
+        let (index, _) = matches.next()?;
+        matches.next().is_none().then_some(*index)
     }
 }
 
@@ -148,7 +183,7 @@ pub(crate) fn report_shared(workspaces: &[Workspace], notes: &mut Notes) {
         if let Some(other) = location.and_then(|location| owners.insert(location, &workspace.name)) {
             let name = &workspace.name;
             let text =
-                format!("{name} has the same state location as {other}; correct or remove one of them");
+                remark!("{name} has the same state location as {other}; correct or remove one of them");
             notes.check(&workspace.directory, text);
         }
     }

@@ -8,6 +8,10 @@ const GENERIC: &str = "all azurerm backend backends base common conf config conf
     environments envs gcs global globals hcl http inputs json main pg remote s3 secret secrets settings shared state terraform tf \
     tfbackend tfstate tfvars values var variables vars workspace workspaces";
 
+/// Words that name a deployment stage.
+const STAGES: &str =
+    "dev development nonprod prd preprod preproduction prod production qa sandbox stage staging stg test uat";
+
 /// Resolves `.` and `..`; `None` if the path is absolute or leaves the searched directory.
 pub(crate) fn normal(path: &Path) -> Option<PathBuf> {
     let mut normal = PathBuf::new();
@@ -44,6 +48,11 @@ pub(crate) fn words(path: &str) -> impl Iterator<Item = String> {
 /// Whether a space-separated list contains the word.
 pub(crate) fn is_among(word: &str, list: &str) -> bool {
     list.split(' ').any(|other| other == word)
+}
+
+/// Whether a word names a deployment stage, such as `prod`.
+pub(crate) fn is_stage(word: &str) -> bool {
+    is_among(&word.to_lowercase(), STAGES)
 }
 
 /// Derives an environment name: `prod` for `env/prod.tfvars`, `prod/terraform.tfvars` and `backend-prod.hcl`. Empty for

@@ -6,7 +6,7 @@ use toml::de::{DeTable, DeValue};
 use versions::{Constraint, Engine};
 
 use crate::file_kind::FileKind;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::{file_name, relative};
 use crate::tree::Tree;
 use crate::workspace::Workspace;
@@ -98,7 +98,7 @@ pub(crate) fn apply(
         match (pins.iter().find(|pin| Some(pin.engine) == workspace.engine), pins.first()) {
             (Some(pin), _) => workspace.version = pinned_version(pin, notes),
             (None, Some(other)) => {
-                let text = format!(
+                let text = remark!(
                     "{} pins another engine than this directory uses; check `engine`",
                     other.file.display()
                 );
@@ -112,7 +112,7 @@ pub(crate) fn apply(
     if let Some(version) = pinned.as_ref().and_then(Constraint::exact).filter(|v| !required.allows(v)) {
         notes.check(
             directory,
-            format!("`required_version` excludes the pinned version {version}, and replaces it"),
+            remark!("`required_version` excludes the pinned version {version}, and replaces it"),
         );
         workspace.version = None;
     }

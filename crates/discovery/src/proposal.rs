@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use config::Config;
 use lifecycle::CommandOptions;
 use versions::{Constraint, Engine, Version};
 
 use crate::atlantis::{Atlantis, InvalidAtlantis};
 use crate::git::{self, Forge, Repository};
 use crate::module::Modules;
-use crate::names::{self, name_of};
-use crate::notes::Notes;
+use crate::names::{self, Existing, name_of};
+use crate::notes::{Notes, remark};
 use crate::paths::{file_name, normal};
 use crate::settings_files::SettingsFiles;
 use crate::tree::Tree;
@@ -20,11 +21,13 @@ use crate::{cloud, dependencies, environments, location, pins, roots};
 
 /// The inputs of [`discover`] that are not in the repository.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Options {
+pub struct Options<'a> {
     /// Do not read `atlantis.yaml`.
     pub ignore_atlantis: bool,
     /// Whether OpenTofu is installed, which makes it Terragrunt's default engine.
     pub has_tofu: bool,
+    /// The directory's current config file, whose workspaces keep their names.
+    pub existing: Option<&'a Config>,
 }
 
 /// The configuration source of the proposed workspaces.
@@ -69,7 +72,7 @@ pub struct Proposal {
 ///
 /// # Errors
 /// If its `atlantis.yaml` is invalid.
-pub fn discover(base: &Path, options: Options) -> Result<Proposal, InvalidAtlantis> {
+pub fn discover(base: &Path, options: Options<'_>) -> Result<Proposal, InvalidAtlantis> {
     let mut notes = Notes::default();
     let tree = Tree::scan(base, &mut notes);
     let modules = Modules::read(&tree);
@@ -105,7 +108,8 @@ pub fn discover(base: &Path, options: Options) -> Result<Proposal, InvalidAtlant
     assume_unit_engines(&mut workspaces, options.has_tofu, &mut notes);
 
     let own_name = name_of(file_name(base), "main");
-    names::assign(&mut workspaces, &own_name, &mut notes);
+    let existing = options.existing.map(|config| Existing::read(config, &tree)).unwrap_or_default();
+    names::assign(&mut workspaces, &existing, &own_name, &mut notes);
     location::report_shared(&workspaces, &mut notes);
     dependencies::derive(&mut workspaces, &tree, &modules, &units, &mut notes);
     Ok(Proposal {
@@ -182,6 +186,13 @@ fn assume_unit_engines(workspaces: &mut [Workspace], has_tofu: bool, notes: &mut
 }
 
 impl Proposal {
+    /// Warns that stored workspaces may have other names, because those in `source` could not be read.
+    pub fn warn_of_unknown_names(&mut self, source: &Path) {
+        let text = "it may hold workspaces under other names, whose states the new ones would not get; compare with \
+                    `signalbox workspace list`, and set `renamed_from`";
+        self.notes.check(source, text);
+    }
+
     /// Chooses the source, and adds the notes that depend on it.
     pub fn set_source(&mut self, source: Source) {
         let (notes, here) = (&mut self.notes, Path::new(""));
@@ -236,14 +247,14 @@ fn choose_branch(workspace: &mut Workspace, repository: Option<&Repository>, not
         Some(name) if name == pattern.trim_matches(['^', '$']) => {}
         Some(name) => {
             let text =
-                format!("a workspace follows one branch, so /{pattern:.100}/ became {name}; check `ref`");
+                remark!("a workspace follows one branch, so /{pattern:.100}/ became {name}; check `ref`");
             notes.check(&workspace.directory, text);
         }
         None => {
             // Pushes to another branch must not reach this project.
             workspace.is_manual = true;
             let text =
-                format!("`branch`: /{pattern:.100}/ is not one branch of a git source; set `ref` and `vcs`");
+                remark!("`branch`: /{pattern:.100}/ is not one branch of a git source; set `ref` and `vcs`");
             notes.untranslated(&workspace.directory, text);
         }
     }

@@ -7,7 +7,7 @@ use source::{Dialect, Survey};
 
 use crate::file_kind::FileKind;
 use crate::module::{Module, Modules};
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::{file_name, is_among, parent, subdirectory, words};
 use crate::pins;
 use crate::tree::Tree;
@@ -49,7 +49,7 @@ pub(crate) fn find(
             continue;
         }
         for (file, reason) in &module.broken {
-            notes.check(file, format!("cannot be read, so its settings are unknown: {reason}"));
+            notes.check(file, remark!("cannot be read, so its settings are unknown: {reason}"));
         }
         roots.insert(path.clone(), survey);
     }
@@ -110,8 +110,7 @@ impl Context<'_> {
     }
 
     fn is_among_sources(&self, path: &Path) -> bool {
-        let mut siblings = self.units.sources.iter().filter(|source| source.parent() == path.parent());
-        siblings.any(|source| !self.units.found.contains_key(source))
+        path.parent().is_some_and(|parent| self.units.libraries.contains(parent))
     }
 
     fn is_leaf(&self, path: &Path) -> bool {

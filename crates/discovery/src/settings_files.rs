@@ -10,7 +10,7 @@ use crate::environments::{Files, RootFiles};
 use crate::file_kind::FileKind;
 use crate::location;
 use crate::module::{Module, Modules};
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::{environment_of, file_name, is_among, normal, parent, relative, words};
 use crate::tree::Tree;
 use crate::units::Units;
@@ -40,7 +40,8 @@ impl Outside<'_> {
 pub(crate) struct SettingsFiles<'a> {
     tree: &'a Tree,
     inside: BTreeMap<&'a Path, Vec<(&'a Path, FileKind)>>,
-    outside: Vec<Outside<'a>>,
+    /// The other files, by their `scope` and `named_after`.
+    outside: BTreeMap<(&'a Path, Option<&'a str>), Vec<Outside<'a>>>,
 }
 
 impl<'a> SettingsFiles<'a> {
@@ -51,12 +52,14 @@ impl<'a> SettingsFiles<'a> {
         roots: &BTreeMap<PathBuf, Survey>,
     ) -> Self {
         let scopes: BTreeSet<_> = roots.keys().flat_map(|root| root.ancestors()).collect();
+        let root_names: BTreeSet<_> =
+            roots.keys().flat_map(|root| root.ancestors().map(|scope| (scope, file_name(root)))).collect();
         let is_owner = |directory: &&Path| {
             roots.contains_key(*directory)
                 || units.found.contains_key(*directory)
                 || modules.get(directory).is_some_and(|module| !module.is_fragment())
         };
-        let mut files = Self { tree, inside: BTreeMap::new(), outside: Vec::new() };
+        let mut files = Self { tree, inside: BTreeMap::new(), outside: BTreeMap::new() };
         for (path, &kind) in tree.files.iter().filter(|(_, kind)| kind.is_settings()) {
             match parent(path).ancestors().find(is_owner) {
                 Some(owner) if source::is_loaded_automatically(&relative(owner, path)) => {}
@@ -65,11 +68,12 @@ impl<'a> SettingsFiles<'a> {
                 }
                 None if !tree.linked.contains(path) && !units.read.contains(path) => {
                     let scope = path.ancestors().find(|up| scopes.contains(up)).unwrap_or(Path::new(""));
-                    let is_root =
-                        |name: &&str| roots.keys().any(|r| file_name(r) == *name && r.starts_with(scope));
+                    let is_root = |name: &&str| root_names.contains(&(scope, *name));
                     let rest = path.strip_prefix(scope).ok().and_then(Path::to_str).unwrap_or_default();
                     let names = rest.rsplit(['/', '.']).filter(|name| !environment_of(name).is_empty());
-                    files.outside.push(Outside { path, kind, scope, named_after: { names }.find(is_root) });
+                    let named_after = { names }.find(is_root);
+                    let file = Outside { path, kind, scope, named_after };
+                    files.outside.entry((scope, named_after)).or_default().push(file);
                 }
                 _ => {}
             }
@@ -89,12 +93,10 @@ impl<'a> SettingsFiles<'a> {
             }
         }
 
-        let candidates = self.outside.iter().filter(|file| {
-            root.starts_with(file.scope)
-                && file.named_after.is_none_or(|name| name == file_name(root))
-                && exclusion_reason(&relative(root, file.path)).is_none()
-        });
-        let candidates: Vec<_> = candidates.collect();
+        let keys = root.ancestors().flat_map(|scope| [(scope, None), (scope, Some(file_name(root)))]);
+        let mut candidates: Vec<_> = keys.filter_map(|key| self.outside.get(&key)).flatten().collect();
+        candidates.retain(|file| exclusion_reason(&relative(root, file.path)).is_none());
+        candidates.sort_by_key(|file| file.path);
         if let Some(mut backend) = module.backend.clone() {
             backend.arguments.extend(self.tree.merged(root, &files.backends.all()));
             let missing = location::missing(&backend);
@@ -191,7 +193,7 @@ impl<'a> SettingsFiles<'a> {
         let unset: Vec<_> = unset.cloned().collect();
         if !unset.is_empty() {
             let names = text::listed(&unset, "and");
-            notes.check(&workspace.directory, format!("set {names} in `variables` or `sensitive_variables`"));
+            notes.check(&workspace.directory, remark!("set {names} in `variables` or `sensitive_variables`"));
         }
     }
 
@@ -203,7 +205,10 @@ impl<'a> SettingsFiles<'a> {
             known.extend(files.iter().filter_map(|file| normal(&workspace.directory.join(file))));
         }
         let inside = self.inside.values().flatten().map(|(path, _)| *path);
-        for path in inside.chain(self.outside.iter().map(|file| file.path)).filter(|p| !known.contains(*p)) {
+        for path in inside
+            .chain(self.outside.values().flatten().map(|file| file.path))
+            .filter(|p| !known.contains(*p))
+        {
             notes.leave_out(
                 path,
                 "no workspace names it; add it to `var_files` or `backend_config_files` if needed",

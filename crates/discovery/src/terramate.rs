@@ -1,6 +1,7 @@
 //! The order of Terramate stacks.
 
 use std::collections::BTreeMap;
+use std::ops::Bound::{Included, Unbounded};
 use std::path::Path;
 
 use serde_json::Value;
@@ -34,17 +35,26 @@ pub(crate) fn order<'t>(tree: &'t Tree, notes: &mut Notes) -> BTreeMap<&'t Path,
                     Some(absolute) => tree.resolve(&top.join(absolute)),
                     None => normal(&path.join(entry)),
                 });
-                let selects =
-                    |other: &Path, stack: &Value| match entry.as_str().and_then(|e| e.strip_prefix("tag:")) {
-                        Some(filter) => has_tags(stack, filter),
-                        None => directory.as_ref().is_some_and(|directory| other.starts_with(directory)),
+                let others: Vec<&Path> =
+                    match (entry.as_str().and_then(|e| e.strip_prefix("tag:")), &directory) {
+                        (Some(filter), _) => stacks
+                            .iter()
+                            .filter(|(_, stack)| has_tags(stack, filter))
+                            .map(|(other, _)| *other)
+                            .collect(),
+                        (None, Some(directory)) => {
+                            let from = stacks.range::<Path, _>((Included(directory.as_path()), Unbounded));
+                            from.map(|(other, _)| *other)
+                                .take_while(|other| other.starts_with(directory))
+                                .collect()
+                        }
+                        (None, None) => Vec::new(),
                     };
-                let others: Vec<_> = stacks.iter().filter(|(other, stack)| selects(other, stack)).collect();
                 if others.is_empty() {
                     let text = format!("an entry of Terramate's `{key}` matches no stack; set `depends_on`");
                     notes.untranslated(path, text);
                 }
-                for (&other, _) in others.into_iter().filter(|(other, _)| **other != path) {
+                for other in others.into_iter().filter(|other| *other != path) {
                     let (later, earlier) = if key == "after" { (path, other) } else { (other, path) };
                     order.entry(later).or_default().push(earlier);
                 }

@@ -10,7 +10,7 @@ use versions::Engine;
 
 use crate::file_kind::FileKind;
 use crate::module::Modules;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::{parent, relative, subdirectory};
 use crate::pins::engine_named;
 use crate::tree::Tree;
@@ -29,6 +29,8 @@ pub(crate) struct Units {
     pub(crate) found: BTreeMap<PathBuf, Unit>,
     /// The directories that units take their code from.
     pub(crate) sources: BTreeSet<PathBuf>,
+    /// The parents of the sources that are not units themselves.
+    pub(crate) libraries: BTreeSet<PathBuf>,
     /// The files that units read.
     pub(crate) read: BTreeSet<PathBuf>,
 }
@@ -95,6 +97,8 @@ impl Units {
                 units.found.insert(directory.into(), unit);
             }
         }
+        let libraries = units.sources.iter().filter(|source| !units.found.contains_key(*source));
+        units.libraries = libraries.filter_map(|source| source.parent()).map(Into::into).collect();
         units
     }
 
@@ -121,7 +125,7 @@ fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, 
     }
     for unresolved in &unit.unresolved {
         let text = match unresolved.subject {
-            Subject::Configuration | Subject::Dependency => format!("{unresolved}; check `depends_on`"),
+            Subject::Configuration | Subject::Dependency => remark!("{unresolved}; check `depends_on`"),
             Subject::Source => "its source is computed or missing; remove any plain workspace for it".into(),
             // These affect only trigger paths, which the daemon derives.
             Subject::Read | Subject::Command => continue,

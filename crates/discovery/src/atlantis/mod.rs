@@ -16,7 +16,7 @@ use globset::{GlobBuilder, GlobMatcher};
 
 use crate::file_kind::FileKind;
 use crate::module::Modules;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::normal;
 use crate::tree::Tree;
 use crate::units::Units;
@@ -120,7 +120,7 @@ impl Atlantis {
             unused.remove(fields.text("workflow")?.unwrap_or_default().as_str());
         }
         for name in unused {
-            notes.leave_out(file, format!("the workflow {name:.60}, which no project names"));
+            notes.leave_out(file, remark!("the workflow {name:.60}, which no project names"));
         }
         notes.check(
             file,

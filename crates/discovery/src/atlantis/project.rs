@@ -10,7 +10,7 @@ use super::arguments::{DIRECTORY, PLAN_FILE, Settings};
 use super::yaml::{Fields, Map, Result};
 use super::{keys, workflow};
 use crate::module::Modules;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::normal;
 use crate::pins::engine_named;
 use crate::tree::Tree;
@@ -48,7 +48,7 @@ impl Translator<'_> {
         let name = fields.text("workflow")?;
         let workflow = name.as_ref().and_then(|name| self.workflows.get(name));
         if let Some(name) = name.filter(|name| workflow.is_none() && name != "default") {
-            let text = format!(
+            let text = remark!(
                 "the workflow {name:.60} is defined on the Atlantis server; copy its backend arguments, variables and steps"
             );
             notes.untranslated(directory, text);
@@ -76,7 +76,7 @@ impl Translator<'_> {
         for file in workspace.options.files().iter().filter(|file| !self.tree.has(&directory.join(file))) {
             notes.check(
                 directory,
-                format!("its workflow names {file}, which does not exist; runs fail without it"),
+                remark!("its workflow names {file}, which does not exist; runs fail without it"),
             );
         }
         Ok(workspace)
@@ -157,7 +157,7 @@ fn autoplan(workspace: &mut Workspace, mut fields: Fields, notes: &mut Notes) ->
             }
             None => notes.check(
                 directory,
-                format!("`when_modified`: {pattern:.100} can match no file in the repository"),
+                remark!("`when_modified`: {pattern:.100} can match no file in the repository"),
             ),
         }
     }

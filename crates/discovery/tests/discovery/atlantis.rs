@@ -160,6 +160,8 @@ fn invalid_files_are_refused() {
         let checkout = checkout(yaml);
         let error = discover(&checkout.path(""), Options::default()).unwrap_err().to_string();
         assert!(error.contains(problem), "{error}");
-        assert!(discover(&checkout.path(""), Options { ignore_atlantis: true, has_tofu: false }).is_ok());
+        assert!(
+            discover(&checkout.path(""), Options { ignore_atlantis: true, ..Options::default() }).is_ok()
+        );
     }
 }

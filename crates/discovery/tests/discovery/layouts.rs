@@ -89,9 +89,10 @@ fn cloud_names_have_priority() {
         ("remote/main.tf", &PARTIAL.replace("s3", "remote")),
         ("remote/backend.hcl", "organization = \"shop\"\nworkspaces { name = \"old\" }"),
     ]);
-    assert_eq!(found.names(), ["live-2", "live", "old"]);
+    assert_eq!(found.names()[1..], ["live", "old"]);
+    found.warns("live", "no unique name");
     assert_eq!(found.proposal.organization, "shop");
-    found.sets("live", r#"project = "Web shop" remote_state_consumers = ["live-2"]"#);
+    found.sets("live", &format!(r#"project = "Web shop" remote_state_consumers = ["{}"]"#, found.names()[0]));
     found.warns("live", "hostname_aliases");
     found.warns("prod", "signalbox import tfe");
     assert!(!found.block("old").contains("backend_config"));

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "tests")]
 
 mod atlantis;
+mod large;
 mod layouts;
 mod support;
 mod units;

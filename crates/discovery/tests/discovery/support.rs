@@ -21,14 +21,16 @@ pub(crate) struct Checkout(tempfile::TempDir);
 impl Checkout {
     pub(crate) fn new(files: &[(&str, &str)]) -> Self {
         let checkout = Self(tempfile::tempdir().unwrap());
-        for (path, text) in files {
-            fs::create_dir_all(checkout.path(path).parent().unwrap()).unwrap();
-            fs::write(checkout.path(path), text).unwrap();
-        }
+        files.iter().for_each(|(path, text)| checkout.write(path, text));
         for line in ["init -q -b main", "remote add origin git@git.example.com:acme/infra.git", "add ."] {
             checkout.git(line);
         }
         checkout
+    }
+
+    pub(crate) fn write(&self, path: &str, text: &str) {
+        fs::create_dir_all(self.path(path).parent().unwrap()).unwrap();
+        fs::write(self.path(path), text).unwrap();
     }
 
     pub(crate) fn git(&self, line: &str) {
@@ -41,10 +43,13 @@ impl Checkout {
         self.0.path().canonicalize().unwrap().join(path).components().collect()
     }
 
-    /// Proposes the Git workflow for a directory, and checks that the result is a valid config file.
+    /// Proposes the Git workflow for a directory, and checks that the result is a valid config file. A second
+    /// call finds the file of the first.
     pub(crate) fn propose(&self, directory: &str) -> Found {
         let base = self.path(directory);
-        let mut proposal = discover(&base, Options { has_tofu: true, ..Options::default() }).unwrap();
+        let existing = Config::check(&self.path("signalbox.hcl"), &SystemHost).config;
+        let options = Options { has_tofu: true, existing: existing.as_ref(), ..Options::default() };
+        let mut proposal = discover(&base, options).unwrap();
         proposal.set_source(Source::Workflow(Repository::find(&base).unwrap(), None));
         let text = proposal.blocks();
         fs::write(self.path("signalbox.hcl"), format!("organization = \"acme\"\n{text}")).unwrap();

@@ -2,16 +2,18 @@
 
 mod choice;
 mod report;
+mod steps;
 
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
-use config::{Config, SystemHost, TokenDigest};
+use config::{Config, Severity, SystemHost, TokenDigest};
 use discovery::{Options, Proposal, Repository, Source, name_of};
 use hcl_reader::quoted;
 use serde_json::json;
 
+use self::report::Report;
 use super::args::CONFIG_FILE;
 use super::args::admin::InitArgs;
 use super::credentials::Credentials;
@@ -21,6 +23,8 @@ use super::{paint, terminal, token};
 
 /// The ports to try, starting with the default.
 const PORTS: std::ops::Range<u16> = 8080..8100;
+/// The largest config file that can end with a report. It leaves room for edits.
+const MAX_BYTES_WITH_REPORT: u64 = SystemHost::FILE_LIMIT / 4 * 3;
 
 pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     let base = fs::canonicalize(&args.directory).map_err(|error| {
@@ -36,7 +40,9 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
             "choose another file with --output",
         ));
     }
-    let mut proposal = discover(&base, args, output)?;
+    let current_file = base.join(CONFIG_FILE);
+    let current = current_file.exists().then(|| Config::check(&current_file, &SystemHost));
+    let mut proposal = discover(&base, current.as_ref().and_then(|file| file.config.as_ref()), args, output)?;
     let repository = Repository::find(&base);
     let source = choice::source(args, repository.clone(), &proposal, output)?;
     let offers_workflow = repository.is_some() && !matches!(source, Source::Workflow(..));
@@ -52,6 +58,13 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
         Some(directory) => std::path::absolute(directory).unwrap_or_else(|_| directory.clone()),
         None => data_dir(&name_of(&base.file_name().unwrap_or_default().to_string_lossy(), "main"))?,
     };
+    match &current {
+        Some(file) if file.findings.count(Severity::Error) > 0 => {
+            proposal.warn_of_unknown_names(Path::new(CONFIG_FILE))
+        }
+        None if has_entries(&data_dir) => proposal.warn_of_unknown_names(&data_dir),
+        _ => {}
+    }
     let own_token = token::generate()?;
     let header = format!(
         include_str!("header.hcl.in"),
@@ -61,15 +74,23 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
         user = quoted(&user),
         digest = quoted(&TokenDigest::of(&own_token).to_string()),
     );
-    write(&path, &(header + &proposal.blocks()))?;
+    let Proposal { workspaces, notes, .. } = &proposal;
+    let steps = steps::of(&path, workspaces);
+    let mut report = Report::new(workspaces, notes, &steps, output.paint);
+    let mut content = header + &proposal.blocks();
+    if report.is_summary {
+        let appendix = report::appendix(notes, &steps);
+        // A report that does not fit into the file is printed in full.
+        report.is_summary = (content.len() + appendix.len()) as u64 <= MAX_BYTES_WITH_REPORT;
+        content.extend(report.is_summary.then_some(appendix));
+    }
+    write(&path, &content)?;
 
     let address = format!("http://{listen}");
     let mut credentials = Credentials::read()?;
     let before = credentials.address.clone().filter(|before| *before != address);
     credentials.insert(&address, &own_token);
     let kept_in = credentials.write()?;
-    let Proposal { workspaces, notes, .. } = &proposal;
-    let steps = report::steps(&path, workspaces);
     if output.json {
         let workspaces: Vec<_> = workspaces.iter().map(|workspace| &workspace.name).collect();
         let next: Vec<_> = steps.iter().map(|step| &step.command).collect();
@@ -80,9 +101,13 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
             false,
         );
     }
-    let mut text = report::workspaces(&path, workspaces, output);
+    let mut text = report.workspaces(&path, workspaces);
     text += &format!("  user {user}, an owner; the token for {address} is stored in {}\n", kept_in.display());
-    text += &report::notes(notes, output);
+    text += &report.notes(notes);
+    if report.is_summary {
+        let file = terminal::line(&path.to_string_lossy());
+        text += &format!("\nThis is a summary. The full report is at the end of {file}.\n");
+    }
     if offers_workflow {
         text += "\nTo start runs on push and plan pull requests, delete the file and add --git-workflow.\n";
     }
@@ -92,18 +117,23 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
             output.notes.with(paint::ATTENTION, "note:")
         ));
     }
-    output.print(&(text + &report::next(&steps, output)))
+    output.print(&(text + &report.next(&steps)))
 }
 
-fn discover(base: &Path, args: &InitArgs, output: Output) -> Result<Proposal, Failure> {
+fn discover(
+    base: &Path,
+    existing: Option<&Config>,
+    args: &InitArgs,
+    output: Output,
+) -> Result<Proposal, Failure> {
     let programs = std::env::var_os("PATH").unwrap_or_default();
     let has_tofu = std::env::split_paths(&programs).any(|directory| directory.join("tofu").is_file());
-    let options = Options { ignore_atlantis: args.ignore_atlantis, has_tofu };
+    let options = Options { ignore_atlantis: args.ignore_atlantis, has_tofu, existing };
     let proposal = discovery::discover(base, options).map_err(|error| {
         Failure::refused(text::escaped(&error.to_string()), "correct the file, or pass --ignore-atlantis")
     })?;
     if proposal.workspaces.is_empty() {
-        let reasons = report::notes(&proposal.notes, output);
+        let reasons = Report::new(&[], &proposal.notes, &[], output.notes).notes(&proposal.notes);
         if !reasons.is_empty() && !output.json {
             output.note(reasons.trim_start());
         }
@@ -113,6 +143,10 @@ fn discover(base: &Path, args: &InitArgs, output: Output) -> Result<Proposal, Fa
         ));
     }
     Ok(proposal)
+}
+
+fn has_entries(directory: &Path) -> bool {
+    fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some())
 }
 
 fn current_user() -> Option<String> {

@@ -1,0 +1,50 @@
+//! Names and summaries in repositories that are large, or that grow.
+
+use std::fs;
+
+use discovery::Group;
+
+use crate::support::{Checkout, PARTIAL, RESOURCE, s3};
+
+/// Adds 30 root modules, each of which lacks its own variable.
+fn add_teams(checkout: &Checkout) {
+    for number in 10..40 {
+        let text = format!("{}variable \"v{number}\" {{}}", s3(&number.to_string()));
+        checkout.write(&format!("teams/t{number}/stack/main.tf"), &text);
+    }
+}
+
+#[test]
+fn summary_has_one_group_for_each_problem() {
+    let checkout = Checkout::new(&[("teams/rare/stack/main.tf", PARTIAL)]);
+    add_teams(&checkout);
+    let found = checkout.propose("");
+    assert_eq!(found.names()[..2], ["rare", "t10"]);
+    let groups = Group::by_kind(&found.proposal.notes.to_check);
+    assert_eq!((groups[0].similar, groups[0].total), (29, 30));
+    assert!(groups[0].text.starts_with("set v10 in") && groups[0].paths == ["teams/t10/stack"]);
+    assert!(groups.iter().any(|group| group.text.contains("backend is incomplete")));
+    assert_eq!(Group::by_text(&found.proposal.notes.to_check).len(), groups.len() + 29);
+}
+
+#[test]
+fn existing_workspaces_keep_their_names() {
+    let checkout = Checkout::new(&[
+        ("t10/main.tf", RESOURCE),
+        ("teams/dns/stack/main.tf", RESOURCE),
+        ("teams/web/stack/main.tf", RESOURCE),
+        ("teams/web/stack/eu.tfvars", ""),
+        ("teams/web/stack/us.tfvars", ""),
+    ]);
+    checkout.propose("");
+    fs::remove_dir_all(checkout.path("t10")).unwrap();
+    checkout.write("teams/web/stack/asia.tfvars", "");
+    add_teams(&checkout);
+
+    let found = checkout.propose("");
+    // The name of the deleted directory still has its state.
+    assert_eq!(found.names()[..3], ["teams-dns-stack", "t10-stack", "t11"]);
+    assert_eq!(found.names()[31..], ["web-asia", "teams-web-stack-eu", "teams-web-stack-us"]);
+    found.warns("t10", "t10 is not in the new file");
+    assert_eq!(checkout.propose("").names(), found.names());
+}
