@@ -146,7 +146,8 @@ impl Blobs {
         blocking(move || blobs.open_verified_blocking(digest)).await
     }
 
-    fn open_verified_blocking(&self, digest: Digest) -> Result<Blob, Error> {
+    /// Like [`open_verified`](Self::open_verified), but blocks.
+    pub fn open_verified_blocking(&self, digest: Digest) -> Result<Blob, Error> {
         self.repaired(digest, || self.open_and_hash(digest))
     }
 

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 26] = [
+pub(super) const SQLITE: [Step; 27] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -39,6 +39,7 @@ pub(super) const SQLITE: [Step; 26] = [
     (24, "inventories", include_str!("../../migrations/0024_inventories.sql")),
     (25, "former secrets", include_str!("../../migrations/0025_former_secrets.sql")),
     (26, "workspace columns", include_str!("../../migrations/0026_workspace_columns.sql")),
+    (27, "archive parts", include_str!("../../migrations/0027_archive_parts.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -48,7 +49,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 9] = [
+pub(super) const POSTGRES: [Step; 10] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -58,6 +59,7 @@ pub(super) const POSTGRES: [Step; 9] = [
     (24, "inventories", include_str!("../../migrations/postgres/0024_inventories.sql")),
     (25, "former secrets", include_str!("../../migrations/postgres/0025_former_secrets.sql")),
     (26, "workspace columns", include_str!("../../migrations/postgres/0026_workspace_columns.sql")),
+    (27, "archive parts", include_str!("../../migrations/postgres/0027_archive_parts.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

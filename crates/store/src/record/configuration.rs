@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::vcs::PinnedCommit;
 use crate::Digest;
 
-/// A version of a workspace's Terraform configuration, stored as a `.tar.gz` blob.
+/// A version of a workspace's Terraform configuration, stored as a `.tar.gz` blob or as a list of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigurationVersion {
     /// The version's ID.

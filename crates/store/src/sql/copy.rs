@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 23] = [
+const TABLES: [&str; 24] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -31,6 +31,7 @@ const TABLES: [&str; 23] = [
     "audit_log",
     "audit_baseline",
     "inventories",
+    "archive_parts",
 ];
 
 /// The tables with an auto-incrementing `seq`.

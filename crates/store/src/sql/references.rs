@@ -109,6 +109,13 @@ pub(crate) async fn of(db: &mut Db) -> Result<References, Error> {
             found.add(holder, &row);
         }
     }
+    if tables.iter().any(|name| name == "archive_parts") {
+        let mut rows = Statement::new("SELECT list AS id, part FROM archive_parts").fetch(db);
+        while let Some(row) = rows.try_next().await? {
+            let added = found.archive_part(&row);
+            found.damaged.extend(added.err());
+        }
+    }
     Ok(found)
 }
 
@@ -155,6 +162,17 @@ impl References {
     fn configuration_version(&mut self, row: &Row) -> Result<(), Error> {
         if text(row, "backing")? != Some("deleted") {
             self.require(row, "configuration", digest(row, "digest")?);
+        }
+        Ok(())
+    }
+
+    /// A part is needed as long as its list.
+    fn archive_part(&mut self, row: &Row) -> Result<(), Error> {
+        let Some((list, part)) = digest(row, "id")?.zip(digest(row, "part")?) else { return Ok(()) };
+        if let Some(used_as) = self.required.get(&list).filter(|_| !self.required.contains_key(&part)) {
+            self.required.insert(part, format!("part of the {used_as}"));
+        } else if self.mentioned.contains(&list) {
+            self.mentioned.insert(part);
         }
         Ok(())
     }

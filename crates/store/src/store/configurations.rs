@@ -11,7 +11,7 @@ use crate::record::{
     PageRequest, Verdict,
 };
 use crate::writer::Tx;
-use crate::{Error, sql};
+use crate::{Digest, Error, sql};
 
 impl Store {
     /// Creates a pending configuration version.
@@ -48,8 +48,23 @@ impl Store {
         result: ConfigurationResult,
         now: Timestamp,
     ) -> Result<ConfigurationVersion, Error> {
+        self.put_configuration_in_parts(new, result, Vec::new(), now).await
+    }
+
+    /// Like [`Store::put_configuration_version`]. If there are `parts`, the result's blob is their list, and they are kept
+    /// and backed up with it.
+    pub async fn put_configuration_in_parts(
+        &self,
+        new: NewConfigurationVersion,
+        result: ConfigurationResult,
+        parts: Vec<Digest>,
+        now: Timestamp,
+    ) -> Result<ConfigurationVersion, Error> {
         self.write(move |tx| {
             Box::pin(async move {
+                if let ConfigurationResult::Uploaded { digest, .. } = &result {
+                    sql::archive_parts::put(tx.sql(), *digest, &parts).await?;
+                }
                 let id = new.id;
                 match sql::configurations::by_id(tx.sql(), id).await {
                     Ok(_) => {}
@@ -75,6 +90,11 @@ impl Records {
         id: ConfigurationVersionId,
     ) -> Result<ConfigurationVersion, Error> {
         sql::configurations::by_id(&mut self.reader().await?, id).await
+    }
+
+    /// Whether a configuration's blob is a list of parts, and not an archive.
+    pub async fn is_list_of_parts(&self, digest: Digest) -> Result<bool, Error> {
+        sql::archive_parts::is_list(&mut self.reader().await?, digest).await
     }
 
     /// Returns the verdict on each of these configuration versions that has one.

@@ -10,7 +10,7 @@ use lifecycle::retention::Retention;
 use super::{Change, Records, Store};
 use crate::blobs::SweepStats;
 use crate::sql::blob_refs::Holder;
-use crate::{Error, sql};
+use crate::{Digest, Error, sql};
 
 /// The maximum number of records per write, which limits how long other writes wait.
 const BATCH_SIZE: usize = 200;
@@ -108,8 +108,21 @@ impl Store {
         let run_files = if lease.is_some() { self.needed_run_files().await? } else { Vec::new() };
         let mut referred_to = sql::blob_refs::all(&mut self.reader().await?).await?;
         referred_to.extend(run_files.into_iter().map(|file| file.digest));
+        referred_to.extend(self.needed_archive_parts().await?);
         let may_delete = move || lease.as_ref().is_none_or(crate::Lease::is_valid);
         crate::blocking(move || blobs.sweep(&referred_to, now, &may_delete)).await
+    }
+
+    /// The parts of large configurations. Forgets those that no record needs.
+    async fn needed_archive_parts(&self) -> Result<Vec<Digest>, Error> {
+        if sql::archive_parts::has_unused(&mut self.reader().await?).await? {
+            self.write_unaudited(|tx| {
+                tx.invalidate_nothing();
+                Box::pin(sql::archive_parts::delete_unused(tx.sql()))
+            })
+            .await?;
+        }
+        sql::archive_parts::all(&mut self.reader().await?).await
     }
 }
 
