@@ -69,9 +69,11 @@ impl<'a> Expander<'a> {
         Self { definitions, budget: BUDGET }
     }
 
-    /// The relative paths that a value can be. `None` if it is cyclic or too complex.
-    pub(crate) fn paths(&mut self, value: &PathValue) -> Option<Vec<RelativePath>> {
-        Some(self.expand(value, 0)?.iter().filter_map(|text| RelativePath::parse(text)).collect())
+    /// The relative paths that a value can be, and whether its start can be unknown. `None` if it is cyclic or too complex.
+    pub(crate) fn paths(&mut self, value: &PathValue) -> Option<(Vec<RelativePath>, bool)> {
+        let texts = self.expand(value, 0)?;
+        let is_open = texts.iter().any(|text| text.starts_with(ANY) && !text.contains(MODULE));
+        Some((texts.iter().filter_map(|text| RelativePath::parse(text)).collect(), is_open))
     }
 
     fn expand(&mut self, value: &PathValue, depth: usize) -> Option<BTreeSet<String>> {

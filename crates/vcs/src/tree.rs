@@ -37,6 +37,8 @@ pub(crate) struct Reads {
     pub(crate) paths: BTreeSet<Read>,
     /// A file whose paths are too complex to follow.
     pub(crate) unknown: Option<String>,
+    /// The files that read a path whose start is unknown.
+    pub(crate) open_ended: BTreeSet<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -134,9 +136,10 @@ impl Tree {
             for (value, may_be_directory) in found.files.iter().map(|value| (value, false)).chain(arguments) {
                 let expander = expander
                     .get_or_insert_with(|| Expander::new(files().flat_map(|(_, found)| &found.definitions)));
-                let Some(paths) = expander.paths(value) else {
+                let Some((paths, is_open)) = expander.paths(value) else {
                     return Reads { unknown: Some(file.to_owned()), ..reads };
                 };
+                reads.open_ended.extend((is_open && !may_be_directory).then(|| file.to_owned()));
                 let paths =
                     paths.into_iter().map(|path| Read { path, may_be_directory, by: file.to_owned() });
                 reads.paths.extend(paths.filter(Read::is_trigger));

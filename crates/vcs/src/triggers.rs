@@ -268,16 +268,8 @@ impl<'r> Triggers<'r> {
     /// Why the changes affect the workspace, as the chain from a changed file to it. `None` if they do not.
     pub fn affected_by(&self, changes: &Changes) -> Option<String> {
         let counts = |path: &&str| !self.patterns.excludes(path);
-        let by_path = || {
-            let (changed, first) = self
-                .paths
-                .iter()
-                .find_map(|trigger| Some((changes.touching(trigger).find(counts)?, trigger)))?;
-            let chain = std::iter::successors(Some(first), |trigger| self.paths.get(trigger.from?));
-            let steps: Vec<String> =
-                chain.map(|step| format!("{} is {}", step.display_path(), step.reason)).collect();
-            Some(format!("{changed} changed; {}", steps.join("; ")))
-        };
+        let by_path =
+            || self.first_covered(changes).map(|(changed, chain)| format!("{changed} changed; {chain}"));
         let by_pattern = || {
             self.patterns.as_slice().iter().find(|pattern| !is_exclusion(pattern))?;
             changes.paths.iter().find_map(|path| {
@@ -298,6 +290,37 @@ impl<'r> Triggers<'r> {
             Some(format!("{changed} changed; every change outside other units counts, because {why}"))
         };
         by_path().or_else(by_pattern).or_else(by_doubt).or_else(by_command)
+    }
+
+    /// The first of these paths that a trigger covers, with the chain from that trigger to the workspace.
+    pub fn first_covered<'a>(&'a self, changes: &'a Changes) -> Option<(&'a str, String)> {
+        let counts = |path: &&str| !self.patterns.excludes(path);
+        let (changed, first) =
+            self.paths.iter().find_map(|trigger| Some((changes.touching(trigger).find(counts)?, trigger)))?;
+        let chain = std::iter::successors(Some(first), |trigger| self.paths.get(trigger.from?));
+        let steps = Vec::from_iter(chain.map(|step| format!("{} is {}", step.display_path(), step.reason)));
+        Some((changed, steps.join("; ")))
+    }
+
+    /// Why the analysis is incomplete, if it is.
+    pub fn doubt(&self) -> Option<&str> {
+        self.unknown.as_deref()
+    }
+
+    /// The directories of the root module and the local modules that it calls.
+    pub fn modules(&self) -> impl Iterator<Item = &str> {
+        self.paths
+            .iter()
+            .filter(|trigger| trigger.scope == Scope::Module)
+            .map(|trigger| trigger.path.as_str())
+    }
+
+    /// The configuration files of those modules that read a path with an unknown start, such as `file(var.path)`.
+    pub fn open_ended_readers<'t>(&self, tree: &'t Tree) -> impl Iterator<Item = &'t str> {
+        self.modules()
+            .filter_map(|module| tree.reads(module))
+            .flat_map(|reads| &reads.open_ended)
+            .map(String::as_str)
     }
 
     /// Each trigger path with its reason.
