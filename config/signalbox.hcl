@@ -76,8 +76,8 @@ server {
   fetch_time_limit  = "10m"
   upload_time_limit = "1h"
 
-  max_configuration_size  = "512 MiB"
-  max_configuration_files = 50000
+  max_configuration_size  = "2 GiB"
+  max_configuration_files = 500000
   max_state_size          = "1 GiB" # for uploads; an apply's state is always stored
 
   # Retention per workspace. The newest 20 runs and states never expire by age.

@@ -170,6 +170,27 @@ def test_local_repository(daemon: Daemon, git_lfs: Path, tmp_path: Path) -> None
         assert "there is no `git-lfs` on the PATH" in daemon.run("app").expect("Plan Errored").show()["error"]
 
 
+def test_objects_are_downloaded_once_and_fail_only_their_users(
+    daemon: Daemon, server: LfsServer, tmp_path: Path
+) -> None:
+    clone = Clone(tmp_path / "clone", None)
+    server.content = b"video" * 300_000
+    settings = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "lfs.url", "GIT_CONFIG_VALUE_0": server.url}
+    for name in ("one", "two"):
+        declare(daemon, name, clone.directory, environment=settings, working_directory=name)
+    clone.commit({"one/main.tf": MAIN, "two/main.tf": MAIN, "assets/video.mp4": pointer(server.content)})
+    daemon.start()
+    daemon.run("one").expect("Needs Confirmation")
+    wait_for("the checkout to return", lambda: any(daemon.data_dir.glob("checkouts/*")))
+    assert server.requests
+    server.requests.clear()
+    clone.commit({"assets/huge.iso": pointer(b"", 1 << 40)})
+    log = daemon.run("two").expect("Needs Confirmation").log()
+    assert "Git LFS: 1 file reused" in log
+    assert "such as assets/huge.iso" in log
+    assert server.requests == []
+
+
 def test_faulty_server(daemon: Daemon, server: LfsServer, tmp_path: Path) -> None:
     clone = Clone(tmp_path / "clone", None)
     settings = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "lfs.url", "GIT_CONFIG_VALUE_0": server.url}

@@ -126,6 +126,7 @@ impl PoolAgent {
             (Some(_), None) => tracing::info!("the disk is usable again"),
             _ => {}
         }
+        runner::checkouts::trim(&self.shared.data_dir.path, problem.is_some());
         self.poll.disk_problem = problem;
     }
 

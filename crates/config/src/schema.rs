@@ -139,10 +139,14 @@ pub(crate) const SERVER: Schema = Schema {
             "A git fetch, engine installation or state pull",
         ),
         entry("upload_time_limit", "\"1h\"").doc("duration", "`\"1h\"`", "An upload"),
-        entry("max_configuration_size", "\"512 MiB\"").doc("size", "`\"512 MiB\"`", "Per configuration"),
-        entry("max_configuration_files", "50000").doc("1–10,000,000", "`50000`", "Per configuration"),
+        entry("max_configuration_size", "\"2 GiB\"").doc("size", "`\"2 GiB\"`", "Per configuration"),
+        entry("max_configuration_files", "500000").doc("1–10,000,000", "`500000`", "Per configuration"),
         entry("max_state_size", "\"1 GiB\"").doc("size", "`\"1 GiB\"`", "Uploads only, not an apply's state"),
-        entry("provider_cache", "true").doc("bool", "`true`", "[Provider cache](../guides/providers.md)"),
+        entry("provider_cache", "true").doc(
+            "bool",
+            "`true`",
+            "[Provider and module caches](../guides/providers.md)",
+        ),
         entry("provider_cache_size", "\"10 GiB\"").doc("size", "`\"10 GiB\"`", "Eviction threshold"),
         entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
             "IP:port",

@@ -24,6 +24,7 @@ use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
 use crate::repositories::{Connector, Watched};
+use crate::revisions::RecentParts;
 use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};
@@ -93,6 +94,7 @@ pub(crate) struct Context {
     /// The state dumps found in the apply logs of unfinished runs.
     printed_states: Mutex<HashMap<RunId, PrintedStates>>,
     pub(crate) pending_cleanup: PendingCleanup,
+    pub(crate) recent_parts: RecentParts,
     /// Whether retention runs automatically.
     pub(crate) sweeps: bool,
     /// Held during a retention sweep.
@@ -173,6 +175,7 @@ impl Context {
             pending_cleanup: PendingCleanup::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
+            recent_parts: RecentParts::default(),
             indexing: tokio::sync::Mutex::default(),
             low_space: watch::Sender::new(None),
         }
@@ -192,6 +195,9 @@ impl Context {
         let before = self.low_space.send_replace(low);
         if low.is_some() && before.is_none() {
             tracing::warn!(free = %text::bytes(free), "disk space is low; no run starts until there is more");
+        }
+        if low.is_some() {
+            runner::checkouts::trim(&self.data_dir, true);
         }
         low.is_some() || before.is_some()
     }

@@ -24,6 +24,11 @@ pub(crate) fn is_network_variable(name: &str) -> bool {
     CA_VARIABLES.contains(&name) || PROXY_VARIABLES.iter().any(|proxy| proxy.eq_ignore_ascii_case(name))
 }
 
+/// Whether the variable's name suggests a credential.
+pub(crate) fn is_credential_variable(name: &str) -> bool {
+    ["_TOKEN", "_USER", "_USERNAME", "_PASSWORD"].iter().any(|end| name.ends_with(end))
+}
+
 /// Sets a workspace's variables. Its proxy settings replace the daemon's in both spellings.
 pub(crate) fn overlay<'a>(
     environment: &mut BTreeMap<String, String>,

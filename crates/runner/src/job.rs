@@ -7,17 +7,20 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cli_config::{normalize_host, token_variable_host};
-use lifecycle::CommandOptions;
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::{CommandOptions, StageError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use source::{DetectedStorage, Invocation, Limits};
 use url::Url;
 use versions::EngineSettings;
 
+use crate::checkouts::{Base, Part, PoolName};
 use crate::identity::IssuedToken;
-use crate::transfer::Snapshot;
+use crate::owner::Owner;
+use crate::run_dir::RunDir;
+use crate::transfer::{FileId, Snapshot, merge};
 use crate::variables::Values;
 
 /// One execution of a run.
@@ -47,10 +50,10 @@ impl JobSpec {
             Work::Plan(plan) => match &plan.configuration {
                 Configuration::Take(take) => take.inputs(),
                 Configuration::Fetched => Vec::new(),
-                Configuration::Snapshot(snapshot) => vec![snapshot.archive.as_str()],
+                Configuration::Snapshot(snapshot) => snapshot.inputs().collect(),
             },
             Work::Apply(Apply { restore: Some(restore), plan_digest, .. }) => {
-                vec![plan_digest, restore.snapshot.archive.as_str()]
+                restore.snapshot.inputs().chain([plan_digest.as_str()]).collect()
             }
             Work::Apply(_) => Vec::new(),
         }
@@ -73,6 +76,54 @@ impl JobSpec {
         }
     }
 
+    /// Adapts the job to an agent that needs its whole configuration in one archive. Returns that archive, if one was written.
+    pub async fn inline_revision(
+        &mut self,
+        run_dir: &RunDir,
+        owner: &impl Owner,
+    ) -> Result<Option<FileId>, StageError> {
+        match self.files() {
+            Some(Files::Snapshot(snapshot)) => {
+                let Some(base) = snapshot.base.take() else { return Ok(None) };
+                snapshot.archive = merge(run_dir, &base, Some(&snapshot.archive), owner).await?;
+                Ok(Some(snapshot.archive.clone()))
+            }
+            Some(Files::Source(source)) => {
+                let CheckoutSource::Revision(base) = source else { return Ok(None) };
+                let archive = merge(run_dir, base, None, owner).await?;
+                *source = CheckoutSource::Upload(archive.as_str().to_owned());
+                Ok(Some(archive))
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// Has the agent delete its checkout of the configuration soon after the job.
+    pub fn make_checkout_temporary(&mut self) {
+        if let Some(
+            Files::Snapshot(Snapshot { base: Some(base), .. })
+            | Files::Source(CheckoutSource::Revision(base)),
+        ) = self.files()
+        {
+            base.pool = base.pool.temporary();
+        }
+    }
+
+    /// Where the job's configuration comes from, unless it is already on the machine.
+    fn files(&mut self) -> Option<Files<'_>> {
+        match &mut self.work {
+            Work::Fetch(fetch) => Some(Files::Source(&mut fetch.take.source)),
+            Work::Plan(plan) => match &mut plan.configuration {
+                Configuration::Take(take) => Some(Files::Source(&mut take.source)),
+                Configuration::Fetched => None,
+                Configuration::Snapshot(snapshot) => Some(Files::Snapshot(snapshot)),
+            },
+            Work::Apply(apply) => {
+                apply.restore.as_mut().map(|restore| Files::Snapshot(&mut restore.snapshot))
+            }
+        }
+    }
+
     /// Returns the engine command settings, or `None` for a fetch or an apply that reuses its local plan's settings.
     pub fn setup(&self) -> Option<&Setup> {
         match &self.work {
@@ -81,6 +132,11 @@ impl JobSpec {
             Work::Apply(apply) => apply.restore.as_ref().map(|restore| &restore.setup),
         }
     }
+}
+
+enum Files<'a> {
+    Source(&'a mut CheckoutSource),
+    Snapshot(&'a mut Snapshot),
 }
 
 /// The time limits from the `server` block.
@@ -269,11 +325,13 @@ pub struct Checkout {
 
 impl Checkout {
     fn inputs(&self) -> Vec<&str> {
-        let upload = match &self.source {
-            CheckoutSource::Upload(digest) => Some(digest),
-            CheckoutSource::Workspace(_) => None,
+        let mut inputs = match &self.source {
+            CheckoutSource::Upload(digest) => vec![digest.as_str()],
+            CheckoutSource::Revision(base) => base.digests().collect(),
+            CheckoutSource::Workspace { .. } => Vec::new(),
         };
-        upload.into_iter().chain(&self.state).map(String::as_str).collect()
+        inputs.extend(self.state.as_deref());
+        inputs
     }
 }
 
@@ -282,6 +340,15 @@ impl Checkout {
 pub enum CheckoutSource {
     /// An upload, by digest.
     Upload(String),
-    /// The workspace's directory or repository. The fetched files are also archived.
-    Workspace(source::Source),
+    /// A large configuration that an earlier run fetched.
+    Revision(Base),
+    /// The workspace's directory or repository, which only the daemon fetches. The fetched files are also archived.
+    Workspace {
+        /// Where the files are.
+        source: source::Source,
+        /// The checkouts that the fetch may update.
+        pool: PoolName,
+        /// The parts that need not be archived again.
+        stored: Vec<Part>,
+    },
 }

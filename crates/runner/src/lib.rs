@@ -12,6 +12,7 @@
 //! The daemon reads a local result where it is. An agent packs the same files into a [`transfer::JobResult`], which the daemon
 //! unpacks into its own directory of the run. [`protocol`] has their messages.
 
+pub mod checkouts;
 mod ended;
 pub mod exports;
 mod host;

@@ -15,9 +15,9 @@ use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
 /// The version of this release's agents.
-pub const VERSION: &str = "5";
+pub const VERSION: &str = "6";
 /// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
-pub const SUPPORTED_VERSIONS: [&str; 5] = ["1", "2", "3", "4", VERSION];
+pub const SUPPORTED_VERSIONS: [&str; 6] = ["1", "2", "3", "4", "5", VERSION];
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
@@ -28,6 +28,8 @@ pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
 pub const FIRST_WITH_ALIASES: u32 = 4;
 /// Older agents let hooks override the weaker environment for pull requests, so they get no job that has both.
 pub const FIRST_WITH_PROTECTED_VARIABLES: u32 = 5;
+/// Older agents get a large configuration as one archive: see [`JobSpec::inline_revision`].
+pub const FIRST_WITH_REVISIONS: u32 = 6;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

@@ -54,6 +54,11 @@ impl Workdirs {
                 }
             }
             place.claim_for(&run_dir.work(), job.run).map_err(cannot)?;
+            // They describe the directory's earlier contents.
+            [run_dir.lease(), run_dir.revision()]
+                .iter()
+                .try_for_each(|path| files::remove_tree(path))
+                .map_err(cannot)?;
             return Ok(place);
         }
         Err(StageError::Permanent("no working directory is available".to_owned()))

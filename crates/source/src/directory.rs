@@ -9,16 +9,21 @@ use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
+use checkout::Checksum;
 use files::Found;
-use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags};
+use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
 
 use crate::error::{Error, Kind};
 use crate::evidence::{Content, FoundState};
 use crate::ignore::{self, IgnoreRules, Verdict};
 use crate::selection::Selection;
 use crate::tree::Tree;
+use crate::withheld::Withheld;
 
+/// A file that changed more recently could change again without a new time. Some file systems count in two seconds.
+const SETTLED_SECONDS: u64 = 3;
 const SOURCE_ADVICE: &str = "set `source` to a directory that the daemon's user can read";
 const ENTRY_ADVICE: &str = "give the daemon's user read access, or exclude it with .terraformignore";
 
@@ -54,21 +59,42 @@ pub(crate) fn copy(
     tree: &mut Tree,
     left: &mut Vec<FoundState>,
 ) -> Result<(), Error> {
-    Walk { selection, tree, left }.directory(source, Path::new(""))
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    Walk { selection, tree, left, settled_before: now.saturating_sub(SETTLED_SECONDS) }
+        .directory(source, Path::new(""))
 }
 
 struct Walk<'a> {
     selection: &'a Selection,
     tree: &'a mut Tree,
     left: &'a mut Vec<FoundState>,
+    settled_before: u64,
 }
 
 impl Walk<'_> {
     fn directory(&mut self, directory: &OwnedFd, path: &Path) -> Result<(), Error> {
         for name in names(directory).map_err(|cause| unreadable(path, cause))? {
-            self.entry(directory, &name, &path.join(&name))?;
+            let path = path.join(&name);
+            match self.entry(directory, &name, &path) {
+                Err(cause) if is_fault_of_entry(&cause) => {
+                    self.tree.withhold(&path, Withheld::Unreadable, Some(cause))?
+                }
+                copied => copied?,
+            }
         }
         Ok(())
+    }
+
+    /// Identifies a version of a file by its metadata, as git does.
+    fn origin(&self, status: &Stat) -> Option<Checksum> {
+        let Stat {
+            st_dev, st_ino, st_size, st_mode, st_mtime, st_mtime_nsec, st_ctime, st_ctime_nsec, ..
+        } = *status;
+        let version = format!(
+            "{st_dev} {st_ino} {st_size} {st_mode} {st_mtime}.{st_mtime_nsec} {st_ctime}.{st_ctime_nsec}"
+        );
+        let is_settled = u64::try_from(st_ctime).is_ok_and(|changed| changed < self.settled_before);
+        is_settled.then(|| checkout::checksum(&[version.as_bytes()]))
     }
 
     fn entry(&mut self, directory: &OwnedFd, name: &OsStr, path: &Path) -> Result<(), Error> {
@@ -101,13 +127,16 @@ impl Walk<'_> {
                 self.directory(&inner, path)
             }
             FileType::RegularFile => {
-                let (mut file, size) = open_file(directory, Path::new(name), path)?;
-                self.tree.file(path, status.st_mode, size, &mut file)?;
+                let origin = self.origin(&status);
+                if !self.tree.reuse(path, |earlier| origin.is_some() && earlier.origin == origin)? {
+                    let (mut file, size) = open_file(directory, Path::new(name), path)?;
+                    self.tree.file(path, status.st_mode, size, origin, &mut file)?;
+                }
                 Ok(())
             }
             FileType::Symlink => {
                 let target = read_link(directory, Path::new(name), path)?;
-                self.tree.link(path, target)
+                self.tree.link(path, target, None)
             }
             FileType::Fifo => Err(Error::Kind { path: path.to_owned(), kind: Kind::Fifo }),
             FileType::Socket => Err(Error::Kind { path: path.to_owned(), kind: Kind::Socket }),
@@ -116,6 +145,14 @@ impl Walk<'_> {
             }
             FileType::Unknown => Err(Error::Kind { path: path.to_owned(), kind: Kind::Special }),
         }
+    }
+}
+
+/// Whether only this entry is unusable, and will stay so.
+fn is_fault_of_entry(error: &Error) -> bool {
+    match error {
+        Error::Unreadable { cause, .. } => cause.kind() == io::ErrorKind::PermissionDenied,
+        other => matches!(other, Error::Kind { .. }),
     }
 }
 

@@ -254,6 +254,17 @@ pub enum Error {
         /// The type of placeholder.
         of: Placeholder,
     },
+    /// A recorded configuration lacks content that the workspace may use.
+    #[error("{} was {why} when the configuration was recorded; fix that, and start a run from the source", display_path(.path))]
+    Withheld {
+        /// The file or directory.
+        path: PathBuf,
+        /// The cause.
+        why: &'static str,
+    },
+    /// The checkout of an earlier run, or a stored revision, is unusable.
+    #[error("{0}; start the run again")]
+    Checkout(String),
     /// The content of a Git LFS pointer was not fetched.
     #[error("{} is stored in Git LFS, but {problem}", display_path(.path))]
     Lfs {
@@ -324,6 +335,16 @@ pub enum Error {
         /// The file.
         path: PathBuf,
     },
+}
+
+impl From<checkout::Error> for Error {
+    fn from(error: checkout::Error) -> Self {
+        match error {
+            checkout::Error::Io { path, cause } => Self::Unwritable { path, cause },
+            checkout::Error::Copy { path, cause } => Self::Copy { path, cause },
+            damaged @ checkout::Error::Damaged(_) => Self::Checkout(damaged.to_string()),
+        }
+    }
 }
 
 impl Error {

@@ -1,27 +1,26 @@
 //! Fetches a source into the work directory, and writes the archive and the report.
 
-use files::Replacement;
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Component, Path, PathBuf};
+
+use checkout::{Editor, Entries, Lease, Node};
 use text::escaped;
 
 use crate::backend::{self, BackendMode};
 use crate::directory;
 use crate::display::{display_path, log_line, without_credentials};
-use crate::entry::Entry;
 use crate::error::Error;
 use crate::evidence::FoundState;
-use crate::git::GitSource;
-use crate::lfs;
+use crate::export::export;
+use crate::git::{GitSource, Storage};
 use crate::module_calls::may_download_modules;
 use crate::module_files::{Dialect, terraform_files};
-use crate::pack::pack;
 use crate::placeholders;
-use crate::record;
-use crate::report::{Commit, DetectedStorage, Digest, FetchReport, GitRef};
+use crate::record::{self, record, write_json};
+use crate::report::{Commit, DetectedStorage, FetchReport, GitRef};
 use crate::request::{FORMAT, FetchRequest, Source};
 use crate::root_module;
 use crate::selection::Selection;
@@ -30,6 +29,7 @@ use crate::submodules::Submodules;
 use crate::tree::{FetchedTree, Tree};
 use crate::unit;
 use crate::unpack::{self, UnpackContext};
+use crate::usage;
 use crate::variables;
 
 /// Fetches a configuration, sets up its state and writes the report. Progress goes to `log`, but git writes to stdout
@@ -42,8 +42,16 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
     }
     let request = absolute(request)?;
     check_overlap(&request)?;
-    let FetchedSource { taken, root, commit, git_ref, excluded_states: left } = fetch_source(&request, log)?;
+    let root = normalize_working_directory(&request.working_directory)?;
+    let lease =
+        request.reuse.as_ref().map(|reuse| Lease::open(reuse.lease.clone(), &request.work)).transpose()?;
+    let lease = lease.as_ref();
+    let FetchedSource { mut taken, commit, git_ref, excluded_states: left } =
+        fetch_source(&request, lease, &root, log)?;
+    record::track(&request, lease, &mut taken, &root)?;
     let invocation = &request.invocation;
+    usage::check(&mut taken, &root, invocation, log)?;
+    is_directory(&taken, &root)?;
 
     let workdir = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
     if invocation.terragrunt {
@@ -54,7 +62,7 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
         let report = FetchReport {
             format: FORMAT,
             unit: Some(unit::set_up(&request, &taken, &root)?),
-            digest: record(&request, &taken, &root, log)?,
+            digest: record(&request, lease, &taken, log)?,
             root: workdir,
             commit,
             git_ref,
@@ -62,7 +70,7 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
             state_file: None,
             variables: BTreeMap::new(),
         };
-        return write(&report, &request).map(|()| report);
+        return write_json(&request.report, &report, false).map(|()| report);
     }
     let files = terraform_files(&workdir, invocation.dialect).map_err(|cause| Error::Unreadable {
         path: workdir.clone(),
@@ -89,7 +97,7 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
         !may_download_modules(&taken.work, &workdir, invocation.dialect),
     )?;
     mark(invocation.no_backend_marker.as_deref(), !matches!(keeping, BackendMode::Backend(_)))?;
-    let digest = record(&request, &taken, &root, log)?;
+    let digest = record(&request, lease, &taken, log)?;
     let (state, state_file) = state_setup::install(&request, &workdir, &files, keeping, &left, log)?;
 
     let variables = variables::declared(&workdir, &files);
@@ -104,37 +112,8 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
         variables,
         unit: None,
     };
-    write(&report, &request)?;
+    write_json(&request.report, &report, false)?;
     Ok(report)
-}
-
-/// Logs the configuration's size, and archives it if requested. Generated files are not part of the archive.
-fn record(
-    request: &FetchRequest,
-    taken: &FetchedTree,
-    root: &Path,
-    log: &mut dyn Write,
-) -> Result<Option<Digest>, Error> {
-    let count = taken.files();
-    log_line(
-        log,
-        &format!(
-            "Taken: {} in {count} {}.",
-            text::bytes(taken.bytes),
-            if count == 1 { "file" } else { "files" }
-        ),
-    );
-
-    let Some(path) = &request.archive else { return Ok(None) };
-    let omitted = record::private_files(request, taken, root);
-    if !omitted.is_empty() {
-        let count = text::count(omitted.len(), "file");
-        log_line(
-            log,
-            &format!("Not in the downloadable configuration: {count} that may hold other workspaces' data."),
-        );
-    }
-    pack(taken, &omitted, path).map(Some)
 }
 
 /// Creates or removes a marker file, which lets the executor skip later steps.
@@ -144,46 +123,48 @@ fn mark(marker: Option<&Path>, set: bool) -> Result<(), Error> {
     marked.map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
 }
 
-fn write(report: &FetchReport, request: &FetchRequest) -> Result<(), Error> {
-    let write = || {
-        let mut new = Replacement::begin(&request.report)?;
-        new.file().write_all(&serde_json::to_vec_pretty(report)?)?;
-        new.commit()
-    };
-    write().map_err(|cause| Error::Unwritable { path: request.report.clone(), cause })
-}
-
 /// A configuration that was copied into the work directory.
 struct FetchedSource {
     taken: FetchedTree,
-    /// Where terraform runs, relative to the work directory.
-    root: PathBuf,
     commit: Option<Commit>,
     git_ref: Option<GitRef>,
     /// The source's excluded state files.
     excluded_states: Vec<FoundState>,
 }
 
-fn fetch_source(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchedSource, Error> {
+fn fetch_source(
+    request: &FetchRequest,
+    lease: Option<&Lease>,
+    root: &Path,
+    log: &mut dyn Write,
+) -> Result<FetchedSource, Error> {
     let mut left = Vec::new();
-    let mut git_ref = None;
-    let limits = request.limits;
-    let root = normalize_working_directory(&request.working_directory)?;
-    let at =
-        if root.as_os_str().is_empty() { String::new() } else { format!(", in {}", display_path(&root)) };
-    let (taken, commit) = match &request.source {
+    let (mut commit, mut git_ref) = (None, None);
+    let (limits, scratch) = (request.limits, &*request.scratch);
+    let at = if root.as_os_str().is_empty() { String::new() } else { format!(", in {}", display_path(root)) };
+    let new_tree = || match lease {
+        Some(lease) => Ok(Tree::new(lease.edit()?, limits)),
+        None => {
+            reset_work_dir(&request.work).map(|work| Tree::new(Editor::new(work, Entries::new()), limits))
+        }
+    };
+    if request.source.is_recorded() {
+        log_line(log, &format!("Configuration: as it was recorded for this run{at}"));
+    }
+    let taken = match &request.source {
         Source::Directory { path } => {
             log_line(log, &format!("Configuration: {}{at}", display_path(path)));
             let source = directory::open(path)?;
             let ignore = directory::ignore_rules(&source)?;
             let here = fs::canonicalize(path).unwrap_or_else(|_| path.clone());
             let inside = |file: &PathBuf| file.strip_prefix(&here).ok().map(Path::to_owned);
-            let left_out = request.leave_out.iter().filter_map(inside).collect();
-            let selection =
-                Selection { root: root.clone(), ignore, excluded: left_out, ..Selection::default() };
-            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
+            let excluded = request.leave_out.iter().filter_map(inside).collect();
+            let selection = Selection { root: root.to_owned(), ignore, excluded, ..Selection::default() };
+            let mut tree = new_tree()?;
             directory::copy(&source, &selection, &mut tree, &mut left)?;
-            (tree.finish()?, None)
+            placeholders::withhold_empty_submodules(&mut tree)?;
+            tree.withhold_escaping_links()?;
+            placeholders::finish(tree, log)?
         }
         Source::Git { url, reference } => {
             log_line(
@@ -191,48 +172,45 @@ fn fetch_source(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchedSo
                 &format!("Configuration: {} at {}{at}", without_credentials(url), escaped(reference)),
             );
             let source = GitSource::new(url, reference)?;
-            let mirrored = request.invocation.mirrored.as_ref();
-            let mut fetched =
-                source.fetch_through(mirrored.map(|mirrored| &*mirrored.path), &request.scratch, log)?;
+            let (mirrored, cache) = (request.invocation.mirrored.as_ref(), lease.map(Lease::objects));
+            let storage = Storage { scratch, mirror: mirrored.map(|it| &*it.path), cache: cache.as_deref() };
+            let fetched = source.fetch(storage, limits, log)?;
             git_ref =
                 mirrored.map(|mirrored| mirrored.git_ref.clone()).or_else(|| source.resolved_ref(&fetched));
-            let commit = &fetched.commit;
-            log_line(
-                log,
-                &format!("Commit: {} {}", commit.sha, escaped(commit.subject().unwrap_or_default())),
-            );
-            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
-            let selection = Selection {
-                root: root.clone(),
-                ignore: std::mem::take(&mut fetched.ignore),
-                ..Selection::default()
-            };
-            let top = Path::new("");
+            let subject = escaped(fetched.commit.subject().unwrap_or_default());
+            log_line(log, &format!("Commit: {} {subject}", fetched.commit.sha));
+            let ignore = source.ignore_rules(&fetched)?;
+            let selection = Selection { root: root.to_owned(), ignore, ..Selection::default() };
+            let (mut tree, top) = (new_tree()?, Path::new(""));
             let mut taking =
                 UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
-            fetched.repository.unpack(&source, &fetched.commit, top, &mut taking)?;
-            lfs::fetch(&source, top, taking.tree, &request.scratch, log)?;
-            let mut submodules = Submodules { scratch: &request.scratch, context: taking, log, count: 0 };
+            export(&source, &fetched, top, &mut taking, scratch, log)?;
             if !request.invocation.skip_submodules {
-                submodules.fetch(&source, &fetched, top, 1)?;
+                Submodules { scratch, context: taking, log, count: 0 }.fetch(&source, &fetched, top, 1)?;
             }
-            (tree.finish()?, Some(fetched.commit))
+            commit = Some(fetched.commit);
+            tree.withhold_escaping_links()?;
+            placeholders::finish(tree, log)?
         }
         Source::Archive { path } => {
-            log_line(log, &format!("Configuration: as it was recorded for this run{at}"));
             let file = directory::open_named(path, "upload the configuration again")?;
             // `.terraformignore` was already applied when the archive was packed.
-            let selection = Selection { root: root.clone(), installed_modules: true, ..Selection::default() };
-            let mut tree = Tree::new(reset_work_dir(&request.work)?, limits);
+            let selection =
+                Selection { root: root.to_owned(), installed_modules: true, ..Selection::default() };
+            let mut tree = new_tree()?;
             let mut taking =
                 UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
             unpack::archive(path, file, &mut taking)?;
-            (tree.finish()?, None)
+            placeholders::withhold_empty_submodules(&mut tree)?;
+            placeholders::finish(tree, log)?
+        }
+        Source::Revision => {
+            let entries = lease.map(Lease::entries).transpose()?.flatten();
+            let missing = || Error::Checkout("the recorded configuration was not restored".to_owned());
+            FetchedTree::of(request.work.clone(), entries.ok_or_else(missing)?)
         }
     };
-    is_directory(&taken, &root)?;
-    placeholders::check(&taken, commit.is_some(), log)?;
-    Ok(FetchedSource { taken, root, commit, git_ref, excluded_states: left })
+    Ok(FetchedSource { taken, commit, git_ref, excluded_states: left })
 }
 
 /// Normalizes the working directory, and rejects absolute paths and `..`. The result is empty for the source root.
@@ -255,6 +233,7 @@ fn display_root(source: &Source, root: &Path) -> PathBuf {
     match source {
         Source::Directory { path } | Source::Archive { path } if root.as_os_str().is_empty() => path.clone(),
         Source::Git { .. } if root.as_os_str().is_empty() => PathBuf::from("the repository"),
+        Source::Revision if root.as_os_str().is_empty() => PathBuf::from("the configuration"),
         _ => root.to_owned(),
     }
 }
@@ -265,16 +244,16 @@ fn is_directory(taken: &FetchedTree, root: &Path) -> Result<(), Error> {
     let mut upper: Vec<&Path> = root.ancestors().filter(|part| !part.as_os_str().is_empty()).collect();
     upper.reverse();
     for part in upper {
-        match taken.entries.get(part) {
-            Some(Entry::Directory) => {}
-            Some(Entry::Link { target }) => {
+        match taken.entries.get(part).map(|entry| &entry.node) {
+            Some(Node::Directory) => {}
+            Some(Node::Link { target }) => {
                 return Err(Error::LinkNotFollowed {
                     path: part.to_owned(),
                     target: target.clone(),
                     advice: "set the working directory to the link's target",
                 });
             }
-            Some(Entry::File { .. }) | None => {
+            Some(Node::File { .. }) | None => {
                 let found = taken.directories_with_terraform_files();
                 return Err(Error::NoSuchPath { path: display_path(root), found });
             }
@@ -294,7 +273,7 @@ fn absolute(request: &FetchRequest) -> Result<FetchRequest, Error> {
     let source = match &request.source {
         Source::Directory { path } => Source::Directory { path: absolute(path)? },
         Source::Archive { path } => Source::Archive { path: absolute(path)? },
-        git @ Source::Git { .. } => git.clone(),
+        other @ (Source::Git { .. } | Source::Revision) => other.clone(),
     };
     Ok(FetchRequest {
         source,
@@ -328,7 +307,7 @@ fn check_overlap(request: &FetchRequest) -> Result<(), Error> {
     }
     let archive = match &request.source {
         Source::Archive { path } => Some(path),
-        Source::Directory { .. } | Source::Git { .. } => None,
+        Source::Directory { .. } | Source::Git { .. } | Source::Revision => None,
     };
     let others = [
         ("the source archive", archive),

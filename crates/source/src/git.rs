@@ -1,31 +1,37 @@
 //! Fetches a configuration from a git repository.
 //!
-//! The commit is fetched into a temporary bare repository, shallowly if the server allows it, and exported with `git
-//! archive`. Without a work tree, no hook runs and nothing is written through a symlink. The export passes the same
-//! checks as an uploaded archive. Git's own output goes to the log.
-//!
-//! The result matches `git clone --recurse-submodules`, including submodules ([`crate::submodules`]) and Git LFS
-//! content ([`crate::lfs`]); otherwise the fetch fails.
+//! The commit is fetched into a bare repository, shallowly if the server allows it, and then [exported](crate::export). Git's
+//! own output goes to the log.
 
 use std::ffi::OsString;
 use std::fs;
-use std::io::{self, Write};
+use std::io::Write;
 use std::os::unix::ffi::OsStringExt;
 use std::path::Path;
-use std::process::{Child, Command, ExitStatus, Stdio};
 
-use tempfile::TempDir;
 use text::escaped;
 
 use crate::display::without_credentials;
 use crate::error::Error;
 use crate::ignore::{self, IgnoreRules};
-use crate::remote::{Remote, Variables};
+use crate::listing::Listing;
+use crate::remote::Remote;
 use crate::report::{Commit, GitRef};
-use crate::unpack::{self, UnpackContext};
+use crate::repository::{Failure, ObjectFormat, Repository, could_be_a_commit};
+use crate::request::Limits;
 
-/// The maximum number of characters stored from a commit message.
-const MESSAGE_LIMIT: usize = 2_000;
+const FETCHED: &str = "FETCH_HEAD";
+
+/// Where a fetch finds and stores objects.
+#[derive(Clone, Copy)]
+pub(crate) struct Storage<'a> {
+    /// The directory for temporary repositories.
+    pub(crate) scratch: &'a Path,
+    /// A repository that may already have the commit.
+    pub(crate) mirror: Option<&'a Path>,
+    /// A directory that the next fetch of this remote receives.
+    pub(crate) cache: Option<&'a Path>,
+}
 
 /// A validated repository URL and ref.
 #[derive(Debug)]
@@ -34,12 +40,14 @@ pub(crate) struct GitSource<'a> {
     reference: &'a str,
 }
 
-/// A fetched commit, in a temporary repository that is deleted on drop.
+/// A fetched commit.
 #[derive(Debug)]
 pub(crate) struct FetchedCommit {
     pub(crate) repository: Repository,
     pub(crate) commit: Commit,
-    pub(crate) ignore: IgnoreRules,
+    pub(crate) listing: Listing,
+    /// Whether it came from a mirror, so that the remote has not checked any credentials.
+    is_mirrored: bool,
 }
 
 impl<'a> GitSource<'a> {
@@ -61,65 +69,79 @@ impl<'a> GitSource<'a> {
         Ok(Self { remote: remote.inherit_credentials(&self.remote), reference })
     }
 
-    /// Fetches the commit into a temporary repository under `scratch`.
-    pub(crate) fn fetch(&self, scratch: &Path, log: &mut dyn Write) -> Result<FetchedCommit, Error> {
-        self.fetch_through(None, scratch, log)
-    }
-
-    /// Like [`Self::fetch`], but skips the download if `mirror` has the commit.
-    pub(crate) fn fetch_through(
+    /// Fetches the commit, and lists its files.
+    pub(crate) fn fetch(
         &self,
-        mirror: Option<&Path>,
-        scratch: &Path,
+        storage: Storage<'_>,
+        limits: Limits,
         log: &mut dyn Write,
     ) -> Result<FetchedCommit, Error> {
-        let format = ObjectFormat::of(self.reference);
-        let create = |format| Repository::create(scratch, &self.remote, format);
-        let mut repository = create(format)?;
-        let brought = match mirror.map(|mirror| repository.borrow(mirror, self.reference)) {
-            Some(true) => Ok(self.reference),
-            Some(false) => {
-                repository = create(format)?;
-                self.fetch_ref(&repository, log)
+        let mirrored = match storage.mirror {
+            Some(mirror) => {
+                Some(Repository::temporary(storage.scratch, &self.remote, ObjectFormat::of(self.reference))?)
+                    .filter(|repository| repository.borrow(mirror, self.reference))
             }
-            None => self.fetch_ref(&repository, log),
+            None => None,
         };
-        let revision = match brought {
+        let is_mirrored = mirrored.is_some();
+        let (repository, revision) = match mirrored {
+            Some(repository) => (repository, self.reference),
+            None => self.download(storage, log)?,
+        };
+        repository.set_last(None);
+        let commit =
+            repository.commit(revision).map_err(|failure| failure.into_error(&self.describe("read")))?;
+        let listing = Listing::read(&repository, &commit.sha, limits, &self.describe("read"))?;
+        repository.set_last(Some(&commit.sha));
+        Ok(FetchedCommit { repository, commit, listing, is_mirrored })
+    }
+
+    /// Returns a repository with the commit, and the revision that names it there.
+    fn download(&self, storage: Storage<'_>, log: &mut dyn Write) -> Result<(Repository, &'a str), Error> {
+        // Git does not ask the remote for a commit that it has, so the credentials would go unchecked.
+        let cache = storage.cache.filter(|_| !could_be_a_commit(self.reference));
+        let cached = cache.and_then(|cache| Repository::cached(cache, &self.remote));
+        if let Some(repository) = cached.filter(|repository| repository.output(&self.shallow_fetch()).is_ok())
+        {
+            return Ok((repository, FETCHED));
+        }
+        let create = |format| match cache {
+            Some(cache) => Repository::create(cache, &self.remote, format),
+            None => Repository::temporary(storage.scratch, &self.remote, format),
+        };
+        let format = ObjectFormat::of(self.reference);
+        let mut repository = create(format)?;
+        let revision = match self.fetch_ref(&repository, log) {
             Err(error @ Error::GitFailed { .. }) => {
                 let other = self.remote_format(&repository).filter(|other| *other != format).ok_or(error)?;
                 let _ = writeln!(log, "The repository uses {}. Fetching again in that format.", other.name());
                 repository = create(other)?;
                 self.fetch_ref(&repository, log)?
             }
-            brought => brought?,
+            fetched => fetched?,
         };
-        let commit =
-            repository.commit(revision).map_err(|failure| failure.into_error(&self.describe("read")))?;
-        let listed = repository
-            .output(&["ls-tree", "-z", &commit.sha, "--", ignore::FILE_NAME])
-            .map_err(|failure| failure.into_error(&self.describe("read")))?;
-        let mode_of = |name: &str| {
-            listed.split(|byte| *byte == 0).find_map(|line| {
-                let line = std::str::from_utf8(line).ok()?;
-                let (attributes, path) = line.split_once('\t')?;
-                (path == name).then(|| attributes.split(' ').next().unwrap_or_default().to_owned())
-            })
+        Ok((repository, revision))
+    }
+
+    /// Reads the commit's `.terraformignore`, if any.
+    pub(crate) fn ignore_rules(&self, fetched: &FetchedCommit) -> Result<IgnoreRules, Error> {
+        let content = || {
+            let file = format!("{}:{}", fetched.commit.sha, ignore::FILE_NAME);
+            let read = fetched.repository.output(&["cat-file", "blob", &file]);
+            read.map_err(|failure| failure.into_error(&self.describe("read")))
         };
-        let ignore_file = || {
-            let file = format!("{}:{}", commit.sha, ignore::FILE_NAME);
-            repository
-                .output(&["cat-file", "blob", &file])
-                .map_err(|failure| failure.into_error(&self.describe("read")))
-        };
-        let ignore = match mode_of(ignore::FILE_NAME).as_deref() {
-            Some("100644" | "100755") => ignore::read(ignore_file()?.as_slice())?,
-            Some("120000") => {
-                let target = OsString::from_vec(ignore_file()?);
-                return Err(ignore::must_be_a_file(Path::new(&target)));
-            }
-            _ => IgnoreRules::default(),
-        };
-        Ok(FetchedCommit { repository, commit, ignore })
+        let listed = fetched.listing.iter().find(|listed| listed.path.as_os_str() == ignore::FILE_NAME);
+        match listed.map(|listed| listed.mode) {
+            Some("100644" | "100755") => ignore::read(content()?.as_slice()),
+            Some("120000") => Err(ignore::must_be_a_file(Path::new(&OsString::from_vec(content()?)))),
+            _ => Ok(IgnoreRules::default()),
+        }
+    }
+
+    /// Whether the remote accepts this fetch's credentials.
+    pub(crate) fn is_readable(&self, fetched: &FetchedCommit) -> bool {
+        !fetched.is_mirrored
+            || fetched.repository.output(&["ls-remote", "--", &self.remote.url, "HEAD"]).is_ok()
     }
 
     /// Detects the remote's object format. This costs a request, so it is called only after a failed fetch.
@@ -138,7 +160,7 @@ impl<'a> GitSource<'a> {
             return Some(GitRef::Branch(name.to_owned()));
         }
         // SHA <tab> <tab> branch 'main' of URL
-        let record = fs::read_to_string(fetched.repository.directory.path().join("FETCH_HEAD")).ok()?;
+        let record = fs::read_to_string(fetched.repository.path().join("FETCH_HEAD")).ok()?;
         let (kind, rest) = record.split('\t').nth(2)?.split_once(" '")?;
         let (name, _) = rest.split_once("' of ").filter(|(name, _)| self.reference.ends_with(name))?;
         match kind {
@@ -148,12 +170,14 @@ impl<'a> GitSource<'a> {
         }
     }
 
+    fn shallow_fetch(&self) -> [&str; 7] {
+        ["fetch", "--depth=1", "--no-tags", "--no-recurse-submodules", "--", &self.remote.url, self.reference]
+    }
+
     /// Fetches the ref, and returns the local revision that names it.
     fn fetch_ref(&self, repository: &Repository, log: &mut dyn Write) -> Result<&'a str, Error> {
-        const FETCHED: &str = "FETCH_HEAD";
         let url = &*self.remote.url;
-        let shallow =
-            ["fetch", "--depth=1", "--no-tags", "--no-recurse-submodules", "--", url, self.reference];
+        let shallow = self.shallow_fetch();
         if !could_be_a_commit(self.reference) {
             return match repository.run(&shallow).or_else(|failure| self.without_depth(repository, failure)) {
                 Ok(()) => Ok(FETCHED),
@@ -232,44 +256,6 @@ impl<'a> GitSource<'a> {
     }
 }
 
-impl Repository {
-    /// Exports a commit into the directory `below` of the configuration.
-    pub(crate) fn unpack(
-        &self,
-        source: &GitSource<'_>,
-        commit: &Commit,
-        below: &Path,
-        taking: &mut UnpackContext<'_>,
-    ) -> Result<(), Error> {
-        let doing = || source.describe("write out");
-        // An installed LFS filter would download files before their sizes are checked.
-        let settings =
-            ["filter.lfs.process=", "filter.lfs.smudge=", "filter.lfs.required=false", "tar.umask=0022"];
-        let mut command = self.command(settings.map(|setting| ["-c", setting]).as_flattened());
-        command.args(["archive", "--format=tar", &commit.sha]);
-        let mut child = KillOnDrop(
-            command
-                .stdout(Stdio::piped())
-                .spawn()
-                .map_err(|cause| Failure::Start(cause).into_error(&doing()))?,
-        );
-        let Some(stream) = child.0.stdout.take() else {
-            return Err(Failure::Start(io::ErrorKind::BrokenPipe.into()).into_error(&doing()));
-        };
-        match unpack::tar(Path::new("the repository"), below, stream, taking) {
-            Err(error @ Error::Archive { .. }) => {
-                let status = child.0.wait().map_err(|cause| Failure::Start(cause).into_error(&doing()))?;
-                Err(if status.success() { error } else { Failure::Status(status).into_error(&doing()) })
-            }
-            Err(error) => Err(error),
-            Ok(()) => {
-                let status = child.0.wait().map_err(|cause| Failure::Start(cause).into_error(&doing()))?;
-                if status.success() { Ok(()) } else { Err(Failure::Status(status).into_error(&doing())) }
-            }
-        }
-    }
-}
-
 fn url_error(url: &str) -> Option<&'static str> {
     match () {
         () if url.is_empty() => {
@@ -292,153 +278,6 @@ pub fn reference_error(reference: &str) -> Option<&'static str> {
         || reference.contains(forbidden)
         || ["..", "@{", "//", "/."].iter().any(|part| reference.contains(part));
     wrong.then_some("is not valid; write a branch, a tag, a full ref such as `refs/heads/main`, or a commit")
-}
-
-/// Whether `reference` looks like a full or abbreviated commit hash. A branch name can too.
-fn could_be_a_commit(reference: &str) -> bool {
-    (4..=64).contains(&reference.len()) && reference.bytes().all(|byte| byte.is_ascii_hexdigit())
-}
-
-/// A repository's hash function. Git cannot fetch across formats.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ObjectFormat {
-    Sha1,
-    Sha256,
-}
-
-impl ObjectFormat {
-    /// SHA-1, unless the revision is a hash that is too long for it.
-    fn of(revision: &str) -> Self {
-        if revision.len() > 40 && could_be_a_commit(revision) { Self::Sha256 } else { Self::Sha1 }
-    }
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Sha1 => "sha1",
-            Self::Sha256 => "sha256",
-        }
-    }
-}
-
-pub(crate) enum Failure {
-    Start(io::Error),
-    Status(ExitStatus),
-}
-
-impl Failure {
-    pub(crate) fn into_error(self, doing: &str) -> Error {
-        match self {
-            Self::Start(cause) if cause.kind() == io::ErrorKind::NotFound => {
-                let path = std::env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
-                Error::NoGit { path: escaped(&path) }
-            }
-            Self::Start(cause) => Error::GitFailed { doing: doing.to_owned(), status: cause.to_string() },
-            Self::Status(status) => Error::GitFailed { doing: doing.to_owned(), status: status.to_string() },
-        }
-    }
-}
-
-/// Kills and reaps a child process on drop.
-pub(crate) struct KillOnDrop(pub(crate) Child);
-
-impl Drop for KillOnDrop {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-/// A bare repository for one commit.
-#[derive(Debug)]
-pub(crate) struct Repository {
-    directory: TempDir,
-    /// The environment variables that supply the remote's credentials.
-    environment: Variables,
-}
-
-impl Repository {
-    pub(crate) fn create(scratch: &Path, remote: &Remote, format: ObjectFormat) -> Result<Self, Error> {
-        let unwritable = |cause| Error::Unwritable { path: scratch.to_owned(), cause };
-        let directory = tempfile::Builder::new().prefix(".git-").tempdir_in(scratch).map_err(unwritable)?;
-        let repository = Self {
-            directory,
-            environment: remote.environment(std::env::var("GIT_CONFIG_COUNT").ok().as_deref()),
-        };
-        repository
-            .run(&["init", "--quiet", "--bare", "--template=", "--object-format", format.name()])
-            .map_err(|failure| failure.into_error("start"))?;
-        // Disable the export attributes, so that the archive matches a checkout.
-        let info = repository.directory.path().join("info");
-        fs::create_dir_all(&info).map_err(unwritable)?;
-        fs::write(info.join("attributes"), "* -export-ignore -export-subst\n").map_err(unwritable)?;
-        Ok(repository)
-    }
-
-    /// Adds `mirror` as an alternate object store, and returns whether it has the commit.
-    fn borrow(&self, mirror: &Path, commit: &str) -> bool {
-        let alternates = self.directory.path().join("objects/info/alternates");
-        fs::write(alternates, mirror.join("objects").as_os_str().as_encoded_bytes()).is_ok()
-            && self.output(&["cat-file", "-e", &format!("{commit}^{{tree}}")]).is_ok()
-    }
-
-    fn commit(&self, revision: &str) -> Result<Commit, Failure> {
-        let revision = format!("{revision}^{{commit}}");
-        let format = "--format=%H%n%an%n%B";
-        let shown = self.output(&["log", "-1", "--no-show-signature", format, &revision, "--"])?;
-        let shown = String::from_utf8_lossy(&shown);
-        let mut parts = shown.splitn(3, '\n');
-        let sha = parts.next().unwrap_or_default().to_owned();
-        let mut some = || parts.next().map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned);
-        let (author, message) = (some(), some());
-        Ok(Commit { sha, message: message.map(|text| text.chars().take(MESSAGE_LIMIT).collect()), author })
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        self.directory.path()
-    }
-
-    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = self.program("git");
-        command.args(["-c", "protocol.ext.allow=never", "-c", "core.hooksPath=/dev/null"]);
-        command.args(["-c", "gc.auto=0", "-c", "maintenance.auto=false"]);
-        command.args(arguments);
-        command
-    }
-
-    /// Builds a command that runs in this repository, with the remote's credentials.
-    pub(crate) fn program(&self, name: &str) -> Command {
-        let mut command = Command::new(name);
-        command.env("GIT_DIR", self.path());
-        // Keep the user's git config for its credentials, but drop variables that point to another repository.
-        for name in [
-            "GIT_WORK_TREE",
-            "GIT_INDEX_FILE",
-            "GIT_OBJECT_DIRECTORY",
-            "GIT_ALTERNATE_OBJECT_DIRECTORIES",
-            "GIT_COMMON_DIR",
-            "GIT_NAMESPACE",
-            "GIT_SHALLOW_FILE",
-        ] {
-            command.env_remove(name);
-        }
-        command.envs(self.environment.0.iter().map(|(name, value)| (name, value)));
-        command.env("GIT_TERMINAL_PROMPT", "0").current_dir(self.directory.path()).stdin(Stdio::null());
-        command
-    }
-
-    /// Runs git, with its output going to the log.
-    pub(crate) fn run(&self, arguments: &[&str]) -> Result<(), Failure> {
-        match self.command(arguments).status().map_err(Failure::Start)? {
-            status if status.success() => Ok(()),
-            status => Err(Failure::Status(status)),
-        }
-    }
-
-    /// Runs git and returns its stdout. Stderr is discarded.
-    pub(crate) fn output(&self, arguments: &[&str]) -> Result<Vec<u8>, Failure> {
-        let output = self.command(arguments).stderr(Stdio::null()).output().map_err(Failure::Start)?;
-        if output.status.success() { Ok(output.stdout) } else { Err(Failure::Status(output.status)) }
-    }
 }
 
 #[cfg(test)]

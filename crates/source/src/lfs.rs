@@ -3,23 +3,29 @@
 //! `git-lfs` runs in a new repository whose only commit holds the wanted pointers under generated names. It never sees the
 //! source's `.lfsconfig`, attributes or paths, so a commit cannot choose a server or a program. Ignored files are not
 //! downloaded, and the commit need not exist on the server, as the merge result of a pull request does not.
+//!
+//! The checkout is the cache: a file whose checksum equals its pointer's is not downloaded again.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use checkout::{Entry, Node};
 use files::Hashed;
 use text::escaped;
 
 use crate::display::without_credentials;
 use crate::error::Error;
-use crate::git::{Failure, GitSource, KillOnDrop, ObjectFormat, Repository};
+use crate::git::{FetchedCommit, GitSource};
 use crate::ignore;
-use crate::lfs_pointer::{MAX_POINTER_BYTES, Pointer, is_pointer};
-use crate::tree::Tree;
+use crate::lfs_pointer::{Pointer, PointerFile};
+use crate::repository::{Failure, KillOnDrop, ObjectFormat, Repository};
+use crate::tree::{Tree, permissions};
+use crate::withheld::Withheld;
 
 const BRANCH: &str = "refs/heads/pointers";
 /// Overrides the settings of the daemon's user that would skip objects or store them elsewhere.
@@ -27,66 +33,79 @@ const SETTINGS: &str = "[lfs]\nstorage = lfs\nfetchinclude =\nfetchexclude =\nfe
                         [core]\nhooksPath = /dev/null\n";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Replaces the pointers in the directory `below`, into which a commit of `source` has just been written.
+/// Adds the content of a commit's pointers to the tree. Content that cannot be downloaded is withheld.
 pub(crate) fn fetch(
     source: &GitSource<'_>,
-    below: &Path,
+    fetched: &FetchedCommit,
+    files: Vec<PointerFile>,
     tree: &mut Tree,
     scratch: &Path,
     log: &mut dyn Write,
 ) -> Result<(), Error> {
-    let pointers = take_pointers(tree, below)?;
-    let Some((first, _)) = pointers.first() else { return Ok(()) };
-    let mut bytes = 0_u64;
-    for (file, pointer) in &pointers {
-        bytes = bytes.saturating_add(pointer.size);
-        tree.check_size(&file.path, bytes)?;
+    let may_read = LazyCell::new(|| source.is_readable(fetched));
+    let (mut pointers, mut reused) = (Vec::new(), 0);
+    for file in files {
+        match parse(&file) {
+            Ok(pointer) if tree.reuse(&file.path, |it| is_content(it, &file, &pointer) && *may_read)? => {
+                reused += 1
+            }
+            Ok(pointer) => pointers.push((file, pointer)),
+            Err(cause) => tree.withhold(&file.path, Withheld::LfsObject, Some(cause))?,
+        }
     }
-    let _ = writeln!(log, "Git LFS: {} in {}.", text::bytes(bytes), text::count(pointers.len(), "file"));
+    if reused > 0 {
+        let _ = writeln!(log, "Git LFS: {} reused from an earlier run.", text::count(reused, "file"));
+    }
+    // The largest files give way to the size limit.
+    pointers.sort_by_key(|(_, pointer)| pointer.size);
+    let (mut fitting, mut bytes) = (Vec::new(), 0_u64);
+    for (file, pointer) in pointers {
+        match tree.check_size(&file.path, bytes.saturating_add(pointer.size)) {
+            Ok(()) => {
+                bytes += pointer.size;
+                fitting.push((file, pointer));
+            }
+            Err(cause) => tree.withhold(&file.path, Withheld::LfsObject, Some(cause))?,
+        }
+    }
+    if fitting.is_empty() {
+        return Ok(());
+    }
+    let _ = writeln!(log, "Git LFS: {} in {}.", text::bytes(bytes), text::count(fitting.len(), "file"));
     let (repository, url) =
-        (Repository::create(scratch, &source.remote, ObjectFormat::Sha1)?, &source.remote.url);
-    prepare(&repository, url, pointers.iter().map(|(_, pointer)| pointer).collect())
+        (Repository::temporary(scratch, &source.remote, ObjectFormat::Sha1)?, &source.remote.url);
+    prepare(&repository, url, fitting.iter().map(|(_, pointer)| pointer).collect())
         .map_err(|failure| failure.into_error("prepare the Git LFS download"))?;
-    let ending = download(&repository, bytes).map_err(|cause| refusal(&first.path, &not_started(&cause)))?;
-    for (Placement { path, mode }, pointer) in &pointers {
+    let why_missing =
+        download(&repository, bytes).map_or_else(|cause| not_started(&cause), |it| it.why_missing(url));
+    for (PointerFile { path, mode, .. }, pointer) in &fitting {
         let oid = &pointer.oid;
         let object = repository.path().join(format!("lfs/objects/{}/{}/{oid}", &oid[..2], &oid[2..4]));
-        if !object.exists() {
-            return Err(refusal(path, &ending.why_missing(url)));
-        }
         let cannot_copy = |cause| Error::Copy { path: path.clone(), cause };
-        if !has_content(&object, pointer).map_err(cannot_copy)? {
-            return Err(refusal(path, "its content does not match its pointer; commit the file again"));
-        }
-        tree.file(path, *mode, pointer.size, &mut File::open(&object).map_err(cannot_copy)?)?;
+        let problem = if !object.exists() {
+            &why_missing
+        } else if !has_content(&object, pointer).map_err(cannot_copy)? {
+            "its content does not match its pointer; commit the file again"
+        } else {
+            tree.file(path, *mode, pointer.size, None, &mut File::open(&object).map_err(cannot_copy)?)?;
+            continue;
+        };
+        tree.withhold(path, Withheld::LfsObject, Some(refusal(path, problem)))?;
     }
     Ok(())
 }
 
-/// The path and mode of a pointer file.
-struct Placement {
-    path: PathBuf,
-    mode: u32,
+fn parse(PointerFile { path, content, .. }: &PointerFile) -> Result<Pointer, Error> {
+    if path == Path::new(ignore::FILE_NAME) {
+        return Err(refusal(path, "it is needed before the download; commit it as a regular file"));
+    }
+    Pointer::parse(content)
+        .ok_or_else(|| refusal(path, "its pointer is malformed or uses an extension; commit the file again"))
 }
 
-/// Removes the pointers from the tree.
-fn take_pointers(tree: &mut Tree, below: &Path) -> Result<Vec<(Placement, Pointer)>, Error> {
-    let mut pointers = Vec::new();
-    for (path, mode) in tree.small_files(below, MAX_POINTER_BYTES) {
-        let content = tree.read(&path)?;
-        if !is_pointer(&content) {
-            continue;
-        }
-        if path == Path::new(ignore::FILE_NAME) {
-            return Err(refusal(&path, "it is needed before the download; commit it as a regular file"));
-        }
-        let unusable =
-            || refusal(&path, "its pointer is malformed or uses an extension; commit the file again");
-        let pointer = Pointer::parse(&content).ok_or_else(unusable)?;
-        tree.remove_file(&path)?;
-        pointers.push((Placement { path, mode }, pointer));
-    }
-    Ok(pointers)
+fn is_content(entry: &Entry, file: &PointerFile, pointer: &Pointer) -> bool {
+    matches!(&entry.node, Node::File { mode, size, content }
+        if *mode == permissions(file.mode) && *size == pointer.size && text::hex(content) == pointer.oid)
 }
 
 fn refusal(path: &Path, problem: &str) -> Error {

@@ -1,6 +1,7 @@
 //! The files that Git LFS commits in place of content.
 
 use std::fmt;
+use std::path::PathBuf;
 
 /// The maximum pointer size in the specification.
 pub(crate) const MAX_POINTER_BYTES: u64 = 1024;
@@ -13,6 +14,13 @@ pub(crate) struct Pointer {
     /// The content's SHA-256, as 64 lower-case hexadecimal digits.
     pub(crate) oid: String,
     pub(crate) size: u64,
+}
+
+/// A file of a commit that starts like a pointer.
+pub(crate) struct PointerFile {
+    pub(crate) path: PathBuf,
+    pub(crate) mode: u32,
+    pub(crate) content: Vec<u8>,
 }
 
 /// Whether a file starts like a pointer, even a malformed one.

@@ -8,6 +8,7 @@
 //!
 //! - The work directory receives only files, directories and symlinks that stay inside it. Nothing is written through a
 //!   symlink.
+//! - Content that cannot be fetched is withheld: reading it fails, and a workspace that may use it is refused.
 //! - Only regular files and directories are opened, so no open can block.
 //! - A state file in the source is never used. The backend is detected as Terraform would detect it, or the fetch
 //!   fails.
@@ -20,10 +21,10 @@
 mod backend;
 mod directory;
 mod display;
-mod entry;
 mod error;
 mod evidence;
 mod existing_state;
+mod export;
 mod fetch;
 mod git;
 mod gzip;
@@ -31,14 +32,16 @@ mod ignore;
 mod lfs;
 mod lfs_pointer;
 mod link;
+mod listing;
 mod long_names;
 mod module_calls;
 mod module_files;
-mod pack;
 mod placeholders;
+mod private_files;
 mod record;
 mod remote;
 mod report;
+mod repository;
 mod request;
 mod root_module;
 mod selection;
@@ -47,7 +50,9 @@ mod submodules;
 mod tree;
 mod unit;
 mod unpack;
+mod usage;
 mod variables;
+mod withheld;
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -61,10 +66,10 @@ pub use fetch::fetch;
 pub use git::reference_error;
 pub use module_calls::may_download_modules;
 pub use module_files::{Dialect, terraform_files};
-pub use record::is_loaded_automatically;
+pub use private_files::is_loaded_automatically;
 pub use remote::git_access;
 pub use report::{Commit, DetectedStorage, Digest, FetchReport, GitRef, Unit};
-pub use request::{FORMAT, FetchRequest, Invocation, Limits, Mirrored, Source, TerraformWorkspace};
+pub use request::{FORMAT, FetchRequest, Invocation, Limits, Mirrored, Reuse, Source, TerraformWorkspace};
 pub use root_module::{Survey, detect_state_storage, survey, uses_remote_workspace};
 pub use unit::{inspect_unit, read_unit};
 pub use unpack::{unpack, validate_archive};

@@ -6,7 +6,8 @@
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
-use crate::entry::{Entries, Entry};
+/// Returns the target of a path that is a symlink.
+type Links<'a, 'e> = &'a dyn Fn(&Path) -> Option<&'e Path>;
 
 /// Exceeds the symlink limits of the kernel (40) and Terraform (255), so a longer chain never resolves.
 const MAX_FOLLOWED: u32 = 256;
@@ -17,7 +18,7 @@ enum End {
 }
 
 /// Whether a symlink from `path` to `target` cannot resolve outside the configuration.
-pub(crate) fn stays_inside(entries: &Entries, path: &Path, target: &Path) -> bool {
+pub(crate) fn stays_inside(links: Links<'_, '_>, path: &Path, target: &Path) -> bool {
     let mut at: Vec<OsString> = path
         .parent()
         .into_iter()
@@ -25,10 +26,10 @@ pub(crate) fn stays_inside(entries: &Entries, path: &Path, target: &Path) -> boo
         .map(|component| component.as_os_str().to_owned())
         .collect();
     let mut left = MAX_FOLLOWED;
-    !matches!(follow(entries, &mut at, target, &mut left), Err(End::Outside))
+    !matches!(follow(links, &mut at, target, &mut left), Err(End::Outside))
 }
 
-fn follow(entries: &Entries, at: &mut Vec<OsString>, target: &Path, left: &mut u32) -> Result<(), End> {
+fn follow(links: Links<'_, '_>, at: &mut Vec<OsString>, target: &Path, left: &mut u32) -> Result<(), End> {
     for component in target.components() {
         match component {
             Component::CurDir => {}
@@ -37,10 +38,10 @@ fn follow(entries: &Entries, at: &mut Vec<OsString>, target: &Path, left: &mut u
             Component::Normal(name) => {
                 at.push(name.to_owned());
                 // A missing entry is treated as a directory, so a later `..` still counts.
-                if let Some(Entry::Link { target }) = entries.get(&at.iter().collect::<PathBuf>()) {
+                if let Some(target) = links(&at.iter().collect::<PathBuf>()) {
                     *left = left.checked_sub(1).ok_or(End::Loop)?;
                     at.pop();
-                    follow(entries, at, target, left)?;
+                    follow(links, at, target, left)?;
                 }
             }
         }
@@ -51,13 +52,6 @@ fn follow(entries: &Entries, at: &mut Vec<OsString>, target: &Path, left: &mut u
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn links(links: &[(&str, &str)]) -> Entries {
-        links
-            .iter()
-            .map(|(path, target)| (PathBuf::from(path), Entry::Link { target: target.into() }))
-            .collect()
-    }
 
     #[test]
     fn links_resolve_with_kernel_semantics() {
@@ -87,8 +81,11 @@ mod tests {
             ("a", "b/../..", &[("b", "b")], true),
         ];
         for (path, target, others, inside) in table {
+            let links = |path: &Path| {
+                others.iter().find(|(link, _)| path == Path::new(link)).map(|(_, to)| Path::new(*to))
+            };
             assert_eq!(
-                stays_inside(&links(others), Path::new(path), Path::new(target)),
+                stays_inside(&links, Path::new(path), Path::new(target)),
                 *inside,
                 "{path} -> {target} beside {others:?}"
             );

@@ -1,86 +1,83 @@
-//! Selects the files to omit from a configuration's archive.
-//!
-//! Every reader of a workspace can download the archive, and a source often holds other workspaces' states and secrets.
-//! These files remain in the working directory, because the configuration may read them.
+//! Stores a fetched configuration: as one archive, or as the parts of a revision.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::io::{self, Write};
+use std::path::Path;
 
-use ::ignore::gitignore::Gitignore;
+use checkout::{Lease, Revision};
+use files::Replacement;
+use serde::Serialize;
 
-use crate::entry::Entry;
-use crate::module_files::is_terraform_file;
-use crate::request::{FetchRequest, Source};
+use crate::display::log_line;
+use crate::error::Error;
+use crate::private_files::private_files;
+use crate::report::Digest;
+use crate::request::{FetchRequest, Reuse};
 use crate::tree::FetchedTree;
-use crate::unit;
 
-/// The files to omit. `root` is the working directory, relative to the configuration.
-pub(crate) fn private_files(request: &FetchRequest, taken: &FetchedTree, root: &Path) -> BTreeSet<PathBuf> {
-    let files = || {
-        taken.entries.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. })).map(|(path, _)| path)
+/// Marks the private files, and records the index of a large configuration. Call it before any check, so that a refused run
+/// does not cost the next one its checkout.
+pub(crate) fn track(
+    request: &FetchRequest,
+    lease: Option<&Lease>,
+    taken: &mut FetchedTree,
+    root: &Path,
+) -> Result<(), Error> {
+    if request.archive.is_none() {
+        return Ok(());
+    }
+    let private = private_files(request, taken, root);
+    for (path, entry) in &mut taken.entries {
+        entry.is_private = private.contains(path);
+    }
+    match lease {
+        Some(lease) if checkout::is_large(&taken.entries) => Ok(lease.track(&taken.entries)?),
+        Some(lease) => Ok(lease.untrack()?),
+        None => Ok(()),
+    }
+}
+
+/// Logs the configuration's size, and archives it if requested. Generated files are not part of the archive.
+pub(crate) fn record(
+    request: &FetchRequest,
+    lease: Option<&Lease>,
+    taken: &FetchedTree,
+    log: &mut dyn Write,
+) -> Result<Option<Digest>, Error> {
+    log_line(log, &format!("Taken: {} in {}.", text::bytes(taken.bytes), text::count(taken.files(), "file")));
+    let Some(path) = &request.archive else { return Ok(None) };
+    let omitted = taken.entries.values().filter(|entry| entry.is_private).count();
+    if omitted > 0 {
+        let count = text::count(omitted, "file");
+        log_line(
+            log,
+            &format!("Not in the downloadable configuration: {count} that may hold other workspaces' data."),
+        );
+    }
+    if let Some((reuse, lease)) =
+        request.reuse.as_ref().zip(lease).filter(|_| checkout::is_large(&taken.entries))
+    {
+        // The checkout may be the cause of a failure.
+        return write_revision(reuse, taken, path).map(|()| None).inspect_err(|_| drop(lease.untrack()));
+    }
+    let unwritable = |cause| Error::Unwritable { path: path.clone(), cause };
+    let mut new = Replacement::begin(path).map_err(unwritable)?;
+    let mut public = taken.entries.iter().filter(|(_, entry)| !entry.is_private);
+    let (sha256, size) = checkout::pack(&taken.work, &mut public, new.file())?;
+    new.commit().map_err(unwritable)?;
+    Ok(Some(Digest { sha256, size }))
+}
+
+fn write_revision(reuse: &Reuse, taken: &FetchedTree, list: &Path) -> Result<(), Error> {
+    let revision = Revision::create(&taken.work, &taken.entries, &reuse.stored, &reuse.parts)?;
+    write_json(&reuse.revision, &revision, true)?;
+    write_json(list, &Revision { private: Vec::new(), ..revision }, false)
+}
+
+pub(crate) fn write_json(path: &Path, content: &impl Serialize, is_durable: bool) -> Result<(), Error> {
+    let write = || -> io::Result<()> {
+        let mut new = Replacement::begin(path)?;
+        new.file().write_all(&serde_json::to_vec(content)?)?;
+        if is_durable { new.commit_durably() } else { new.commit() }
     };
-    let mut private: BTreeSet<PathBuf> = files().filter(|path| holds_state(path)).cloned().collect();
-    if !matches!(request.source, Source::Directory { .. }) {
-        return private;
-    }
-    let resolve = |path: &Path| taken.work.join(path).canonicalize().ok();
-    let invocation = &request.invocation;
-    let named =
-        invocation.var_files.iter().chain(&invocation.backend_config_files).map(|file| root.join(file));
-    let automatic = taken
-        .entries
-        .keys()
-        .filter(|path| path.parent() == Some(root) && is_loaded_automatically(&name(path)));
-    let of_unit = invocation.terragrunt.then(|| unit::files_read(taken, root)).into_iter().flatten();
-    let loaded: BTreeSet<PathBuf> =
-        named.chain(automatic.cloned()).chain(of_unit).filter_map(|path| resolve(&path)).collect();
-    let modules: BTreeSet<&Path> = files()
-        .filter(|path| path.file_name().is_some_and(is_terraform_file))
-        .filter_map(|path| path.parent())
-        .collect();
-    let mut rules: Vec<Gitignore> = files()
-        .filter(|path| path.ends_with(".gitignore"))
-        .map(|path| Gitignore::new(taken.work.join(path)).0)
-        .collect();
-    rules.sort_by_key(|rules| std::cmp::Reverse(rules.path().components().count()));
-
-    for path in files() {
-        let is_own =
-            || path.ancestors().find(|parent| *parent == root || modules.contains(parent)) == Some(root);
-        let is_foreign =
-            is_settings_file(&name(path)) || !is_own() && is_ignored(&rules, &taken.work.join(path));
-        if is_foreign && resolve(path).is_none_or(|path| !loaded.contains(&path)) {
-            private.insert(path.clone());
-        }
-    }
-    private
-}
-
-fn name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
-}
-
-/// States, their backups, saved plans and crash logs.
-fn holds_state(path: &Path) -> bool {
-    let name = name(path);
-    name.contains(".tfstate.") && name.ends_with(".backup")
-        || [".tfstate", "tfplan"].iter().any(|end| name.ends_with(end))
-        || name == "crash.log"
-}
-
-fn is_settings_file(name: &str) -> bool {
-    [".tfvars", ".tfvars.json", ".tfbackend"].iter().any(|end| name.ends_with(end))
-}
-
-/// Whether terraform loads a variable file of this name from the working directory without `-var-file`.
-pub fn is_loaded_automatically(name: &str) -> bool {
-    let name = name.strip_suffix(".json").unwrap_or(name);
-    !name.contains('/') && (name == "terraform.tfvars" || name.ends_with(".auto.tfvars"))
-}
-
-/// `rules` are in order of precedence: the deepest file first.
-fn is_ignored(rules: &[Gitignore], path: &Path) -> bool {
-    let matches = rules.iter().filter(|rules| path.starts_with(rules.path()));
-    let mut matches = matches.map(|rules| rules.matched_path_or_any_parents(path, false));
-    matches.find(|found| !found.is_none()).is_some_and(|found| found.is_ignore())
+    write().map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
 }

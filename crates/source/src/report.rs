@@ -13,7 +13,7 @@ pub struct FetchReport {
     pub root: PathBuf,
     /// The commit, for a git source.
     pub commit: Option<Commit>,
-    /// The archive's digest, if an archive was requested.
+    /// The archive's digest, if an archive was requested and is not a list of parts.
     pub digest: Option<Digest>,
     /// Where the workspace's state is stored.
     pub state: DetectedStorage,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use checkout::Part;
 use serde::{Deserialize, Serialize};
 
 use crate::module_files::Dialect;
@@ -21,7 +22,7 @@ pub struct FetchRequest {
     /// The `/`-separated directory in which Terraform runs; empty for the source root.
     #[serde(default)]
     pub working_directory: String,
-    /// The destination directory, with mode 0700. An existing one is emptied first.
+    /// The destination directory, with mode 0700. Its earlier contents are replaced.
     pub work: PathBuf,
     /// A directory for temporary data, such as fetched repositories.
     pub scratch: PathBuf,
@@ -52,6 +53,24 @@ pub struct FetchRequest {
     /// How the engine will be run.
     #[serde(default)]
     pub invocation: Invocation,
+    /// Lets a large configuration share files with other runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reuse: Option<Reuse>,
+}
+
+/// With this, the work directory may hold the checkout of an earlier fetch. A large configuration is stored as parts, and the
+/// archive is only their list, as JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reuse {
+    /// The directory of the run's [`checkout::Lease`].
+    pub lease: PathBuf,
+    /// The parts that need not be written.
+    pub stored: Vec<Part>,
+    /// The directory for the other parts.
+    pub parts: PathBuf,
+    /// Where to write the [`checkout::Revision`] of a large configuration.
+    pub revision: PathBuf,
 }
 
 /// The workspace settings that affect how a configuration is read.
@@ -128,6 +147,15 @@ pub enum Source {
         /// The file.
         path: PathBuf,
     },
+    /// A stored revision, which is already in the work directory. Needs [`Reuse`].
+    Revision,
+}
+
+impl Source {
+    /// Whether the files were recorded earlier, by an upload or by another run.
+    pub(crate) const fn is_recorded(&self) -> bool {
+        matches!(self, Self::Archive { .. } | Self::Revision)
+    }
 }
 
 /// The size limits of a configuration.
@@ -141,8 +169,8 @@ pub struct Limits {
 }
 
 impl Default for Limits {
-    /// 512 MiB in 50,000 files.
+    /// 2 GiB in 500,000 files.
     fn default() -> Self {
-        Self { max_bytes: 512 * 1024 * 1024, max_files: 50_000 }
+        Self { max_bytes: 2 << 30, max_files: 500_000 }
     }
 }

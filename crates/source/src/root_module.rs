@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::evidence::{self, Evidence};
 use crate::module_files::{Dialect, terraform_files};
 use crate::report::DetectedStorage;
-use crate::request::{FetchRequest, Invocation, Source, TerraformWorkspace};
+use crate::request::{FetchRequest, Invocation, TerraformWorkspace};
 
 fn inspect(directory: &Path, dialect: Dialect) -> Option<BackendMode> {
     let files = terraform_files(directory, dialect).ok().filter(|files| !files.is_empty())?;
@@ -123,9 +123,7 @@ fn path_is_absolute(file: &Path) -> Option<bool> {
 pub(crate) fn terraform_workspace<'a>(request: &'a FetchRequest, keeping: &BackendMode) -> Option<&'a str> {
     let name = match &request.invocation.terraform_workspace {
         TerraformWorkspace::Configured(name) | TerraformWorkspace::Established(name) => name,
-        TerraformWorkspace::Undecided
-            if matches!(request.source, Source::Archive { .. }) || keeping.is_remote() =>
-        {
+        TerraformWorkspace::Undecided if request.source.is_recorded() || keeping.is_remote() => {
             &request.workspace
         }
         TerraformWorkspace::Undecided => return None,

@@ -30,14 +30,14 @@ pub(crate) fn check_existing(
     left: &[FoundState],
     log: &mut dyn Write,
 ) -> Result<(), Error> {
-    let uploaded = matches!(request.source, Source::Archive { .. });
+    let uploaded = request.source.is_recorded();
     let (keeps, instead_of, local) = keeping.storage();
     // In an upload, the remote backend points to this daemon.
     let instead_of = instead_of.filter(|_| !uploaded);
     let mut evidence = match &request.source {
         Source::Directory { path } => evidence::collect(&path.join(root), &local),
         // The state files that were not excluded are in the work directory.
-        Source::Git { .. } | Source::Archive { .. } => evidence::collect(workdir, &local),
+        Source::Git { .. } | Source::Archive { .. } | Source::Revision => evidence::collect(workdir, &local),
     };
     if !matches!(request.source, Source::Directory { .. }) {
         let inside = |state: FoundState| FoundState { path: inside(workdir, state.path), ..state };

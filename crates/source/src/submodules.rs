@@ -1,7 +1,7 @@
 //! Fetches git submodules.
 //!
 //! A plan with a missing submodule could destroy resources. Each submodule is therefore fetched recursively, from its
-//! URL in `.gitmodules` at the recorded commit, and any failure is an error.
+//! URL in `.gitmodules` at the recorded commit, and one that cannot be fetched is withheld.
 //!
 //! Submodule URLs are untrusted: they cannot run a program, and a remote repository cannot name a local path. Other
 //! hosts receive only the credentials in the daemon's own git configuration.
@@ -15,10 +15,13 @@ use text::escaped;
 
 use crate::display::{display_path, without_credentials};
 use crate::error::Error;
-use crate::git::{FetchedCommit, GitSource, Repository};
+use crate::export::export;
+use crate::git::{FetchedCommit, GitSource, Storage};
 use crate::ignore::Verdict;
-use crate::lfs;
-use crate::unpack::UnpackContext;
+use crate::listing::Listed;
+use crate::repository::Repository;
+use crate::unpack::{self, UnpackContext};
+use crate::withheld::Withheld;
 
 /// The maximum nesting depth of submodules.
 const MAX_DEPTH: usize = 8;
@@ -52,72 +55,68 @@ impl Submodules<'_> {
         below: &Path,
         depth: usize,
     ) -> Result<(), Error> {
-        let links = links(source, fetched)?;
+        let links = Vec::from_iter(fetched.listing.iter().filter(Listed::is_submodule));
         if links.is_empty() {
             return Ok(());
         }
         let mappings = mappings(&fetched.repository, &fetched.commit.sha);
-        for (path, commit) in links {
-            let place = below.join(&path);
+        for link in links {
+            let place = below.join(unpack::inside(link.path)?);
             if self.context.selection.verdict(&place, true) == Verdict::Exclude {
                 continue;
             }
-            let refused = |reason: String| Error::Submodule { path: place.clone(), reason };
-            let Some(mapping) = mappings.iter().find(|mapping| mapping.path == path) else {
-                return Err(refused("`.gitmodules` has no URL for it".to_owned()));
-            };
-            if mapping.is_skipped {
+            let mapping = mappings.iter().find(|mapping| link.path.as_os_str() == mapping.path.as_str());
+            if mapping.is_some_and(|mapping| mapping.is_skipped) {
                 let _ = writeln!(self.log, "Submodule {} is skipped (update = none).", display_path(&place));
                 continue;
             }
-            self.count += 1;
-            if depth > MAX_DEPTH || self.count > MAX_SUBMODULES {
-                return Err(refused(format!(
-                    "the limit is {MAX_SUBMODULES} submodules, nested {MAX_DEPTH} deep"
-                )));
+            match self.fetch_commit(source, mapping, link.object, &place, depth) {
+                Ok((inner, there)) => {
+                    self.context.tree.directory(&place)?;
+                    export(&inner, &there, &place, &mut self.context, self.scratch, self.log)?;
+                    self.fetch(&inner, &there, &place, depth + 1)?;
+                }
+                Err(error @ (Error::Unwritable { .. } | Error::TooMany { .. })) => return Err(error),
+                Err(cause) => self.context.tree.withhold(&place, Withheld::Submodule, Some(cause))?,
             }
-            let url = resolve_url(&source.remote.url, &mapping.url).map_err(&refused)?;
-            let inner = source.submodule(&url, &commit)?;
-            if inner.remote.is_local() && !source.remote.is_local() {
-                return Err(refused("a remote repository can't name a path on this machine".to_owned()));
-            }
-            let _ = writeln!(
-                self.log,
-                "Submodule {}: {} at {commit}",
-                display_path(&place),
-                without_credentials(&url)
-            );
-            let there = inner.fetch(self.scratch, self.log)?;
-            if there.commit.sha != commit {
-                return Err(refused(format!("{} gave {} for {commit}", escaped(&url), there.commit.sha)));
-            }
-            self.context.tree.directory(&place)?;
-            there.repository.unpack(&inner, &there.commit, &place, &mut self.context)?;
-            lfs::fetch(&inner, &place, self.context.tree, self.scratch, self.log)?;
-            self.fetch(&inner, &there, &place, depth + 1)?;
         }
         Ok(())
     }
-}
 
-/// Returns the commit's gitlinks, as commit hashes by path.
-fn links(source: &GitSource<'_>, fetched: &FetchedCommit) -> Result<BTreeMap<String, String>, Error> {
-    let listed = fetched.repository.output(&["ls-tree", "-r", "-z", "--full-tree", &fetched.commit.sha]);
-    let listed = listed.map_err(|failure| failure.into_error(&source.describe("read")))?;
-    let entries = listed.split(|byte| *byte == 0).filter(|entry| entry.starts_with(b"160000 "));
-    entries
-        .map(|entry| {
-            let text = std::str::from_utf8(entry).ok();
-            let parts = text.and_then(|text| text.split_once('\t'));
-            match parts.and_then(|(attributes, path)| Some((path, attributes.split(' ').nth(2)?))) {
-                Some((path, commit)) => Ok((path.to_owned(), commit.to_owned())),
-                None => Err(Error::Submodule {
-                    path: String::from_utf8_lossy(entry).into_owned().into(),
-                    reason: "its name is not UTF-8".to_owned(),
-                }),
-            }
-        })
-        .collect()
+    fn fetch_commit<'s>(
+        &mut self,
+        source: &GitSource<'s>,
+        mapping: Option<&Mapping>,
+        commit: &'s str,
+        place: &Path,
+        depth: usize,
+    ) -> Result<(GitSource<'s>, FetchedCommit), Error> {
+        let refused = |reason: String| Error::Submodule { path: place.to_owned(), reason };
+        let mapping = mapping.ok_or_else(|| refused("`.gitmodules` has no URL for it".to_owned()))?;
+        self.count += 1;
+        if depth > MAX_DEPTH || self.count > MAX_SUBMODULES {
+            return Err(refused(format!(
+                "the limit is {MAX_SUBMODULES} submodules, nested {MAX_DEPTH} deep"
+            )));
+        }
+        let url = resolve_url(&source.remote.url, &mapping.url).map_err(refused)?;
+        let inner = source.submodule(&url, commit)?;
+        if inner.remote.is_local() && !source.remote.is_local() {
+            return Err(refused("a remote repository can't name a path on this machine".to_owned()));
+        }
+        let _ = writeln!(
+            self.log,
+            "Submodule {}: {} at {commit}",
+            display_path(place),
+            without_credentials(&url)
+        );
+        let storage = Storage { scratch: self.scratch, mirror: None, cache: None };
+        let there = inner.fetch(storage, self.context.limits, self.log)?;
+        if there.commit.sha != commit {
+            return Err(refused(format!("{} gave {} for {commit}", escaped(&url), there.commit.sha)));
+        }
+        Ok((inner, there))
+    }
 }
 
 /// Reads a commit's `.gitmodules`. Returns no entries if it is missing or invalid.

@@ -71,7 +71,7 @@ fn check_repository_root(source: &Source, taken: &FetchedTree, root: &Path) -> R
         Source::Directory { path } => {
             path.ancestors().position(|parent| parent.join(".git").exists()) > Some(0)
         }
-        Source::Git { .. } | Source::Archive { .. } => false,
+        Source::Git { .. } | Source::Archive { .. } | Source::Revision => false,
     };
     let read = files_read(taken, root);
     for path in

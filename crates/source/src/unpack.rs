@@ -1,20 +1,23 @@
 //! Unpacks a tar stream from an upload or from `git archive`.
 
 use std::cell::Cell;
+use std::collections::HashMap;
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
+use checkout::{Checksum, Editor, Entries};
 use tar::EntryType;
 
 use crate::error::{Error, Kind};
 use crate::evidence::{Content, FoundState};
 use crate::gzip::Gunzip;
 use crate::ignore::Verdict;
+use crate::lfs_pointer::{MAX_POINTER_BYTES, PointerFile, is_pointer};
 use crate::long_names::LongNames;
 use crate::request::Limits;
 use crate::selection::Selection;
-use crate::tree::Tree;
+use crate::tree::{Tree, read_start};
 
 /// The allowance per entry for headers, padding and a long name.
 const MAX_ENTRY_OVERHEAD: u64 = 8 * 1024;
@@ -28,17 +31,21 @@ pub(crate) struct UnpackContext<'a> {
     pub(crate) excluded_states: &'a mut Vec<FoundState>,
 }
 
+/// What to take from the output of `git archive`.
+#[derive(Default)]
+pub(crate) struct Export {
+    /// The files and links that the tree lacks, each with its origin.
+    pub(crate) wanted: HashMap<PathBuf, Option<Checksum>>,
+    /// Collects the Git LFS pointers, which are not written.
+    pub(crate) pointers: Vec<PointerFile>,
+}
+
 /// Validates an uploaded `.tar.gz` without writing it, so that the upload fails instead of a later run.
 ///
 /// # Errors
 /// The archive errors that [`fetch`](crate::fetch) would return.
 pub fn validate_archive(packed: impl Read, limits: Limits) -> Result<(), Error> {
-    let selection = Selection { installed_modules: true, ..Selection::default() };
-    let mut tree = Tree::dry_run(limits);
-    let mut taking =
-        UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut Vec::new() };
-    archive(Path::new("the upload"), packed, &mut taking)?;
-    tree.check_links()
+    upload(packed, Editor::dry_run(), limits)
 }
 
 /// Validates a `.tar.gz`, and unpacks it into an existing empty directory.
@@ -46,8 +53,12 @@ pub fn validate_archive(packed: impl Read, limits: Limits) -> Result<(), Error> 
 /// # Errors
 /// The archive errors that [`fetch`](crate::fetch) would return.
 pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Error> {
+    upload(packed, Editor::new(into.to_owned(), Entries::new()), limits)
+}
+
+fn upload(packed: impl Read, editor: Editor, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
-    let mut tree = Tree::new(into.to_owned(), limits);
+    let mut tree = Tree::new(editor, limits);
     let mut taking =
         UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut Vec::new() };
     archive(Path::new("the upload"), packed, &mut taking)?;
@@ -56,7 +67,7 @@ pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Erro
 
 /// Unpacks a `.tar.gz`.
 pub(crate) fn archive(path: &Path, file: impl Read, taking: &mut UnpackContext<'_>) -> Result<(), Error> {
-    tar(path, Path::new(""), Gunzip::new(file), taking)
+    tar(path, Path::new(""), Gunzip::new(file), taking, None)
 }
 
 /// Unpacks a tar stream into the directory `below` of the configuration. `path` names the stream in errors.
@@ -65,6 +76,7 @@ pub(crate) fn tar(
     below: &Path,
     stream: impl Read,
     taking: &mut UnpackContext<'_>,
+    export: Option<&mut Export>,
 ) -> Result<(), Error> {
     let limits = taking.limits;
     let stopped = Rc::new(Cell::new(false));
@@ -72,7 +84,7 @@ pub(crate) fn tar(
     let guard = LimitedReader { inner: stream, count: 0, limit: max, stopped: stopped.clone() };
     let mut archive = tar::Archive::new(LongNames::new(guard));
     let broken = |cause| Error::Archive { path: path.to_owned(), cause };
-    let result = entries(&mut archive, &broken, below, taking).and_then(|()| {
+    let result = entries(&mut archive, &broken, below, taking, export).and_then(|()| {
         // Read to the end, to verify the gzip checksum.
         io::copy(&mut archive.into_inner().into_inner(), &mut io::sink()).map(drop).map_err(broken)
     });
@@ -88,6 +100,7 @@ fn entries(
     broken: &impl Fn(io::Error) -> Error,
     below: &Path,
     UnpackContext { selection, tree, excluded_states: left, .. }: &mut UnpackContext<'_>,
+    mut export: Option<&mut Export>,
 ) -> Result<(), Error> {
     for entry in archive.entries().map_err(broken)? {
         let mut entry = entry.map_err(broken)?;
@@ -99,6 +112,10 @@ fn entries(
         if path.as_os_str().is_empty() && kind == EntryType::Directory {
             continue;
         }
+        let origin = match export.as_ref().map(|export| export.wanted.get(&path)) {
+            Some(None) => continue,
+            origin => origin.flatten().copied().flatten(),
+        };
         match selection.verdict(&path, kind == EntryType::Directory) {
             Verdict::Include => {}
             Verdict::ExcludeButDescend => continue,
@@ -116,14 +133,22 @@ fn entries(
             EntryType::Regular | EntryType::Continuous => {
                 let mode = entry.header().mode().map_err(broken)?;
                 let size = entry.size();
-                if tree.file(&path, mode, size, &mut entry)? != size {
+                let mut start = Vec::new();
+                if let Some(export) = export.as_mut().filter(|_| size <= MAX_POINTER_BYTES) {
+                    start = read_start(&path, &mut entry)?;
+                    if is_pointer(&start) {
+                        export.pointers.push(PointerFile { path, mode, content: start });
+                        continue;
+                    }
+                }
+                if tree.file(&path, mode, size, origin, &mut start.as_slice().chain(entry))? != size {
                     return Err(broken(io::Error::new(io::ErrorKind::UnexpectedEof, "it ends too early")));
                 }
             }
             EntryType::Directory => tree.directory(&path)?,
             EntryType::Symlink => {
                 let target = entry.link_name().map_err(broken)?.unwrap_or_default().into_owned();
-                tree.link(&path, target)?;
+                tree.link(&path, target, origin)?;
             }
             EntryType::Link => {
                 let target = inside(&entry.link_name().map_err(broken)?.unwrap_or_default())?;
@@ -138,7 +163,7 @@ fn entries(
 }
 
 /// Normalizes an entry's path, and rejects absolute paths and `..`.
-fn inside(path: &Path) -> Result<PathBuf, Error> {
+pub(crate) fn inside(path: &Path) -> Result<PathBuf, Error> {
     let mut inside = PathBuf::new();
     for component in path.components() {
         match component {

@@ -12,10 +12,15 @@ import trustme
 
 from harness.daemon import Daemon, Run
 from harness.git import Clone
-from harness.samples import FIRST, SIMPLE, gated, status_of
+from harness.samples import FIRST, SIMPLE, gated, large_configuration, status_of
 from harness.util import execute, unused_port, wait_for, write_files
 
 SECRET = "secret-of-the-workspace"
+SEES_ALL_DATA = """
+resource "terraform_data" "seen" {
+  provisioner "local-exec" { command = "test $(find data -type f | wc -l) = 1001" }
+}
+"""
 
 
 def new_key():
@@ -83,7 +88,9 @@ def test_a_follower_saves_the_last_commit_of_a_burst(cluster):
 def test_a_fetched_commit_is_planned_and_applied_by_later_leaders(cluster, tmp_path):
     execute("git", "init", "--quiet", "--bare", "--initial-branch=main", tmp_path / "infra.git")
     clone = Clone(tmp_path / "clone", str(tmp_path / "infra.git"))
-    clone.push(SIMPLE)
+    # Large enough to be stored in parts. The state file is in a private one.
+    data = {path: text for path, text in large_configuration().items() if path.startswith("data/")}
+    clone.push(SIMPLE | data | {"data/other.tfstate": "{}", "seen.tf": SEES_ALL_DATA})
     source = f'source "git" {{ url = "{clone.url}" }}\n'
     cluster.workspace("app", blocks=source, sensitive_environment={"PASSWORD": SECRET})
     cluster.start(agents=0)

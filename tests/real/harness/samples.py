@@ -1,6 +1,8 @@
 """Configurations and helpers that the storage and failover tests share."""
 
 from collections.abc import Callable
+from pathlib import Path
+from random import Random
 from urllib.error import HTTPError
 from urllib.request import urlopen
 
@@ -51,3 +53,26 @@ def health_of(daemon: Daemon, probe: str = "healthz") -> tuple[int, str]:
             return response.status, response.read().decode()
     except HTTPError as error:
         return error.code, error.read().decode()
+
+
+def large_configuration() -> dict[str, str]:
+    """Enough files for a revision and a checkout. Each apply of `app` copies what it sees to `var.copy`."""
+    main = """
+variable "copy" {}
+resource "terraform_data" "copy" {
+  triggers_replace = timestamp()
+  input            = length(fileset("../data", "**"))
+  provisioner "local-exec" {
+    command = "rm -rf $TO; mkdir -p $TO/app; cp -r ../data $TO; cp main.tf $TO/app"
+    environment = { TO = var.copy }
+  }
+}
+"""
+    data = {
+        f"data/{number // 50}/{number}.txt": Random(number).randbytes(500).hex() for number in range(1000)
+    }
+    return {"app/main.tf": main} | data
+
+
+def seen_by_apply(copy: Path) -> dict[str, str]:
+    return {str(path.relative_to(copy)): path.read_text() for path in copy.rglob("*") if path.is_file()}

@@ -324,7 +324,11 @@ impl<M: Media> Media for Ranged<M> {
 impl<M: Media> Download<M> {
     /// Streams a blob after verifying its checksum, because the download may later be used for a restore.
     pub(crate) async fn blob(api: &ApiState, request: &HeaderMap, digest: Digest) -> Result<Self> {
-        let blob = api.store().blobs().open_verified(digest).await?;
+        Self::verified(api.store().blobs().open_verified(digest).await?, request, digest)
+    }
+
+    /// Streams content that `digest` identifies.
+    pub(crate) fn verified(blob: store::Blob, request: &HeaderMap, digest: Digest) -> Result<Self> {
         let wanted = RequestedRange::of(request, blob.len(), Some(format!("\"{digest}\"")))?;
         let body = spool::blob(blob, wanted.bytes());
         Ok(Self::with(wanted.respond(body), []))

@@ -168,7 +168,8 @@ async fn content(
     version: &ConfigurationVersion,
 ) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
-    Download::blob(api, &request.headers, version.digest().ok_or_else(missing)?).await
+    let digest = version.digest().ok_or_else(missing)?;
+    Download::verified(engine::configuration_archive(api.store(), digest).await?, &request.headers, digest)
 }
 
 async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Result<Accepted> {

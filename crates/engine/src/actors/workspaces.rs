@@ -201,6 +201,7 @@ impl WorkspacesState {
         self.wake_all(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
+            runner::checkouts::trim(&self.context.data_dir, false);
             if self.context.sweeps {
                 let context = self.context.clone();
                 tokio::spawn(async move { search_index::update(&context).await });

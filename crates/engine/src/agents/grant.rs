@@ -6,8 +6,8 @@ use std::io::{self, Write as _};
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Event, Execution, Stage, StageError};
 use runner::protocol::{
-    FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_TERRAGRUNT, Grant,
-    Ticket,
+    FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_REVISIONS,
+    FIRST_WITH_TERRAGRUNT, Grant, Ticket,
 };
 use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
@@ -19,6 +19,7 @@ use super::result;
 use crate::context::Context;
 use crate::logs::secrets;
 use crate::runs::shared_files;
+use crate::stage::checkouts;
 use crate::stage::job::{self, Target};
 use crate::{Engine, fault};
 
@@ -206,13 +207,21 @@ async fn build(
     let workspace = context.store.workspace(run.workspace).await?;
     context.pool_for(&workspace, record.pool).await?;
     let mut spec = if ticket.stage == Stage::Apply {
-        let snapshot = result::unpack_plan(context, run.id).await?;
+        let base = checkouts::base(context, run, &workspace, &settings).await?;
+        let snapshot = result::unpack_plan(context, run.id, base).await?;
         job::apply(context, run, &workspace, Some((agent, snapshot))).await?
     } else {
         job::plan(context, run, &workspace, Target::Agent(agent)).await?
     };
     if protocol_version < FIRST_WITH_ALIASES {
         spec.block_aliases();
+    }
+    if protocol_version < FIRST_WITH_REVISIONS {
+        let run_dir = context.runner.run_dir(run.id);
+        let archive = spec.inline_revision(&run_dir, &context.local()).await?;
+        shared_files::share(context, &run_dir, Vec::from_iter(archive.map(|id| id.path(&run_dir)))).await?;
+    } else if context.store.blobs().keys().current().is_some() {
+        spec.make_checkout_temporary();
     }
     Ok(Grant {
         ticket,

@@ -2,6 +2,7 @@
 
 use lifecycle::id::RunId;
 use lifecycle::{Stage, StageError};
+use runner::checkouts::Base;
 use runner::run_files::blocking;
 use runner::transfer::{Executed, JobResult, Snapshot};
 use runner::{Ended, RunDir};
@@ -35,12 +36,16 @@ pub(super) async fn unpack(
 }
 
 /// Unpacks the plan's result again, because only its transferred files survive a power cut. Returns its working directory.
-pub(super) async fn unpack_plan(context: &Context, run: RunId) -> Result<Snapshot, StageError> {
+pub(super) async fn unpack_plan(
+    context: &Context,
+    run: RunId,
+    base: Option<Base>,
+) -> Result<Snapshot, StageError> {
     let missing =
         || StageError::Permanent("the plan's working directory is missing; start a new run".to_owned());
     let record = context.store.job(run, Stage::Plan).await?.ok_or_else(missing)?;
     let JobResult::Executed(executed) = decode(&record)? else { return Err(missing()) };
-    let snapshot = executed.snapshot().ok_or_else(missing)?;
+    let snapshot = executed.snapshot(base).ok_or_else(missing)?;
     unpack(context, run, Stage::Plan, executed).await?;
     Ok(snapshot)
 }

@@ -10,8 +10,8 @@ use std::time::Duration;
 use lifecycle::consent::Decision;
 use lifecycle::id::RunId;
 use lifecycle::{Due, Event, Execution, Stage, TaskStage, due};
-use runner::Ended;
 use runner::supervisor::{Request, RetryState, Supervisor, Turn};
+use runner::{Ended, checkouts};
 use store::{RecordError, Run, RunUpdate};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
@@ -20,6 +20,7 @@ use crate::agents::turn::{self, Progress};
 use crate::context::Context;
 use crate::drive::error::DriverError;
 use crate::drive::local_stage::{LocalStage, run_changed};
+use crate::drive::parking;
 use crate::drive::slot_loan::SlotLoan;
 use crate::drive::stall::Stalls;
 use crate::logs::log;
@@ -54,6 +55,8 @@ pub(crate) struct Driver {
     supervisor: Supervisor,
     loan: SlotLoan,
     stalls: Stalls,
+    /// Whether the last turn found the run idle, and parked it.
+    was_idle: bool,
 }
 
 /// The driver's next step after a turn.
@@ -84,6 +87,7 @@ impl Driver {
             supervisor,
             loan: SlotLoan::default(),
             stalls: Stalls::default(),
+            was_idle: false,
         }
     }
 
@@ -136,7 +140,13 @@ impl Driver {
             // Disables auto-apply.
             Mode::LastResort { .. } => run.facts.under(&Decision::OFF),
         };
-        match due(run.state, facts) {
+        let due = due(run.state, facts);
+        let is_idle = self.mode == Mode::Normal && parking::is_idle(&run, due.as_ref(), self.context.now());
+        if is_idle && !self.was_idle {
+            checkouts::park(&self.context.runner.run_dir(run.id)).await;
+        }
+        self.was_idle = is_idle;
+        match due {
             Some(Due::WaitInQueue) if let Some(stage) = run.entry().awaits_agent() => {
                 self.delegate(&run, stage, Execution::Running).await
             }

@@ -1,7 +1,9 @@
 //! Connects the supervisor to a stage that executes on the daemon's machine.
 
 use executor::{Running, Spec};
+use lifecycle::slots::{Pool, Slots};
 use lifecycle::{Stage, StageError};
+use runner::checkouts;
 use runner::supervisor::Caller;
 use store::Run;
 use tokio::sync::Notify;
@@ -19,11 +21,31 @@ pub(super) struct LocalStage<'a> {
     pub(super) loan: &'a mut SlotLoan,
 }
 
+impl LocalStage<'_> {
+    /// Waits to be woken. If no slot is free, the run gives up its checkout first.
+    async fn wait_for_slot(&self, pool: Pool) {
+        let (run_dir, mut slots) = (self.context.runner.run_dir(self.run.id), self.context.slots.subscribe());
+        if run_dir.revision().exists() && !self.run.facts.on_agent {
+            let is_queued = |slots: &Slots| {
+                let usage = slots.usage_for(self.run.id);
+                usage.pool == pool && usage.waits
+            };
+            tokio::select! {
+                biased;
+                () = async { drop(slots.wait_for(is_queued).await) } => {}
+                () = self.wake.notified() => return,
+            }
+            checkouts::park(&run_dir).await;
+        }
+        self.wake.notified().await;
+    }
+}
+
 impl Caller for LocalStage<'_> {
     async fn prepare(&mut self) -> Result<Option<Spec>, StageError> {
         let Self { context, run, job, .. } = *self;
-        if job.needs(run).is_some_and(|pool| !context.slots.borrow().has(run.id, pool)) {
-            self.woken().await;
+        if let Some(pool) = job.needs(run).filter(|pool| !context.slots.borrow().has(run.id, *pool)) {
+            self.wait_for_slot(pool).await;
             return Ok(None);
         }
         tokio::select! {

@@ -3,5 +3,6 @@
 pub(crate) mod driver;
 pub(crate) mod error;
 mod local_stage;
-pub(crate) mod slot_loan;
+pub(crate) mod parking;
+mod slot_loan;
 mod stall;

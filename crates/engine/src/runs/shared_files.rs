@@ -57,12 +57,15 @@ pub(crate) async fn share_fetched(context: &Context, run_dir: &RunDir) -> Result
     let own = run_dir.clone();
     let snapshot = blocking(move || Snapshot::take(&own, false)).await?;
     write_private(&run_dir.fetched(), &snapshot)?;
-    let paths = vec![
+    let mut paths = vec![
         run_dir.fetched(),
+        run_dir.revision(),
         snapshot.archive.path(run_dir),
         run_dir.planned_on(),
         run_dir.log(Stage::Plan),
     ];
+    let private = snapshot.base.iter().flat_map(|base| &base.revision.private);
+    paths.extend(private.map(|part| run_dir.transfers().join(&part.digest)));
     Ok(share(context, run_dir, paths).await?)
 }
 
@@ -129,6 +132,7 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
     }
     for path in [
         run_dir.fetched(),
+        run_dir.revision(),
         run_dir.checkpoint(),
         run_dir.planned_on(),
         run_dir.log(Stage::Plan),

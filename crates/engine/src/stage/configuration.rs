@@ -4,6 +4,7 @@ use executor::{ExecutionResult, Outcome};
 use lifecycle::StageError;
 use lifecycle::id::ConfigurationVersionId;
 use runner::RunDir;
+use runner::checkouts::Base;
 use runner::job::{Checkout, CheckoutSource};
 use runner::run_files::{open_optional, read_json, write_private};
 use runner::steps::FETCH;
@@ -14,9 +15,11 @@ use store::{
 };
 use vcs::GitName;
 
+use super::checkouts::pool;
 use crate::context::Context;
 use crate::repositories::mirror_path;
 use crate::repositories::sources::clone_url;
+use crate::revisions;
 use crate::state::terraform_workspace;
 
 /// Builds the fetch request, and records the plan's prior state version in [`RunDir::planned_on`].
@@ -62,7 +65,7 @@ pub(super) async fn fetch_request(
     let state = context.store.current_state(workspace.id).await?;
     write_private(&run_dir.planned_on(), &state.as_ref().map(|version| version.id))?;
     Ok(Checkout {
-        source: source(context, run, settings).await?,
+        source: source(context, run, workspace, settings).await?,
         working_directory: settings.working_directory.clone(),
         state: state.map(|version| version.digest.to_string()),
         workspace: workspace.name.clone(),
@@ -81,18 +84,26 @@ fn state_location(storage: &StateStorage) -> DetectedStorage {
 }
 
 /// Where the configuration comes from: an upload that the run was queued with, or else the workspace's source.
-async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<CheckoutSource, StageError> {
+async fn source(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+    settings: &Settings,
+) -> Result<CheckoutSource, StageError> {
     if let Some(id) = run.configuration_version {
         let version = context.store.configuration_version(id).await?;
         let digest = version
             .digest()
             .ok_or_else(|| StageError::Permanent(format!("configuration version {id} has no content")))?;
-        return Ok(CheckoutSource::Upload(digest.to_string()));
+        return Ok(match revisions::read(context.store.records(), digest).await? {
+            Some(revision) => {
+                CheckoutSource::Revision(Base { pool: pool(context, run, workspace, settings), revision })
+            }
+            None => CheckoutSource::Upload(digest.to_string()),
+        });
     }
-    match &settings.source {
-        Some(Source::Directory { path }) => {
-            Ok(CheckoutSource::Workspace(source::Source::Directory { path: path.clone() }))
-        }
+    let source = match &settings.source {
+        Some(Source::Directory { path }) => source::Source::Directory { path: path.clone() },
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
             let reference = match pinned {
@@ -100,12 +111,15 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Che
                 None => reference.clone(),
             };
             let url = clone_url(context, run.workspace, url, &reference, pinned.map(Box::as_ref)).await?;
-            Ok(CheckoutSource::Workspace(source::Source::Git { url, reference }))
+            source::Source::Git { url, reference }
         }
-        None => Err(StageError::Permanent(
-            "the workspace has no source: queue the run with a configuration version".to_owned(),
-        )),
-    }
+        None => {
+            let why = "the workspace has no source: queue the run with a configuration version";
+            return Err(StageError::Permanent(why.to_owned()));
+        }
+    };
+    let stored = context.recent_parts.of(&source, context.now());
+    Ok(CheckoutSource::Workspace { source, pool: pool(context, run, workspace, settings), stored })
 }
 
 /// Stores the fetched configuration as a configuration version. Idempotent, because its ID derives from the run's.
@@ -121,10 +135,18 @@ pub(super) async fn store_configuration(
     }
     let report: Option<FetchReport> = read_json(&run_dir.fetch_report())?;
     let id: ConfigurationVersionId = run.id.sibling();
+    let mut parts = Vec::new();
     let result = match (&report, ended) {
         (Some(report), _) if open_optional(&run_dir.archive())?.is_some() => {
             let blob = context.store.blobs().adopt_file(run_dir.archive()).await?;
             let request: Option<FetchRequest> = read_json(&run_dir.fetch_request())?;
+            if let Some(revision) = read_json(&run_dir.revision())? {
+                let missing =
+                    || StageError::Permanent("the fetch's request is missing; start a new run".to_owned());
+                let request = request.as_ref().ok_or_else(missing)?;
+                let (blobs, now) = (context.store.blobs(), context.now());
+                parts = context.recent_parts.store(blobs, run_dir, &request.source, revision, now).await?;
+            }
             ConfigurationResult::Uploaded {
                 digest: blob.digest,
                 size: blob.size,
@@ -147,7 +169,7 @@ pub(super) async fn store_configuration(
         created_at: context.now(),
         created_by: None,
     };
-    context.store.put_configuration_version(new, result, context.now()).await?;
+    context.store.put_configuration_in_parts(new, result, parts, context.now()).await?;
     Ok(Some(id))
 }
 

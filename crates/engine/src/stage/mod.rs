@@ -5,6 +5,7 @@
 
 mod apply;
 mod basis;
+pub(crate) mod checkouts;
 mod conclusion;
 mod configuration;
 mod diagnostic;

@@ -11,6 +11,8 @@ use store::{PageRequest, Run, Settings, Source, Store, Workspace};
 use lifecycle::id::ConfigurationVersionId;
 use lifecycle::{RunCause, StageError};
 
+use crate::revisions::configuration_archive;
+
 /// Whether the run takes its configuration from the workspace's source, and not from an upload.
 pub(crate) fn is_from_source(run: &Run) -> bool {
     // A run that an upload queued also shares its ID with its configuration. Pushes report the same `source` to clients.
@@ -84,7 +86,8 @@ async fn unpack(store: &Store, version: ConfigurationVersionId, into: &Path) -> 
         ))
     };
     let digest = store.configuration_version(version).await?.digest();
-    let archive = store.blobs().open(digest.ok_or_else(|| unknown("its configuration was deleted"))?).await?;
+    let digest = digest.ok_or_else(|| unknown("its configuration was deleted"))?;
+    let archive = configuration_archive(store.records(), digest).await?;
     let into = into.to_owned();
     let unpacked = tokio::task::spawn_blocking(move || {
         let emptied = files::remove_tree(&into).and_then(|()| std::fs::create_dir_all(&into));

@@ -17,7 +17,7 @@ use crate::run_files::read_json;
 use crate::stage_settings::StageSettings;
 use crate::state_files::{ERRORED_STATE, REGULAR_STATE};
 use crate::terraform::preamble;
-use crate::{identity, reserve};
+use crate::{checkouts, identity, reserve};
 
 pub(super) async fn apply(
     runner: &Runner,
@@ -30,6 +30,7 @@ pub(super) async fn apply(
         Some(restore) => restore::prepare(runner, job, apply, restore, owner).await?,
         None => {
             let mut settings = StageSettings::read(owner.cipher(), &run_dir)?;
+            checkouts::fill(&run_dir, &run_dir.workdir()?, owner).await?;
             if settings.options.unit.is_some() {
                 unit::resolve_root(&mut settings, &run_dir)?;
             }

@@ -2,9 +2,10 @@
 
 use executor::Step;
 use lifecycle::StageError;
-use source::{FetchRequest, Invocation, Source};
+use source::{FetchRequest, Invocation, Reuse, Source};
 
 use super::{confinement, environment, setup};
+use crate::checkouts;
 use crate::job::{Access, Checkout, CheckoutSource};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -33,7 +34,7 @@ pub(super) async fn step(
     take.working_dir = Some(run_dir.root().to_owned());
     let archive = match &request.source {
         Source::Archive { path } => Some(path.clone()),
-        Source::Directory { .. } | Source::Git { .. } => None,
+        Source::Directory { .. } | Source::Git { .. } | Source::Revision => None,
     };
     let agent = confinement::ssh_agent(&environment);
     let mirror = request
@@ -55,12 +56,25 @@ async fn request(
     take: Checkout,
     owner: &impl Owner,
 ) -> Result<FetchRequest, StageError> {
-    let (source, archive) = match take.source {
+    let reuse = |stored| Reuse {
+        lease: run_dir.lease(),
+        stored,
+        parts: run_dir.transfers(),
+        revision: run_dir.revision(),
+    };
+    let (source, archive, reuse) = match take.source {
         CheckoutSource::Upload(digest) => {
             let path = owner.input(&digest, run_dir.plaintext_copies().join("configuration.tar.gz")).await?;
-            (Source::Archive { path }, None)
+            (Source::Archive { path }, None, None)
         }
-        CheckoutSource::Workspace(source) => (source, Some(run_dir.archive())),
+        CheckoutSource::Revision(base) => {
+            checkouts::restore(run_dir, place, &base, Default::default(), owner).await?;
+            (Source::Revision, None, Some(reuse(Vec::new())))
+        }
+        CheckoutSource::Workspace { source, pool, stored } => {
+            checkouts::borrow(run_dir, place, &pool)?;
+            (source, Some(run_dir.archive()), Some(reuse(stored)))
+        }
     };
     let state = match &take.state {
         Some(digest) => Some(owner.input(digest, run_dir.plaintext_copies().join(REGULAR_STATE)).await?),
@@ -80,6 +94,7 @@ async fn request(
         report: run_dir.fetch_report(),
         leave_out: confinement::hidden_files(runner),
         limits: take.limits,
+        reuse,
         invocation: Invocation {
             no_modules_marker: Some(run_dir.no_modules_marker()),
             no_backend_marker: Some(run_dir.no_backend_marker()),

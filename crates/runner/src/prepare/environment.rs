@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lifecycle::StageError;
 use lifecycle::cli_args::is_options_variable;
 
-use crate::host::{HostEnvironment, is_network_variable, overlay};
+use crate::host::{HostEnvironment, is_credential_variable, is_network_variable, overlay};
 use crate::job::{Access, Setup};
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
@@ -38,10 +38,7 @@ pub(super) fn for_source(
     run_dir: &RunDir,
     access: &Access,
 ) -> Result<Environment, StageError> {
-    let is_inert = |name: &str| {
-        is_network_variable(name)
-            || ["_TOKEN", "_USER", "_USERNAME", "_PASSWORD"].iter().any(|end| name.ends_with(end))
-    };
+    let is_inert = |name: &str| is_network_variable(name) || is_credential_variable(name);
     let mut access = access.clone();
     access.environment.retain(|name, _| is_inert(name) || !access.api_environment.contains(name));
     let mut environment = combine(host, &[], &access);

@@ -13,6 +13,7 @@ use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
 use super::{checkout, confinement, module_cache, provider_cache, unit};
+use crate::checkouts;
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -59,7 +60,10 @@ pub(super) async fn plan(
     let mut spec = spec(job, &place);
     match &plan.configuration {
         // The fetch has already written the log's preamble.
-        Configuration::Fetched => spec.log = Some(shared_log(&run_dir)?),
+        Configuration::Fetched => {
+            spec.log = Some(shared_log(&run_dir)?);
+            checkouts::fill(&run_dir, &place, owner).await?;
+        }
         Configuration::Snapshot(snapshot) => {
             // The existing preamble names the daemon's engine, which may be another version.
             spec.preamble.extend(preamble(&terraform).split_inclusive('\n').next());

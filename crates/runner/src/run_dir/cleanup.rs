@@ -76,6 +76,10 @@ impl RunDir {
             done = done.and(remove(&path));
         }
         done = done.and(self.release_workdir());
+        if !self.is_workdir_retained() {
+            // This only saves the next run a copy.
+            let _ = self.park(&self.work());
+        }
         let leftovers = self.leftovers().unwrap_or_else(|error| {
             done = std::mem::replace(&mut done, Ok(())).and(Err(error));
             Vec::new()

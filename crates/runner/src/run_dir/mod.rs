@@ -5,7 +5,9 @@ mod cleanup;
 use std::fs::DirEntry;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
+use checkout::{Lease, Pool, PoolName, Replaced};
 use lifecycle::id::RunId;
 use lifecycle::{Stage, StageError};
 
@@ -90,6 +92,24 @@ impl RunDir {
         inside.map_or_else(|| path.to_owned(), |inside| self.work().join(inside))
     }
 
+    /// The directory that records what the working directory holds. See [`checkout::Lease`].
+    pub(crate) fn lease(&self) -> PathBuf {
+        self.root.join("checkout")
+    }
+
+    /// Returns what the run has not touched in `work` to the pool. `None` if `work` stays complete. Blocks.
+    pub(crate) fn park(&self, work: &Path) -> Result<Option<(PoolName, Replaced)>, checkout::Error> {
+        let (lease, pool) = (Lease::open(self.lease(), work)?, pool(&self.data_dir));
+        let Some(replaced) = lease.park(&pool)? else { return Ok(None) };
+        pool.trim(SystemTime::now());
+        Ok(Some((lease.pool_name()?, replaced)))
+    }
+
+    /// Lists the parts of a large configuration. Absent for any other.
+    pub fn revision(&self) -> PathBuf {
+        self.root.join("revision.json")
+    }
+
     /// The directory for Terraform's input and output files, which it can read and write.
     pub fn exchange(&self) -> PathBuf {
         self.root.join("terraform")
@@ -100,7 +120,7 @@ impl RunDir {
         self.root.join(format!("{stage}-job.json"))
     }
 
-    /// Files on their way between the daemon and agents, each named by its digest.
+    /// Files on their way between the daemon and agents, and parts of the configuration, each named by its digest.
     pub fn transfers(&self) -> PathBuf {
         self.root.join("transfers")
     }
@@ -130,7 +150,7 @@ impl RunDir {
         self.root.join("in-clear")
     }
 
-    /// The archive of the fetched configuration.
+    /// The archive of the fetched configuration, or the list of its parts.
     pub fn archive(&self) -> PathBuf {
         self.root.join("configuration.tar.gz")
     }
@@ -295,6 +315,11 @@ impl RunDir {
     pub fn log(&self, stage: Stage) -> PathBuf {
         self.execution(stage).join("log")
     }
+}
+
+/// The idle checkouts of a data directory.
+pub(crate) fn pool(data_dir: &Path) -> Pool {
+    Pool::new(data_dir.join("checkouts"))
 }
 
 /// Lists the run files in `data_dir` that are encrypted when blob encryption is enabled.

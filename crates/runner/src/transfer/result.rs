@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::file::{FileId, Outgoing, open_within, relative, safe_join};
 use super::snapshot::{FetchMetadata, Snapshot};
+use crate::checkouts::Base;
 use crate::ended::Ended;
 use crate::mask::Mask;
 use crate::printed_state;
@@ -59,6 +60,9 @@ pub struct Executed {
     work_files: BTreeMap<PathBuf, FileId>,
     /// The working directory archive, if the plan can be applied.
     snapshot: Option<FileId>,
+    /// Whether that archive holds only the run's changes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_partial: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -91,7 +95,14 @@ impl Output {
 impl Executed {
     /// Creates a result without files.
     pub const fn bare(ended: Ended) -> Self {
-        Self { ended, taken: None, outputs: BTreeMap::new(), work_files: BTreeMap::new(), snapshot: None }
+        Self {
+            ended,
+            taken: None,
+            outputs: BTreeMap::new(),
+            work_files: BTreeMap::new(),
+            snapshot: None,
+            is_partial: false,
+        }
     }
 
     /// Collects the stage's outputs and opens them for upload. Writes nothing for an apply. Blocks.
@@ -112,6 +123,7 @@ impl Executed {
             let (mut result, mut uploads) = Self::open_files(run_dir, stage, ended)?;
             let snapshot = packing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             uploads.push(Outgoing::File(open_required(&snapshot.archive.path(run_dir))?));
+            result.is_partial = snapshot.base.is_some();
             result.snapshot = Some(snapshot.archive);
             Ok((result, uploads))
         })
@@ -171,9 +183,11 @@ impl Executed {
         self.outputs.values().chain(self.work_files.values()).chain(&self.snapshot)
     }
 
-    /// The working directory for the apply.
-    pub fn snapshot(&self) -> Option<Snapshot> {
-        Some(Snapshot { archive: self.snapshot.clone()?, taken: self.taken.clone()? })
+    /// The working directory for the apply. The caller supplies the plan's `base`, because a job may read every file that it
+    /// names.
+    pub fn snapshot(&self, base: Option<Base>) -> Option<Snapshot> {
+        let base = if self.is_partial { Some(base?) } else { None };
+        Some(Snapshot { archive: self.snapshot.clone()?, taken: self.taken.clone()?, base })
     }
 
     /// Places the transferred files where a local execution would leave them, and returns the outcome with local paths.

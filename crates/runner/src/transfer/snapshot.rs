@@ -1,8 +1,10 @@
 //! Archives and restores working directories.
 
-use std::io::{self, BufReader, BufWriter, Write};
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
+use checkout::Replaced;
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
@@ -11,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use source::FetchReport;
 
 use super::file::{FileId, Incoming, relative, safe_join};
+use crate::checkouts::{self, Base};
 use crate::owner::Owner;
 use crate::run_dir::RunDir;
 use crate::run_files::{blocking, open_required, read_json, write_private, write_private_text};
@@ -64,10 +67,13 @@ pub struct Snapshot {
     /// The digest of the `.tar.gz` archive.
     pub archive: FileId,
     pub(super) taken: FetchMetadata,
+    /// If set, the archive has only the run's changes, and its tar stream is preceded by the list of [`Replaced`] paths.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base: Option<Base>,
 }
 
 impl Snapshot {
-    /// Packs the run's working directory into its transfers. Blocks.
+    /// Parks the run's working directory, and packs what remains into its transfers. Blocks.
     pub fn take(run_dir: &RunDir, durable: bool) -> Result<Self, StageError> {
         let place = run_dir.workdir()?;
         let work = place.directory();
@@ -78,10 +84,18 @@ impl Snapshot {
             ))
         };
         let taken = FetchMetadata::read(run_dir, work)?.ok_or_else(missing)?;
+        let (pool, replaced) = run_dir.park(work).map_err(checkouts::failure)?.unzip();
+        let revision = || read_json(&run_dir.revision())?.ok_or_else(missing);
+        let base = pool.map(|pool| revision().map(|revision| Base { pool, revision })).transpose()?;
         let mut file = Incoming::begin(run_dir)?;
-        pack(work, &taken.root().join(".terraform/providers"), &mut file)
+        pack(work, &taken.root().join(".terraform/providers"), replaced, &mut file)
             .map_err(|error| StageError::file("pack", work, &error))?;
-        Ok(Self { archive: file.finish(durable)?, taken })
+        Ok(Self { archive: file.finish(durable)?, taken, base })
+    }
+
+    /// The digests of the files that restore it.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = &str> {
+        self.base.iter().flat_map(Base::digests).chain([self.archive.as_str()])
     }
 
     /// Whether the plan's hooks exported variables.
@@ -103,19 +117,32 @@ impl Snapshot {
     ) -> Result<(), StageError> {
         let path =
             owner.input(self.archive.as_str(), run_dir.plaintext_copies().join("snapshot.tar.gz")).await?;
-        let work = place.directory().to_owned();
-        blocking(move || {
-            let mut archive = tar::Archive::new(GzDecoder::new(BufReader::new(open_required(&path)?)));
-            archive.unpack(&work).map_err(|error| StageError::file("unpack", &path, &error))
+        let (work, has_base) = (place.directory().to_owned(), self.base.is_some());
+        let replaced = blocking(move || {
+            let unpack = |file| {
+                let (replaced, changes) = open(file, has_base)?;
+                tar::Archive::new(changes).unpack(&work).map(|()| replaced)
+            };
+            unpack(open_required(&path)?).map_err(|error| StageError::file("unpack", &path, &error))
         })
         .await?;
+        if let Some(base) = &self.base {
+            checkouts::restore(run_dir, place, base, replaced, owner).await?;
+        }
         self.taken.write(run_dir, place.directory())
     }
 }
 
+/// Returns the replaced paths and the tar stream of a snapshot's archive.
+pub(super) fn open(archive: File, has_base: bool) -> io::Result<(Replaced, impl Read)> {
+    let mut stream = GzDecoder::new(BufReader::new(archive));
+    Ok((if has_base { Replaced::read(&mut stream)? } else { Replaced::default() }, stream))
+}
+
 /// Keeps modes, times and symbolic links, and follows none. Sockets and pipes are left out.
-fn pack(work: &Path, omitted: &Path, into: impl Write) -> io::Result<()> {
+fn pack(work: &Path, omitted: &Path, replaced: Option<Replaced>, into: impl Write) -> io::Result<()> {
     let mut builder = tar::Builder::new(GzEncoder::new(BufWriter::new(into), Compression::fast()));
+    replaced.map(|replaced| replaced.write(builder.get_mut())).transpose()?;
     builder.follow_symlinks(false);
     let mut directories = vec![PathBuf::new()];
     while let Some(directory) = directories.pop() {

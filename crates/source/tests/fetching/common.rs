@@ -29,7 +29,11 @@ pub(crate) enum Found {
 
 impl Fixture {
     pub(crate) fn new() -> Self {
-        let place = Self { directory: tempfile::tempdir().unwrap() };
+        Self::within(&std::env::temp_dir())
+    }
+
+    pub(crate) fn within(parent: &Path) -> Self {
+        let place = Self { directory: tempfile::tempdir_in(parent).unwrap() };
         fs::create_dir(place.source()).unwrap();
         place
     }
@@ -87,6 +91,7 @@ impl Fixture {
             state: None,
             report: self.path("report.json"),
             leave_out: Vec::new(),
+            reuse: None,
             limits: Limits::default(),
         }
     }

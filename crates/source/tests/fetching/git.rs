@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::common::{Fixture, MAIN, fetch_ok, found, refused, step};
 use source::{Error, FetchRequest, Source};
 
-fn git(place: &Fixture, arguments: &[&str]) -> String {
+pub(crate) fn git(place: &Fixture, arguments: &[&str]) -> String {
     let output = Command::new("git")
         .args([
             "-c",
@@ -33,14 +33,14 @@ fn git(place: &Fixture, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
-fn commit(place: &Fixture, message: &str) -> String {
+pub(crate) fn commit(place: &Fixture, message: &str) -> String {
     git(place, &["add", "--all", "--force"]);
     git(place, &["commit", "--quiet", "--allow-empty", "--allow-empty-message", "-m", message]);
     git(place, &["rev-parse", "HEAD"])
 }
 
 /// Creates a repository with three commits: the annotated tag `v1`, the branch `old`, and `main`.
-fn repository() -> (Fixture, [String; 3]) {
+pub(crate) fn repository() -> (Fixture, [String; 3]) {
     let place = Fixture::new();
     git(&place, &["init", "--quiet"]);
     place.write("network/main.tf", MAIN);
@@ -61,7 +61,7 @@ fn request(place: &Fixture, url: &str, reference: &str, path: &str) -> FetchRequ
     FetchRequest { working_directory: path.to_owned(), ..place.request(source) }
 }
 
-fn local(place: &Fixture, reference: &str, path: &str) -> FetchRequest {
+pub(crate) fn local(place: &Fixture, reference: &str, path: &str) -> FetchRequest {
     request(place, place.source().to_str().unwrap(), reference, path)
 }
 
@@ -311,10 +311,18 @@ fn fetch_matches_recursive_clone() {
 
 #[test]
 fn unavailable_submodule_fails_fetch() {
-    let refusal = |place: &Fixture| refused(&local(place, "main", "network")).to_string();
+    let refusal = |place: &Fixture| {
+        place.write("network/calls.tf", "module \"sub\" {\n  source = \"../sub\"\n}\n");
+        commit(place, "Use the submodule");
+        refused(&local(place, "main", "network")).to_string()
+    };
     // The repository is missing.
     let (place, outer, _) = with_submodules();
     fs::remove_dir_all(outer.source()).unwrap();
+    let (_, log) = fetch_ok(&local(&place, "main", "network"));
+    assert!(log.contains("such as sub (a submodule that was not fetched)"), "{log}");
+    assert!(fs::read_dir(place.work().join("sub")).is_err());
+    fs::remove_file(place.path("report.json")).unwrap();
     assert!(refusal(&place).contains("git could not fetch"));
     // The commit is missing.
     let (place, _, inner) = with_submodules();

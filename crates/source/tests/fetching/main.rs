@@ -7,5 +7,7 @@ mod common;
 mod directory;
 mod git;
 mod property;
+mod reuse;
 mod step;
 mod terraform;
+mod withheld;

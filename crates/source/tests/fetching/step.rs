@@ -40,7 +40,7 @@ fn accepts_documented_request_format() {
     let git: Source = serde_json::from_str(r#"{"type": "git", "url": "u", "reference": "r"}"#).unwrap();
     assert_eq!(git, Source::Git { url: "u".into(), reference: "r".into() });
     let limits: Limits = serde_json::from_str("{}").unwrap();
-    assert_eq!((limits.max_bytes, limits.max_files), (512 * 1024 * 1024, 50_000));
+    assert_eq!((limits.max_bytes, limits.max_files), (2 << 30, 500_000));
     let kept = serde_json::to_string(&DetectedStorage::ByBackend { kind: "s3".into() }).unwrap();
     assert_eq!(kept, r#"{"by":"backend","kind":"s3"}"#);
 }

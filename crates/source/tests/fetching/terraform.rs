@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::common::{Fixture, fetch_ok};
 use source::{DetectedStorage, FetchRequest};
 
-fn terraform(root: &Path, arguments: &[&str]) -> (bool, String) {
+pub(crate) fn terraform(root: &Path, arguments: &[&str]) -> (bool, String) {
     let output = Command::new("terraform")
         .args(arguments)
         .arg("-no-color")

@@ -298,6 +298,7 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
         Source::Archive { path } => {
             serde_json::from_slice(archive::unpack(&fs::read(path).unwrap())).unwrap()
         }
+        Source::Revision => unreachable!("simulated configurations are small"),
         Source::Directory { path } => Code::Directory {
             is_moved: path.parent().unwrap().ends_with("moved"),
             resources: outside.declared,

@@ -1,0 +1,54 @@
+//! Stands in for content that cannot be fetched.
+//!
+//! A missing file would change the results of `fileset` and `fileexists`, and a placeholder would be read as content. A symlink
+//! that leads through itself makes both fail. Its target names the cause, which therefore survives storage.
+
+use std::path::{Path, PathBuf};
+
+use checkout::Node;
+
+const PREFIX: &str = "withheld by Signalbox: ";
+
+/// Why an entry is withheld.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Withheld {
+    Encrypted,
+    LfsPointer,
+    LfsObject,
+    Submodule,
+    Link,
+    Unreadable,
+}
+
+impl Withheld {
+    const ALL: [Self; 6] =
+        [Self::Encrypted, Self::LfsPointer, Self::LfsObject, Self::Submodule, Self::Link, Self::Unreadable];
+
+    /// Stored configurations contain these texts.
+    pub(crate) const fn description(self) -> &'static str {
+        match self {
+            Self::Encrypted => "encrypted by git-crypt",
+            Self::LfsPointer => "only a Git LFS pointer",
+            Self::LfsObject => "not downloaded from Git LFS",
+            Self::Submodule => "a submodule that was not fetched",
+            Self::Link => "a link that leaves the configuration",
+            Self::Unreadable => "not a readable file or directory",
+        }
+    }
+
+    pub(crate) const fn may_be_directory(self) -> bool {
+        matches!(self, Self::Submodule | Self::Link | Self::Unreadable)
+    }
+
+    /// The target of the link that stands in for `path`.
+    pub(crate) fn target(self, path: &Path) -> PathBuf {
+        Path::new(path.file_name().unwrap_or_default()).join([PREFIX, self.description()].concat())
+    }
+
+    /// Recognizes such a link.
+    pub(crate) fn of(path: &Path, node: &Node) -> Option<Self> {
+        let Node::Link { target } = node else { return None };
+        let description = target.file_name()?.to_str()?.strip_prefix(PREFIX)?;
+        Self::ALL.into_iter().find(|why| why.description() == description && why.target(path) == *target)
+    }
+}
