@@ -94,6 +94,7 @@ macro_rules! conformance_of {
                 expiry_deletes_records_and_frees_blobs
                 active_runs_and_current_state_never_expire
                 only_soft_deleted_data_is_restorable
+                parts_are_kept_as_long_as_a_list_names_them
                 sweep_retains_blob_named_in_error
                 puts_succeed_during_sweep;
             objects:

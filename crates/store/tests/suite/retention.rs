@@ -196,3 +196,38 @@ pub(crate) async fn only_soft_deleted_data_is_restorable(store: Store) {
     let archived = store.change_configuration_backing(id, BackingChange::Archive).await.unwrap();
     assert_eq!((archived.is_archived(), archived.digest()), (true, None));
 }
+
+pub(crate) async fn parts_are_kept_as_long_as_a_list_names_them(store: Store) {
+    let network = workspace(&store, "network").await;
+    let blob = async |content: &str| store.blobs().put_bytes(content).await.unwrap().digest;
+    let (shared, old, new) = (blob("shared").await, blob("old").await, blob("new").await);
+    let mut ids = Vec::new();
+    for (list, own) in [("first list", old), ("second list", new), ("second list", new)] {
+        let version = NewConfigurationVersion {
+            id: ConfigurationVersionId::generate(),
+            workspace: network.id,
+            source: "tfe-api".into(),
+            purpose: ConfigurationPurpose::default(),
+            created_by: None,
+            created_at: at(0),
+        };
+        let result = ConfigurationResult::Uploaded { digest: blob(list).await, size: 1, commit: None };
+        ids.push(
+            store.put_configuration_in_parts(version, result, vec![shared, own], at(0)).await.unwrap().id,
+        );
+    }
+    assert!(store.is_list_of_parts(Digest::of(b"first list")).await.unwrap());
+    assert!(!store.is_list_of_parts(shared).await.unwrap());
+    store.sweep_blobs(later()).await.unwrap();
+    store.blobs().verify(old).await.unwrap();
+
+    for (id, change) in
+        ids[..2].iter().flat_map(|id| [(id, BackingChange::SoftDelete), (id, BackingChange::Delete)])
+    {
+        store.change_configuration_backing(*id, change).await.unwrap();
+    }
+    store.sweep_blobs(later()).await.unwrap();
+    assert!(store.blobs().verify(old).await.is_err());
+    store.blobs().verify(shared).await.unwrap();
+    store.blobs().verify(new).await.unwrap();
+}
