@@ -36,7 +36,7 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
     extras.command_line_variables = variables.command_line;
     let new = NewRun { variables: variables.values, ..args.new_run() };
     let name = args.workspace.as_deref().unwrap_or("*");
-    if name.contains('*') || !args.tag.is_empty() || args.project.is_some() {
+    if name.contains(['*', '?']) || !args.tag.is_empty() || args.project.is_some() {
         variables
             .remarks
             .iter()
