@@ -92,6 +92,8 @@ def test_waiting_plan_survives_other_runs_a_force_push_a_crash_and_a_lost_cache(
     before = size(daemon.data_dir / "blobs")
     daemon.run("plain", "--plan-only").expect("Planned and Finished")
     assert size(daemon.data_dir / "blobs") - before < before / 2
+    # A plan-only run neither takes nor leaves a checkout for runs that apply.
+    wait_for("its checkout", lambda: len({tree.parent.stem for tree in idle(daemon.data_dir)}) == 2)
 
     plain.confirm().expect("Applied")
     assert seen_by_apply(scratch / "plain") == FILES
@@ -119,6 +121,7 @@ def test_directory_is_encrypted_backed_up_and_restored(daemon: Daemon, scratch: 
     shutil.rmtree(source / "data")
     run.confirm().expect("Applied")
     assert seen_by_apply(scratch / "app") == FILES | private
+    wait_for("the unencrypted checkout to be deleted", lambda: not any(daemon.data_dir.glob("checkouts/*")))
 
     assert "all intact" in daemon.admin("doctor", "--deep").stdout
     daemon.admin("backup", tmp_path / "backup.tar.gz")

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lifecycle::job::{Availability, LEASE};
+use runner::checkouts::{self, Trim};
 use runner::protocol::{Order, Poll, PollResponse, Ticket};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{Id, JoinError, JoinSet};
@@ -126,7 +127,10 @@ impl PoolAgent {
             (Some(_), None) => tracing::info!("the disk is usable again"),
             _ => {}
         }
-        runner::checkouts::trim(&self.shared.data_dir.path, problem.is_some());
+        checkouts::trim(
+            &self.shared.data_dir.path,
+            if problem.is_some() { Trim::All } else { Trim::Expired },
+        );
         self.poll.disk_problem = problem;
     }
 

@@ -26,8 +26,8 @@ pub struct Editor {
 impl Editor {
     /// Edits `root`, which must hold exactly the entries `earlier`.
     pub fn new(root: PathBuf, earlier: Entries) -> Self {
-        let entries = HashMap::with_capacity(earlier.len());
-        let earlier = earlier.into_iter().map(|(path, entry)| (path.into_os_string(), entry)).collect();
+        let entries = HashMap::with_capacity(earlier.0.len());
+        let earlier = earlier.0.into_iter().map(|(path, entry)| (path.into_os_string(), entry)).collect();
         Self { root: Some(root), earlier, entries }
     }
 
@@ -152,7 +152,7 @@ impl Editor {
                 }
             }
         }
-        Ok(self.entries.into_iter().map(|(path, entry)| (path.into(), entry)).collect())
+        Ok(Entries::sorted(self.entries.into_iter().map(|(path, entry)| (path.into(), entry)).collect()))
     }
 
     fn insert(&mut self, path: &Path, entry: Entry) {

@@ -1,6 +1,6 @@
 //! The index of a checkout.
 
-use std::collections::BTreeMap;
+use std::cmp::Ordering;
 use std::io::{self, Write as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
@@ -11,8 +11,66 @@ use rustix::fs::Stat;
 /// A SHA-256.
 pub type Checksum = [u8; 32];
 
-/// A configuration's entries by relative path. The contents of a directory follow it directly.
-pub type Entries = BTreeMap<PathBuf, Entry>;
+/// A configuration's entries, sorted by relative path. The contents of a directory follow it directly.
+///
+/// This is no `BTreeMap`, because building one compares every path by components, which took a third of each operation.
+#[derive(Clone, Debug, Default)]
+pub struct Entries(pub(crate) Vec<(PathBuf, Entry)>);
+
+impl Entries {
+    pub(crate) fn sorted(mut entries: Vec<(PathBuf, Entry)>) -> Self {
+        entries.sort_unstable_by(|(one, _), (other, _)| order(one, other));
+        Self(entries)
+    }
+
+    /// The paths with their entries.
+    pub fn iter(&self) -> impl Iterator<Item = (&PathBuf, &Entry)> {
+        self.0.iter().map(|(path, entry)| (path, entry))
+    }
+
+    /// The paths.
+    pub fn keys(&self) -> impl Iterator<Item = &PathBuf> {
+        self.0.iter().map(|(path, _)| path)
+    }
+
+    /// The entries.
+    pub fn values(&self) -> impl Iterator<Item = &Entry> {
+        self.0.iter().map(|(_, entry)| entry)
+    }
+
+    /// The entry at a normalized path.
+    pub fn get(&self, path: &Path) -> Option<&Entry> {
+        self.position(path).map(|at| &self.0[at].1)
+    }
+
+    /// Makes exactly these paths private.
+    pub fn set_private<'p>(&mut self, paths: impl IntoIterator<Item = &'p PathBuf>) {
+        self.0.iter_mut().for_each(|(_, entry)| entry.is_private = false);
+        for path in paths {
+            self.get_mut(path).into_iter().for_each(|entry| entry.is_private = true);
+        }
+    }
+
+    pub(crate) fn get_mut(&mut self, path: &Path) -> Option<&mut Entry> {
+        self.position(path).map(|at| &mut self.0[at].1)
+    }
+
+    fn position(&self, path: &Path) -> Option<usize> {
+        self.0.binary_search_by(|(other, _)| order(other, path)).ok()
+    }
+}
+
+/// The order of [`Path`], for normalized paths.
+fn order(one: &Path, other: &Path) -> Ordering {
+    let (one, other) = (bytes(one), bytes(other));
+    let words = one.as_chunks::<8>().0.iter().zip(other.as_chunks::<8>().0);
+    let mut same = 8 * words.take_while(|(one, other)| one == other).count();
+    while same < one.len() && one.get(same) == other.get(same) {
+        same += 1;
+    }
+    let rank = |path: &[u8]| path.get(same).map(|byte| if *byte == b'/' { 0 } else { *byte });
+    rank(one).cmp(&rank(other))
+}
 
 /// The mode of every directory.
 pub(crate) const DIRECTORY_MODE: u32 = 0o755;

@@ -1,6 +1,7 @@
 //! A run's use of checkouts.
 
 use std::collections::HashSet;
+use std::ffi::OsString;
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -132,8 +133,11 @@ impl Lease {
         let present: HashSet<&str> = kept.iter().map(|group| group.key.as_str()).collect();
         let parts = revision.all().enumerate().map(|(at, part)| (part.clone(), at >= revision.parts.len()));
         let missing = parts.filter(|(part, _)| !present.contains(part.key.as_str())).collect();
-        let unwanted =
-            unwanted.iter().flat_map(|group| &group.entries).map(|(path, _)| (*path).clone()).collect();
+        let unwanted = unwanted
+            .iter()
+            .flat_map(|group| &group.entries)
+            .map(|(path, _)| path.as_os_str().to_owned())
+            .collect();
         Ok(Some(Filling { lease: self, _lock: lock, replaced, entries, unwanted, missing }))
     }
 
@@ -191,7 +195,7 @@ pub struct Filling {
     /// What the checkout holds.
     entries: Entries,
     /// Its entries in parts that the revision does not have.
-    unwanted: HashSet<PathBuf>,
+    unwanted: HashSet<OsString>,
     /// Each with whether it is private.
     missing: Vec<(Part, bool)>,
 }
@@ -221,10 +225,10 @@ impl Filling {
 fn update<'a>(
     tree: PathBuf,
     earlier: Entries,
-    unwanted: &HashSet<PathBuf>,
+    unwanted: &HashSet<OsString>,
     missing: impl Iterator<Item = (&'a (Part, bool), &'a PathBuf)>,
 ) -> Result<Entries, Error> {
-    let kept = earlier.iter().filter(|(path, _)| !unwanted.contains(*path));
+    let kept = earlier.iter().filter(|(path, _)| !unwanted.contains(path.as_os_str()));
     let kept = Vec::from_iter(kept.map(|(path, entry)| (path.clone(), entry.node == Node::Directory)));
     let mut editor = Editor::new(tree, earlier);
     for (path, is_directory) in kept {
@@ -240,7 +244,7 @@ fn update<'a>(
     }
     let mut entries = editor.finish()?;
     for path in private {
-        entries.entry(path).and_modify(|entry| entry.is_private = true);
+        entries.get_mut(&path).into_iter().for_each(|entry| entry.is_private = true);
     }
     Ok(entries)
 }
@@ -251,7 +255,7 @@ fn verified(tree: &Path, state: &Path) -> Result<Entries, Error> {
         Ok(State::Complete(entries)) if is_intact(&open_directory(CWD, tree)?, &entries).unwrap_or(false) => {
             Ok(entries)
         }
-        _ => files::empty_directory(tree).at(tree).map(|()| Entries::new()),
+        _ => files::empty_directory(tree).at(tree).map(|()| Entries::default()),
     }
 }
 

@@ -20,9 +20,9 @@ pub(crate) fn move_out(
     entries: Entries,
     Changes { replaced, touched }: &Changes,
 ) -> Result<Entries, Error> {
-    let mut moved: Vec<(PathBuf, Entry)> = Vec::with_capacity(entries.len());
+    let mut moved: Vec<(PathBuf, Entry)> = Vec::with_capacity(entries.0.len());
     let mut subtree: Option<(PathBuf, bool)> = None;
-    for (path, mut entry) in entries {
+    for (path, mut entry) in entries.0 {
         let is_moved = match subtree.as_ref().filter(|(top, _)| is_below(&path, top)) {
             Some((_, is_moved)) => *is_moved,
             None if touched.contains(&path) => create_directory(checkout, &path).map(|()| true)?,
@@ -37,7 +37,7 @@ pub(crate) fn move_out(
         };
         moved.extend(is_moved.then_some((path, entry)));
     }
-    let mut moved = Entries::from_iter(moved);
+    let mut moved = Entries(moved);
     for path in touched {
         if let Some(entry) = moved.get_mut(path) {
             entry.stamp = stamp(checkout, path)?;
@@ -54,7 +54,7 @@ pub(crate) fn move_in(
     replaced: &Replaced,
 ) -> Result<(), Error> {
     let mut subtree: Option<(&Path, bool)> = None;
-    for (path, entry) in entries {
+    for (path, entry) in &mut entries.0 {
         if let Some((_, is_moved)) = subtree.filter(|(top, _)| is_below(path, top)) {
             entry.stamp = entry.stamp.filter(|_| is_moved);
             continue;

@@ -93,6 +93,14 @@ impl Pool {
         self.list().iter().for_each(|idle| self.evict(&idle.path));
     }
 
+    /// Deletes the temporary checkouts. Blocks.
+    pub fn clear_temporary(&self) {
+        self.list()
+            .iter()
+            .filter(|idle| idle.name.starts_with(TEMPORARY))
+            .for_each(|idle| self.evict(&idle.path));
+    }
+
     /// Moves the most recently used checkout of this name to `to`. Returns whether there was one.
     pub(crate) fn take(&self, name: &PoolName, to: &Path) -> bool {
         self.list().iter().any(|idle| idle.name == name.0 && fs::rename(&idle.path, to).is_ok())

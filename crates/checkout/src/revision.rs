@@ -71,7 +71,7 @@ impl Revision {
 
 /// Whether a configuration is worth a revision and a checkout. A smaller one is cheaper to copy.
 pub fn is_large(entries: &Entries) -> bool {
-    entries.len() as u64 > PART_ENTRIES || entries.values().map(size).sum::<u64>() >= LARGE_FILE_BYTES
+    entries.0.len() as u64 > PART_ENTRIES || entries.values().map(size).sum::<u64>() >= LARGE_FILE_BYTES
 }
 
 fn size(entry: &Entry) -> u64 {

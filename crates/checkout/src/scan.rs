@@ -61,7 +61,7 @@ pub(crate) fn scan(root: &OwnedFd, entries: &Entries) -> Result<Changes, Error> 
     let mut changes = Changes::default();
     let mut parents: Vec<(&Path, OwnedFd)> = Vec::new();
     let mut replaced: Option<&Path> = None;
-    for (path, entry) in entries {
+    for (path, entry) in entries.iter() {
         if replaced.is_some_and(|above| is_below(path, above)) {
             continue;
         }
@@ -91,7 +91,7 @@ pub(crate) fn is_intact(root: &OwnedFd, entries: &Entries) -> Result<bool, Error
     for found in Dir::read_from(root).at(Path::new("."))? {
         let found = found.at(Path::new("."))?;
         let name = OsStr::from_bytes(found.file_name().to_bytes());
-        if name != "." && name != ".." && !entries.contains_key(Path::new(name)) {
+        if name != "." && name != ".." && entries.get(Path::new(name)).is_none() {
             return Ok(false);
         }
     }

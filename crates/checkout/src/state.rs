@@ -129,8 +129,8 @@ pub(crate) fn encode_node(path: &Path, node: &Node, into: &mut Vec<u8>) {
 
 fn encode(entries: &Entries) -> Vec<u8> {
     let mut into = index_header();
-    into.extend_from_slice(&(entries.len() as u64).to_le_bytes());
-    for (path, Entry { node, origin, is_private, stamp }) in entries {
+    into.extend_from_slice(&(entries.0.len() as u64).to_le_bytes());
+    for (path, Entry { node, origin, is_private, stamp }) in entries.iter() {
         encode_node(path, node, &mut into);
         let flag = |is_set, flag| if is_set { flag } else { 0 };
         into.push(
@@ -151,7 +151,7 @@ fn encode(entries: &Entries) -> Vec<u8> {
 
 fn decode(index: &[u8]) -> Option<Entries> {
     let mut index = Decoder(index);
-    (0..index.number()?).map(|_| index.entry()).collect()
+    (0..index.number()?).map(|_| index.entry()).collect::<Option<_>>().map(Entries)
 }
 
 struct Decoder<'a>(&'a [u8]);

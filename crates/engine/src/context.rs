@@ -12,6 +12,7 @@ use lifecycle::id::RunId;
 use lifecycle::readiness::LowSpace;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::{Stage, WorkspacePermissionSet};
+use runner::checkouts::{self, Trim};
 use runner::printed_state::PrintedStates;
 use runner::{HostEnvironment, RunDir, Runner};
 use store::{Run, Store, Workspace};
@@ -197,7 +198,7 @@ impl Context {
             tracing::warn!(free = %text::bytes(free), "disk space is low; no run starts until there is more");
         }
         if low.is_some() {
-            runner::checkouts::trim(&self.data_dir, true);
+            checkouts::trim(&self.data_dir, Trim::All);
         }
         low.is_some() || before.is_some()
     }

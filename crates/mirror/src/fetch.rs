@@ -139,7 +139,11 @@ impl Mirror {
         if !access.follow_redirects {
             settings.extend(["-c", "http.followRedirects=false"]);
         }
-        let mut command = self.command(&[&settings, arguments].concat());
+        let arguments = [&settings, arguments].concat();
+        let mut command = match access.environment.iter().rfind(|(name, _)| name == "PATH") {
+            Some((_, search_path)) => self.command_in(search_path, &arguments),
+            None => self.command(&arguments),
+        };
         command.envs([("SSH_ASKPASS", "false"), ("SSH_ASKPASS_REQUIRE", "force")]);
         command.envs(access.environment.iter().map(|(name, value)| (name, value)));
         command.envs([("GIT_TERMINAL_PROMPT", "0"), ("LC_ALL", "C")]);

@@ -1,12 +1,14 @@
 //! Runs git in a mirror.
 
 use std::collections::HashMap;
+use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use rustix::fs::{Access, access};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Command;
@@ -82,7 +84,7 @@ pub struct Mirror {
     /// Held while objects or refs are written.
     pub(crate) writing: Mutex<()>,
     /// The module calls of recently read files, by object name and whether the file is JSON.
-    pub(crate) calls: Mutex<HashMap<(String, bool), ModuleCalls>>,
+    pub(crate) calls: Mutex<HashMap<([u8; 40], bool), ModuleCalls>>,
 }
 
 impl Mirror {
@@ -103,8 +105,18 @@ impl Mirror {
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new("git");
-        command.env_clear().env("PATH", &self.search_path).current_dir("/");
+        self.command_in(self.search_path.as_ref(), arguments)
+    }
+
+    /// Like [`Self::command`], with another `PATH`.
+    pub(crate) fn command_in(&self, search_path: &OsStr, arguments: &[&str]) -> Command {
+        // Given a bare name, the standard library forks the whole daemon instead of using `posix_spawn`.
+        let is_program =
+            |path: &PathBuf| path.is_absolute() && path.is_file() && access(path, Access::EXEC_OK).is_ok();
+        let found =
+            std::env::split_paths(search_path).map(|directory| directory.join("git")).find(is_program);
+        let mut command = Command::new(found.unwrap_or_else(|| "git".into()));
+        command.env_clear().env("PATH", search_path).current_dir("/");
         for setting in [
             "protocol.ext.allow=never",
             "core.hooksPath=/dev/null",

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use vcs::{ModuleCalls, Tree, is_configuration_file};
+use vcs::{ModuleCalls, Tree, is_configuration_file, is_unit_file};
 
 use crate::git::{Error, Mirror};
 
@@ -15,26 +15,36 @@ const BATCH_BYTES: usize = 16 << 20;
 pub(crate) const LINK: &str = "120000";
 pub(crate) const SUBMODULE: &str = "160000";
 
-/// A line of `git ls-tree --long`.
+/// The first 160 bits of an object's name, and whether the file is JSON.
+type CacheKey = ([u8; 40], bool);
+
+/// A line of `git ls-tree`.
 #[derive(Clone, Copy)]
 pub(crate) struct Entry<'a> {
     pub(crate) mode: &'a str,
     pub(crate) object: &'a str,
+    /// `usize::MAX` if it is not listed.
     pub(crate) size: usize,
     pub(crate) path: &'a str,
 }
 
 impl Entry<'_> {
-    fn cache_key(&self) -> (String, bool) {
-        (self.object.to_owned(), self.path.rsplit('.').next() == Some("json"))
+    fn cache_key(&self) -> CacheKey {
+        (self.object.as_bytes().first_chunk().copied().unwrap_or([0; 40]), self.path.ends_with(".json"))
     }
 }
 
 pub(crate) fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
     listed.split_terminator('\0').filter_map(|line| {
         let (about, path) = line.split_once('\t')?;
-        let [mode, _, object, size] = about.split_whitespace().collect::<Vec<_>>()[..] else { return None };
-        Some(Entry { mode, object, size: size.parse().unwrap_or(usize::MAX), path })
+        let mut fields = about.split_ascii_whitespace();
+        let (mode, object) = (fields.next()?, fields.nth(1)?);
+        Some(Entry {
+            mode,
+            object,
+            size: fields.next().and_then(|size| size.parse().ok()).unwrap_or(usize::MAX),
+            path,
+        })
     })
 }
 
@@ -80,26 +90,48 @@ impl Mirror {
         self.text(&["ls-tree", "-r", "-z", "--long", tree]).await
     }
 
+    /// Looks up the sizes that a listing lacks.
+    async fn add_sizes(&self, entries: &mut [Entry<'_>]) -> Result<(), Error> {
+        let mut entries =
+            Vec::from_iter(entries.iter_mut().filter(|it| it.size == usize::MAX && it.mode != SUBMODULE));
+        if entries.is_empty() {
+            return Ok(());
+        }
+        let names: String = entries.iter().flat_map(|entry| [entry.object, "\n"]).collect();
+        let sizes = self.read(&["cat-file", "--batch-check=%(objectsize)"], names.as_bytes()).await?;
+        for (entry, size) in entries.iter_mut().zip(String::from_utf8_lossy(&sizes).lines()) {
+            entry.size = size.parse().map_err(|_| self.bad_object(entry.object))?;
+        }
+        Ok(())
+    }
+
     /// The module calls and symbolic links of a commit. Only files that the previous call did not read are parsed.
     pub async fn tree(&self, commit: &str) -> Result<Tree, Error> {
-        let listed = self.list(commit).await?;
+        // Sizes take git three times as long to list, and only Terragrunt needs all of them.
+        let mut listed = self.text(&["ls-tree", "-r", "-z", commit]).await?;
+        let has_units = entries(&listed).any(|entry| is_unit_file(entry.path));
+        if has_units {
+            listed = self.list(commit).await?;
+        }
         let mut cache = self.calls.lock().await;
-        let (mut tree, mut used, mut unread) = (Tree::default(), HashMap::new(), Vec::new());
-        let sizes =
-            entries(&listed).map(|entry| (entry.path, (entry.mode != SUBMODULE).then_some(entry.size)));
+        let (mut tree, mut used, mut unread) =
+            (Tree::default(), HashMap::with_capacity(cache.len()), Vec::new());
+        let sizes = entries(&listed).filter(|entry| has_units || entry.mode == SUBMODULE);
+        let sizes = sizes.map(|entry| (entry.path, (entry.mode != SUBMODULE).then_some(entry.size)));
         let texts = tree.add_listing(&sizes.collect::<Vec<_>>());
         let is_needed = |path: &str| is_configuration_file(path) || texts.contains(path);
         for entry in entries(&listed).filter(|entry| entry.mode == LINK || is_needed(entry.path)) {
             match cache.get(&entry.cache_key()) {
-                _ if entry.size > MAX_FILE_BYTES => {
-                    tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown)
-                }
                 Some(calls) if entry.mode != LINK && !texts.contains(entry.path) => {
                     tree.add_file(entry.path.to_owned(), calls.clone());
                     used.insert(entry.cache_key(), calls.clone());
                 }
                 _ => unread.push(entry),
             }
+        }
+        self.add_sizes(&mut unread).await?;
+        for entry in unread.extract_if(.., |entry| entry.size > MAX_FILE_BYTES) {
+            tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown);
         }
         let mut unread = unread.into_iter().peekable();
         while unread.peek().is_some() {

@@ -30,6 +30,17 @@ impl Base {
     }
 }
 
+/// Which idle checkouts to delete.
+#[derive(Debug, Clone, Copy)]
+pub enum Trim {
+    /// Those that have expired.
+    Expired,
+    /// All temporary ones.
+    Temporary,
+    /// All.
+    All,
+}
+
 /// Names the checkouts of runs that have `scope` in common, and the variables that decide what git fetches from where.
 pub fn pool_name(scope: &[&str], environment: &BTreeMap<String, String>) -> PoolName {
     let configures_git = |name: &str| name.starts_with("GIT_") || ["HOME", "XDG_CONFIG_HOME"].contains(&name);
@@ -42,13 +53,15 @@ pub fn pool_name(scope: &[&str], environment: &BTreeMap<String, String>) -> Pool
     PoolName::new(&Vec::from_iter(scope.iter().copied().chain(variables).map(str::as_bytes)))
 }
 
-/// Deletes expired checkouts in the background, or all of them if the disk is full.
-pub fn trim(data_dir: &Path, is_disk_full: bool) {
+/// Deletes idle checkouts in the background.
+pub fn trim(data_dir: &Path, which: Trim) {
     let pool = pool(data_dir);
     if pool.exists() {
-        tokio::task::spawn_blocking(
-            move || if is_disk_full { pool.clear() } else { pool.trim(SystemTime::now()) },
-        );
+        tokio::task::spawn_blocking(move || match which {
+            Trim::Expired => pool.trim(SystemTime::now()),
+            Trim::Temporary => pool.clear_temporary(),
+            Trim::All => pool.clear(),
+        });
     }
 }
 

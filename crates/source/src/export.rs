@@ -34,7 +34,7 @@ pub(crate) fn export(
     let conversions = conversions(fetched);
     let (mut export, mut named, mut has_reused) = (Export::default(), Vec::new(), false);
     for listed in fetched.listing.iter() {
-        let path = below.join(unpack::inside(listed.path)?);
+        let path = below.join(listed.checked_path()?);
         let origin = conversions.and_then(|conversions| origin(conversions, &listed));
         match (taking.selection.verdict(&path, listed.is_directory()), listed.is_directory()) {
             (Verdict::Include, true) => taking.tree.directory(&path)?,

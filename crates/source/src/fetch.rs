@@ -145,7 +145,7 @@ fn fetch_source(
     let new_tree = || match lease {
         Some(lease) => Ok(Tree::new(lease.edit()?, limits)),
         None => {
-            reset_work_dir(&request.work).map(|work| Tree::new(Editor::new(work, Entries::new()), limits))
+            reset_work_dir(&request.work).map(|work| Tree::new(Editor::new(work, Entries::default()), limits))
         }
     };
     if request.source.is_recorded() {

@@ -36,6 +36,7 @@ mod listing;
 mod long_names;
 mod module_calls;
 mod module_files;
+mod named_paths;
 mod placeholders;
 mod private_files;
 mod record;

@@ -27,6 +27,13 @@ pub(crate) struct Listed<'a> {
 }
 
 impl Listed<'_> {
+    /// Git does not check the names in a tree that it fetches.
+    pub(crate) fn checked_path(&self) -> Result<&Path, Error> {
+        let mut names = self.path.as_os_str().as_bytes().split(|byte| *byte == b'/');
+        let is_normal = names.all(|name| !matches!(name, b"" | b"." | b".."));
+        if is_normal { Ok(self.path) } else { Err(Error::EntryEscapes { path: self.path.to_owned() }) }
+    }
+
     pub(crate) fn is_submodule(&self) -> bool {
         self.mode == "160000"
     }

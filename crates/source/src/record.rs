@@ -26,9 +26,7 @@ pub(crate) fn track(
         return Ok(());
     }
     let private = private_files(request, taken, root);
-    for (path, entry) in &mut taken.entries {
-        entry.is_private = private.contains(path);
-    }
+    taken.entries.set_private(&private);
     match lease {
         Some(lease) if checkout::is_large(&taken.entries) => Ok(lease.track(&taken.entries)?),
         Some(lease) => Ok(lease.untrack()?),

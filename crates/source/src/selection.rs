@@ -25,16 +25,17 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Decides whether to include `path`, which must be relative and free of `..`.
+    /// Decides whether to include `path`, which must be relative and normalized.
     pub(crate) fn verdict(&self, path: &Path, directory: bool) -> Verdict {
-        let mut components = path.components().peekable();
-        while let Some(component) = components.next() {
-            if component.as_os_str() == ".git" || component.as_os_str() == ".terragrunt-cache" {
+        // Bytes, because this runs for every file of a repository, and parsing components is slower.
+        let mut names = path.as_os_str().as_encoded_bytes().split(|byte| *byte == b'/').peekable();
+        while let Some(name) = names.next() {
+            if name == b".git" || name == b".terragrunt-cache" {
                 return Verdict::Exclude;
             }
-            if component.as_os_str() == ".terraform" {
-                match components.peek() {
-                    Some(next) if self.installed_modules && next.as_os_str() == "modules" => {}
+            if name == b".terraform" {
+                match names.peek() {
+                    Some(next) if self.installed_modules && *next == b"modules" => {}
                     None if self.installed_modules && directory => return Verdict::ExcludeButDescend,
                     _ => return Verdict::Exclude,
                 }
@@ -55,6 +56,7 @@ impl Selection {
 
     /// The first component of `path` below the working directory.
     fn top_level_name<'a>(&self, path: &'a Path) -> Option<&'a OsStr> {
+        path.as_os_str().as_encoded_bytes().strip_prefix(self.root.as_os_str().as_encoded_bytes())?;
         match path.strip_prefix(&self.root).ok()?.components().next()? {
             Component::Normal(name) => Some(name),
             _ => None,

@@ -20,7 +20,7 @@ use crate::git::{FetchedCommit, GitSource, Storage};
 use crate::ignore::Verdict;
 use crate::listing::Listed;
 use crate::repository::Repository;
-use crate::unpack::{self, UnpackContext};
+use crate::unpack::UnpackContext;
 use crate::withheld::Withheld;
 
 /// The maximum nesting depth of submodules.
@@ -61,7 +61,7 @@ impl Submodules<'_> {
         }
         let mappings = mappings(&fetched.repository, &fetched.commit.sha);
         for link in links {
-            let place = below.join(unpack::inside(link.path)?);
+            let place = below.join(link.checked_path()?);
             if self.context.selection.verdict(&place, true) == Verdict::Exclude {
                 continue;
             }

@@ -53,7 +53,7 @@ pub fn validate_archive(packed: impl Read, limits: Limits) -> Result<(), Error> 
 /// # Errors
 /// The archive errors that [`fetch`](crate::fetch) would return.
 pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Error> {
-    upload(packed, Editor::new(into.to_owned(), Entries::new()), limits)
+    upload(packed, Editor::new(into.to_owned(), Entries::default()), limits)
 }
 
 fn upload(packed: impl Read, editor: Editor, limits: Limits) -> Result<(), Error> {
@@ -163,7 +163,7 @@ fn entries(
 }
 
 /// Normalizes an entry's path, and rejects absolute paths and `..`.
-pub(crate) fn inside(path: &Path) -> Result<PathBuf, Error> {
+fn inside(path: &Path) -> Result<PathBuf, Error> {
     let mut inside = PathBuf::new();
     for component in path.components() {
         match component {

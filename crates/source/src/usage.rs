@@ -1,7 +1,8 @@
 //! Refuses a run that may use withheld content.
 //!
 //! The paths that a workspace uses are those whose changes trigger its runs. Reading any other withheld entry fails the run
-//! later. Only `fileset` on a directory, `try` and `can` hide that failure, so they count if their path is unknown.
+//! later, but `fileset`, `try` and `can` may hide that failure. They therefore count if their path is unknown, and so does every
+//! path that a remote module may receive.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs;
@@ -10,10 +11,13 @@ use std::path::{Path, PathBuf};
 
 use checkout::Node;
 use text::escaped;
-use vcs::{Changes, ModuleCalls, Root, Tree, Triggers, is_configuration_file};
+use vcs::{Changes, ModuleCalls, Root, Tree, Triggers, is_configuration_file, template_ignores_read_errors};
 
 use crate::display::{display_path, log_line};
 use crate::error::{Error, Placeholder};
+use crate::module_calls::may_download_modules;
+use crate::named_paths::named_paths;
+use crate::private_files::is_loaded_automatically;
 use crate::request::Invocation;
 use crate::tree::FetchedTree;
 use crate::withheld::Withheld;
@@ -41,7 +45,7 @@ pub(crate) fn check(
             (text::count(missing.len(), "path"), display_path(first), why.description());
         log_line(
             log,
-            &format!("Withheld: {count} outside this workspace's modules, such as {first} ({why})."),
+            &format!("Withheld: {count} that this workspace does not name, such as {first} ({why})."),
         );
         return Ok(());
     };
@@ -74,20 +78,51 @@ fn first_used<'m>(
     if let Some(doubt) = triggers.doubt() {
         return Some((missing.values().next()?, doubt.to_owned()));
     }
-    triggers.open_ended_readers(&tree).find_map(|file| {
-        let content = read(taken, file).unwrap_or_default();
-        let text = String::from_utf8_lossy(&content);
-        let (ignores_errors, lists) = (calls(&text, "try") || calls(&text, "can"), calls(&text, "fileset"));
-        let hidden = missing.values().find(|(_, why)| ignores_errors || lists && why.may_be_directory())?;
-        Some((hidden, format!("{file} reads a computed path, and might not notice that it is unavailable")))
-    })
+    let reader = triggers.open_ended_readers(&tree).next().map(str::to_owned);
+    if let Some(file) = reader.or_else(|| template_that_ignores_errors(taken, &tree, &triggers)) {
+        let reason = format!("{file} reads a computed path, and might not notice that it is unavailable");
+        return Some((missing.values().next()?, reason));
+    }
+    let directory = Path::new(&root.directory);
+    if !may_download_modules(&taken.work, &taken.work.join(directory), invocation.dialect) {
+        return None;
+    }
+    let of_modules = triggers.modules().flat_map(|module| {
+        let is_read = |name: &String| is_configuration_file(name) || is_loaded_automatically(name);
+        names(taken, module).filter(is_read).map(move |name| (Path::new(module), name))
+    });
+    of_modules.chain(invocation.var_files.iter().map(|file| (directory, file.clone()))).find_map(
+        |(base, name)| {
+            let file = base.join(name).to_string_lossy().into_owned();
+            let named = named_paths(&text_of(taken, &file), [base, directory]);
+            let is_named =
+                |path: &Path| named.iter().any(|named| path.starts_with(named) || named.starts_with(path));
+            let found = missing.values().find(|(path, _)| is_named(path))?;
+            Some((found, format!("{file} names its directory, which a remote module may list")))
+        },
+    )
+}
+
+/// The paths in templates are not followed, so all count as computed.
+fn template_that_ignores_errors(taken: &FetchedTree, tree: &Tree, triggers: &Triggers<'_>) -> Option<String> {
+    let mut files = triggers.modules().flat_map(|module| {
+        let names = names(taken, module).filter(|name| is_configuration_file(name) || name.ends_with(".hcl"));
+        names.map(move |name| Path::new(module).join(name).to_string_lossy().into_owned())
+    });
+    let renders = |text: String| ["templatefile", "templatestring"].iter().any(|name| text.contains(name));
+    files.find(|file| renders(text_of(taken, file)))?;
+    let files = taken.entries.iter().filter(|(_, entry)| matches!(entry.node, Node::File { .. }));
+    let files = files.filter_map(|(path, _)| path.to_str()).filter(|path| !is_configuration_file(path));
+    let files = Changes::new(files.map(str::to_owned).collect(), tree, []);
+    let found = triggers.covered(&files).find(|file| template_ignores_read_errors(&text_of(taken, file)));
+    found.map(str::to_owned)
 }
 
 /// Parses only the modules that `root` reaches, because a large repository has thousands.
 fn read_modules(taken: &FetchedTree, root: &Root, is_unit: bool) -> Tree {
     let mut tree = Tree::default();
     let mut sizes = Vec::new();
-    for (path, entry) in &taken.entries {
+    for (path, entry) in taken.entries.iter() {
         let size = match (&entry.node, Withheld::of(path, &entry.node)) {
             (Node::Directory, _) => continue,
             (_, Some(why)) => (!why.may_be_directory()).then_some(usize::MAX),
@@ -97,7 +132,7 @@ fn read_modules(taken: &FetchedTree, root: &Root, is_unit: bool) -> Tree {
                 continue;
             }
         };
-        sizes.extend(path.to_str().filter(|_| is_unit).map(|path| (path, size)));
+        sizes.extend(path.to_str().filter(|_| is_unit || size.is_none()).map(|path| (path, size)));
     }
     for path in tree.add_listing(&sizes) {
         read(taken, path).iter().for_each(|content| tree.add_text(path, content));
@@ -110,27 +145,27 @@ fn read_modules(taken: &FetchedTree, root: &Root, is_unit: bool) -> Tree {
             return tree;
         }
         for directory in new {
-            for found in fs::read_dir(taken.work.join(&directory)).into_iter().flatten().flatten() {
-                let path = Path::new(&directory).join(found.file_name()).to_string_lossy().into_owned();
-                if is_configuration_file(&path) && !found.path().is_dir() {
-                    let calls =
-                        read(taken, &path).map_or(ModuleCalls::Unknown, |it| ModuleCalls::read(&path, &it));
-                    tree.add_file(path, calls);
-                }
+            for name in names(taken, &directory).filter(|name| is_configuration_file(name)) {
+                let path = Path::new(&directory).join(name).to_string_lossy().into_owned();
+                let calls =
+                    read(taken, &path).map_or(ModuleCalls::Unknown, |it| ModuleCalls::read(&path, &it));
+                tree.add_file(path, calls);
             }
         }
     }
 }
 
+/// The names in a directory, without its subdirectories.
+fn names(taken: &FetchedTree, directory: &str) -> impl Iterator<Item = String> + use<> {
+    let found = fs::read_dir(taken.work.join(directory)).into_iter().flatten().flatten();
+    found.filter(|found| !found.path().is_dir()).map(|found| found.file_name().to_string_lossy().into_owned())
+}
+
+fn text_of(taken: &FetchedTree, path: &str) -> String {
+    String::from_utf8_lossy(&read(taken, path).unwrap_or_default()).into_owned()
+}
+
 /// Symlinks are known to stay inside the configuration.
 fn read(taken: &FetchedTree, path: &str) -> Option<Vec<u8>> {
     files::text::read_bytes(fs::File::open(taken.work.join(path)).ok()?, MAX_FILE_BYTES).ok()
-}
-
-/// Whether the text appears to call a function.
-fn calls(text: &str, function: &str) -> bool {
-    text.match_indices(function).any(|(at, _)| {
-        !text[..at].ends_with(|char: char| char.is_alphanumeric() || char == '_')
-            && text[at + function.len()..].trim_start().starts_with('(')
-    })
 }

@@ -1,7 +1,7 @@
 //! Stands in for content that cannot be fetched.
 //!
-//! A missing file would change the results of `fileset` and `fileexists`, and a placeholder would be read as content. A symlink
-//! that leads through itself makes both fail. Its target names the cause, which therefore survives storage.
+//! A missing file would change the result of `fileexists`, and a placeholder would be read as content. A symlink
+//! that leads through itself cannot be read. Its target names the cause, which therefore survives storage.
 
 use std::path::{Path, PathBuf};
 

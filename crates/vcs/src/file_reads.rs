@@ -24,6 +24,8 @@ const FILE_FUNCTIONS: [&str; 10] = [
 pub(crate) struct FileReads {
     /// Paths passed to file functions.
     pub(crate) files: Vec<PathValue>,
+    /// Those of the `files` that may be unreadable without an error: the patterns of `fileset`, and reads in `try` or `can`.
+    pub(crate) unchecked: Vec<PathValue>,
     /// Paths that are passed to a provider or a module, such as `source_dir`. They may be directories.
     pub(crate) arguments: Vec<PathValue>,
     /// Local values and variables.
@@ -95,6 +97,7 @@ impl FileReads {
         let mut reader = Reader::default();
         let value = reader.value(&document.body.attribute("value")?.value);
         self.files.extend(reader.found.files);
+        self.unchecked.extend(reader.found.unchecked);
         Some(value)
     }
 
@@ -110,6 +113,12 @@ impl FileReads {
             _ => {}
         }
     }
+}
+
+/// Whether a template may read a file and ignore a failure.
+pub fn template_ignores_read_errors(text: &str) -> bool {
+    let mut found = FileReads::default();
+    may_read_files(text) && (found.json_template(text).is_none() || !found.unchecked.is_empty())
 }
 
 /// Whether text that cannot be analyzed appears to call a file function.
@@ -233,21 +242,23 @@ impl<'a> Reader<'a> {
     }
 
     fn call(&mut self, call: &'a Call<'_>) -> PathValue {
+        let (name, earlier) = (call.name.as_str().trim_start_matches("core::"), self.found.files.len());
         let arguments: Vec<_> = call.arguments.iter().map(|argument| self.value(argument)).collect();
+        if matches!(name, "try" | "can") {
+            self.found.unchecked.extend_from_slice(&self.found.files[earlier..]);
+        }
         let ends_with_flat_list =
             matches!(call.arguments.last(), Some(Expression { kind: Kind::List(_), .. })) && !call.expands;
-        match (call.name.as_str().trim_start_matches("core::"), arguments.as_slice()) {
+        match (name, arguments.as_slice()) {
             (name, [path, ..]) if FILE_FUNCTIONS.contains(&name) => {
                 self.found.files.push(path.clone());
                 PathValue::Unknown
             }
             ("fileset", [directory, pattern]) => {
                 let matches = PathValue::Glob(pattern.clone().into());
-                self.found.files.push(PathValue::concat([
-                    directory.clone(),
-                    PathValue::text("/"),
-                    matches.clone(),
-                ]));
+                let paths = PathValue::concat([directory.clone(), PathValue::text("/"), matches.clone()]);
+                self.found.unchecked.push(paths.clone());
+                self.found.files.push(paths);
                 matches
             }
             (

@@ -23,6 +23,8 @@ mod triggers;
 pub mod webhook;
 
 pub use credentials::{App, Credentials, Secret};
+pub use file_reads::template_ignores_read_errors;
+pub use listing::is_unit_file;
 pub use module_calls::{ModuleCalls, References, is_configuration_file};
 pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
 pub use position::{Movement, Position};

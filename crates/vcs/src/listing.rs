@@ -23,7 +23,8 @@ fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }
 
-pub(crate) fn is_unit_file(path: &str) -> bool {
+/// Whether the file makes its directory a Terragrunt unit or stack.
+pub fn is_unit_file(path: &str) -> bool {
     let (_, name) = split(path);
     UNIT_FILES.contains(&name) || name == STACK_FILE
 }
@@ -33,15 +34,14 @@ impl Listing {
     pub(crate) fn add<'p>(&mut self, entries: &[(&'p str, Option<usize>)]) -> HashSet<&'p str> {
         let units = entries.iter().filter(|(path, _)| is_unit_file(path));
         self.units.extend(units.map(|(path, _)| split(path).0.to_owned()));
+        let submodules = entries.iter().filter(|(_, size)| size.is_none());
+        self.submodules.extend(submodules.map(|(path, _)| (*path).to_owned()));
         if self.units.is_empty() {
             return HashSet::new();
         }
         let mut wanted = Vec::new();
         for &(path, size) in entries {
-            let Some(size) = size else {
-                self.submodules.insert(path.to_owned());
-                continue;
-            };
+            let Some(size) = size else { continue };
             self.files.insert(path.to_owned(), None);
             let name = split(path).1.trim_start_matches('.');
             let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
@@ -67,6 +67,10 @@ impl Listing {
 
     pub(crate) fn has_unit(&self, directory: &str) -> bool {
         self.units.contains(directory)
+    }
+
+    pub(crate) fn is_submodule(&self, path: &str) -> bool {
+        self.submodules.contains(path)
     }
 
     /// Any path in a submodule counts as a file with unknown text.

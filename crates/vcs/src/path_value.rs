@@ -176,19 +176,23 @@ pub(crate) struct Wildcard(Arc<str>);
 
 impl Wildcard {
     pub(crate) fn matches(&self, path: &str) -> bool {
-        text::matches_wildcard(&self.0, path)
-            && (self.0.contains(ANY) || self.0.matches('/').count() == path.matches('/').count())
+        matches_path(&self.0, path)
     }
 
     /// Whether a directory with this path could contain a match.
     pub(crate) fn may_match_below(&self, path: &str) -> bool {
         match self.0.split_once(ANY) {
             Some((start, _)) if text::matches_wildcard(&format!("{start}*"), path) => true,
-            _ => self.0.match_indices('/').any(|(end, _)| text::matches_wildcard(&self.0[..end], path)),
+            _ => self.0.match_indices('/').any(|(end, _)| matches_path(&self.0[..end], path)),
         }
     }
 
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
+}
+
+fn matches_path(pattern: &str, path: &str) -> bool {
+    text::matches_wildcard(pattern, path)
+        && (pattern.contains(ANY) || pattern.matches('/').count() == path.matches('/').count())
 }

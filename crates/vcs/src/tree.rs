@@ -37,7 +37,7 @@ pub(crate) struct Reads {
     pub(crate) paths: BTreeSet<Read>,
     /// A file whose paths are too complex to follow.
     pub(crate) unknown: Option<String>,
-    /// The files that read a path whose start is unknown.
+    /// The files that read a path whose start is unknown, and would ignore a failure.
     pub(crate) open_ended: BTreeSet<String>,
 }
 
@@ -92,7 +92,8 @@ impl Tree {
     }
 
     /// Adds every path of the commit with its size, or `None` for a submodule. Returns the files to pass to
-    /// [`Self::add_text`], which are at most 16 MiB, and none if the commit has no Terragrunt unit.
+    /// [`Self::add_text`], which are at most 16 MiB, and none if the commit has no Terragrunt unit. In that case, only
+    /// the submodules need to be listed.
     pub fn add_listing<'p>(&mut self, entries: &[(&'p str, Option<usize>)]) -> HashSet<&'p str> {
         self.listing.add(entries)
     }
@@ -104,6 +105,10 @@ impl Tree {
 
     pub(crate) fn has_unit(&self, directory: &str) -> bool {
         self.listing.has_unit(directory)
+    }
+
+    pub(crate) fn is_submodule(&self, path: &str) -> bool {
+        self.listing.is_submodule(path)
     }
 
     /// The Terragrunt unit in a directory.
@@ -139,7 +144,9 @@ impl Tree {
                 let Some((paths, is_open)) = expander.paths(value) else {
                     return Reads { unknown: Some(file.to_owned()), ..reads };
                 };
-                reads.open_ended.extend((is_open && !may_be_directory).then(|| file.to_owned()));
+                reads
+                    .open_ended
+                    .extend((is_open && found.unchecked.contains(value)).then(|| file.to_owned()));
                 let paths =
                     paths.into_iter().map(|path| Read { path, may_be_directory, by: file.to_owned() });
                 reads.paths.extend(paths.filter(Read::is_trigger));

@@ -35,6 +35,8 @@ pub struct Changes {
     dedicated: HashSet<String>,
     /// The files directly in the directory of a Terragrunt unit.
     in_units: HashSet<String>,
+    /// Each stands for files with unknown names.
+    submodules: HashSet<String>,
 }
 
 impl Changes {
@@ -50,7 +52,8 @@ impl Changes {
             .flat_map(|root| root.files.iter().filter_map(|file| tree.resolve(&root.directory, file).path));
         let in_units =
             paths.iter().filter(|path| is_unit_file(path) || tree.has_unit(parent(path))).cloned().collect();
-        Self { dedicated: named.filter(is_dedicated).collect(), in_units, paths }
+        let submodules = paths.iter().filter(|path| tree.is_submodule(path)).cloned().collect();
+        Self { dedicated: named.filter(is_dedicated).collect(), in_units, submodules, paths }
     }
 
     /// How many files changed.
@@ -71,7 +74,10 @@ impl Changes {
             Scope::Module if is_unit_file(changed) => parent(changed) == path,
             Scope::Module | Scope::Contents => !self.dedicated.contains(*changed),
             Scope::File => false,
-            Scope::Matches(wildcard) => wildcard.matches(&changed[start..]),
+            Scope::Matches(wildcard) => {
+                wildcard.matches(&changed[start..])
+                    || (self.submodules.contains(*changed) && wildcard.may_match_below(&changed[start..]))
+            }
         });
         ancestors.filter(|ancestor| self.paths.contains(*ancestor)).chain(covered)
     }
@@ -302,6 +308,11 @@ impl<'r> Triggers<'r> {
         Some((changed, steps.join("; ")))
     }
 
+    /// All of these paths that a trigger covers. A path may occur more than once.
+    pub fn covered<'a>(&'a self, changes: &'a Changes) -> impl Iterator<Item = &'a str> {
+        self.paths.iter().flat_map(|trigger| changes.touching(trigger))
+    }
+
     /// Why the analysis is incomplete, if it is.
     pub fn doubt(&self) -> Option<&str> {
         self.unknown.as_deref()
@@ -315,7 +326,8 @@ impl<'r> Triggers<'r> {
             .map(|trigger| trigger.path.as_str())
     }
 
-    /// The configuration files of those modules that read a path with an unknown start, such as `file(var.path)`.
+    /// The configuration files of those modules that read a path with an unknown start and would ignore a failure, as
+    /// `try(file(var.path), "")` does.
     pub fn open_ended_readers<'t>(&self, tree: &'t Tree) -> impl Iterator<Item = &'t str> {
         self.modules()
             .filter_map(|module| tree.reads(module))

@@ -10,6 +10,7 @@ use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
 use lifecycle::slots::{self, Slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
+use runner::checkouts::{self, Trim};
 use store::Change;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::{broadcast, oneshot, watch};
@@ -201,7 +202,7 @@ impl WorkspacesState {
         self.wake_all(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
-            runner::checkouts::trim(&self.context.data_dir, false);
+            checkouts::trim(&self.context.data_dir, Trim::Expired);
             if self.context.sweeps {
                 let context = self.context.clone();
                 tokio::spawn(async move { search_index::update(&context).await });
@@ -223,6 +224,10 @@ impl WorkspacesState {
             });
         }
         let busy = u32::try_from(self.children.alive().count()).unwrap_or(u32::MAX);
+        if busy == 0 {
+            // With encryption, no configuration stays readable once all runs have finished.
+            checkouts::trim(&self.context.data_dir, Trim::Temporary);
+        }
         myself
             .send_after(RECONCILE_EVERY.max(RECONCILE_PER_WORKSPACE * busy), || WorkspacesMessage::Reconcile);
         Ok(())

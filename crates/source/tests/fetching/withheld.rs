@@ -45,11 +45,12 @@ fn problems_elsewhere_do_not_fail_the_fetch() {
         MAIN.to_owned(),
         output("file(\"../other/readable.json\")"),
         output("fileset(\"../other\", \"*.json\")"),
+        output("[file(var.path), try(var.path.name, \"\")]"),
     ] {
         for request in requests(&place, &main) {
             let (_, log) = fetch_ok(&request);
             assert!(
-                log.contains("Withheld: 4 paths outside this workspace's modules, such as other/outside"),
+                log.contains("Withheld: 4 paths that this workspace does not name, such as other/outside"),
                 "{log}"
             );
             for path in ["other/secret.yaml", "other/video.mp4", "other/outside", "vendor/x"] {
@@ -64,12 +65,17 @@ fn problems_elsewhere_do_not_fail_the_fetch() {
 fn content_that_may_be_used_is_refused() {
     let place = with_problems();
     place.write("modules/x/main.tf", &output("file(\"${path.module}/../../other/secret.yaml\")"));
+    place.write("templates/a.tpl", "${try(file(\"../other/secret.yaml\"), \"\")}");
     for (main, expected) in [
         (output("file(\"../other/secret.yaml\")"), "other/secret.yaml is encrypted"),
         (output("fileset(\"../other\", \"*.mp4\")"), "other/video.mp4 is stored in Git LFS"),
         (output("file(\"../other/outside/hostname\")"), "other/outside leads to /etc"),
         ("module \"x\" {\n  source = \"../modules/x\"\n}\n".to_owned(), "other/secret.yaml is encrypted"),
         ("module \"x\" {\n  source = \"../vendor/x/inner\"\n}\n".to_owned(), ""),
+        (output("fileset(\"../other\", \"*/*.json\")"), "other/outside leads to /etc"),
+        (output("fileset(\"../vendor\", \"**/*.json\")"), ""),
+        (output("fileset(\"..\", \"v*/*/a.json\")"), ""),
+        (output("templatefile(\"../templates/a.tpl\", {})"), "other/outside"),
         (output("fileset(var.path, \"*\")"), "other/outside"),
         (output("try(file(var.path), \"\")"), "other/outside"),
         ("output \"x\" { value = file( }".to_owned(), "other/outside"),
@@ -103,20 +109,31 @@ fn recorded_configuration_is_checked_again() {
 
 /// The paths come from a variable, so only Terraform can tell that they are used.
 #[test]
-fn terraform_cannot_read_or_overlook_withheld_files() {
+fn terraform_cannot_read_withheld_files() {
     let place = with_problems();
-    fs::remove_file(place.source().join("other/outside")).unwrap();
-    place.write(".gitmodules", "");
     for (expression, path) in [
         ("file(var.path)", "../other/secret.yaml"),
         ("fileexists(var.path)", "../other/video.mp4"),
-        ("fileset(var.path, \"*.yaml\")", "../other"),
-        ("fileset(var.path, \"**\")", ".."),
+        ("fileexists(var.path)", "../vendor/x/a"),
     ] {
         let [_, request] = requests(&place, &output(expression));
         let (report, _) = fetch_ok(&request);
         let (succeeded, words) = terraform(&report.root, &["plan", &format!("-var=path={path}")]);
-        let words = Vec::from_iter(words.split_whitespace()).join(" ");
-        assert!(!succeeded && words.contains("Call to function"), "{expression}: {words}");
+        assert!(!succeeded && words.contains("while calling file"), "{expression}: {words}");
+    }
+}
+
+/// Terraform's `fileset` omits a withheld file from `**` without an error.
+#[test]
+fn directory_that_a_remote_module_may_list_is_refused() {
+    let place = with_problems();
+    let main = "module \"site\" {\n  source = \"hashicorp/dir/template\"\n  base_dir = var.path\n}\n";
+    place.write("network/terraform.tfvars", "path = \"../modules\"\n");
+    for request in requests(&place, main) {
+        fetch_ok(&request);
+    }
+    place.write("network/terraform.tfvars", "path = \"../other\"\n");
+    for request in requests(&place, main) {
+        assert!(refused(&request).to_string().contains("other/"));
     }
 }

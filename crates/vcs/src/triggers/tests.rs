@@ -297,3 +297,13 @@ fn unresolved_unit_widens_triggers() {
         assert_eq!(trigger_reason(&tree, &roots, "README.md"), None);
     }
 }
+
+#[test]
+fn submodule_partway_along_a_pattern_is_a_trigger() {
+    let mut tree = tree(&[("app/main.tf", "locals { teams = fileset(\"../teams\", \"*/*.json\") }")]);
+    tree.add_listing(&[("teams/external", None), ("teams/a/too-deep", None)]);
+    let roots = [root("app", &[], &[])];
+    assert!(trigger_reason(&tree, &roots, "teams/external").is_some());
+    assert_eq!(trigger_reason(&tree, &roots, "teams/a/too-deep"), None);
+    assert_eq!(trigger_reason(&tree, &roots, "teams/README"), None);
+}
