@@ -17,6 +17,7 @@ from harness.daemon import Daemon
 from harness.forge_stubs import GitHub
 from harness.recordings import recorded_plans
 from harness.tools import TOOLS, Engine
+from harness.usage import CpuMeter, outside_engine, step_seconds
 from harness.util import execute, write_files
 from harness.workflow import monorepo, watch
 
@@ -132,21 +133,28 @@ def measure_commit(count: int, rounds: int) -> bool:
         for name in names:
             watch(daemon, name, forge.clone.url, vcs="push = true", auto_apply=True)
         daemon.server |= {"max_concurrent_runs": SLOTS, "vcs_poll_interval": "1h"}
+        meter = CpuMeter()
         daemon.start()
         daemon.cli("vcs", "sync")
-        times = []
+        times, overheads, earlier = [], [], set()
         for release in range(rounds + 1):
             edit = {"modules/app/main.tf": MODULE.format(release)}
             for directory in write_files(bare, edit).glob("envs/*/.terraform"):
                 shutil.rmtree(directory)
             forge.clone.push(edit)
-            times.append((timed(by_daemon), timed(by_hand)))
+            meter.lap()
+            elapsed = timed(by_daemon)
+            runs = {path.name for path in (daemon.data_dir / "runs").iterdir()} - earlier
+            earlier |= runs
+            overheads.append(outside_engine(meter.lap(), step_seconds(daemon.data_dir, runs)) / count)
+            times.append((elapsed, timed(by_hand)))
         assert count_runs(daemon, "state = 'applied'") == count * len(times)
         daemon.stop()
     # The first round creates the resources.
     ours, theirs = (median(column) for column in zip(*times[1:], strict=True))
     print(f"One commit, {count} workspaces")
     report("Signalbox and xargs", f"{ours:.1f} s and {theirs:.1f} s: {ours / theirs:.2f} (target: 1.0)")
+    report("CPU per run outside the engine", f"{median(overheads[1:]):.3f} s")
     return ours <= theirs
 
 

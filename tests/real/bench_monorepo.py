@@ -1,13 +1,11 @@
 """Measures the CPU time, disk space and transfers of runs in repositories with many root modules."""
 
 import argparse
-import json
 import os
 import re
 import subprocess
 import time
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from functools import cache
@@ -20,7 +18,7 @@ from harness.daemon import Daemon, Run
 from harness.monorepo import SMALL, GitServer, Monorepo, module_versions, root_name, root_path
 from harness.proxy import CountingProxy
 from harness.tools import TOOLS, Engine
-from harness.usage import CpuMeter, allocated_bytes, cpu_model
+from harness.usage import CpuMeter, allocated_bytes, cpu_model, outside_engine, step_seconds
 from harness.util import execute, hcl_attributes, wait_for
 from harness.workflow import watch
 
@@ -183,21 +181,6 @@ class Installation:
         self.expect(run, APPLIED)
         return self.cost()
 
-    def step_seconds(self, runs: Iterable[str]) -> dict[str, float]:
-        """The CPU time of these local runs, by step."""
-        milliseconds: Counter[str] = Counter()
-        for run in runs:
-            for file in (self.daemon.data_dir / "runs" / run).glob("*/result.json"):
-                for step in json.loads(file.read_text())["steps"]:
-                    milliseconds[step["name"]] += step["user_cpu_ms"] + step["system_cpu_ms"]
-        return {name: used / 1000 for name, used in milliseconds.most_common() if used}
-
-
-def outside_engine(cpu: float, steps: dict[str, float]) -> float | None:
-    """The engine's steps include its children: providers, and git if the engine downloads a module."""
-    engine = sum(used for name, used in steps.items() if name.startswith("terraform "))
-    return cpu - engine if engine else None
-
 
 def seconds(value: float | None) -> str:
     return "unknown" if value is None else f"{value:.2f} s"
@@ -244,7 +227,10 @@ def sample_runs(site: Installation, count: int) -> Samples:
     plans.update(site.plan(number) for number in range(2, count + 1))
     plan_bytes = (allocated_bytes(*site.data_dirs) - with_one) / (count - 1)
     applies = {run: site.apply(run) for run in plans}
-    outside = [outside_engine((plans[run] + applies[run]).cpu, site.step_seconds([run])) for run in plans]
+    outside = [
+        outside_engine((plans[run] + applies[run]).cpu, step_seconds(site.daemon.data_dir, [run]))
+        for run in plans
+    ]
     return Samples(cold, [*plans.values()], [*applies.values()], outside, plan_bytes, with_one - plan_bytes)
 
 
@@ -374,7 +360,7 @@ def measure_change(bench: Bench) -> bool:
         for run in runs:
             site.expect(run, APPLIED)
         elapsed = time.monotonic() - began
-        cost, steps = site.cost(), site.step_seconds(runs)
+        cost, steps = site.cost(), step_seconds(site.daemon.data_dir, runs)
     checkout = repository.check_out(site.directory / "checkout")
     bare_elapsed, bare_cpu = run_by_hand(checkout, numbers, options.concurrency)
     versions = len({version for number in numbers for version in module_versions(number)})

@@ -1,7 +1,10 @@
 """The CPU time and disk space that daemons and agents use."""
 
+import json
 import os
 import time
+from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -77,6 +80,22 @@ class CpuMeter:
         """Waits for background work to end, and returns the CPU seconds since the last lap."""
         before, self._last = self._last, _cpu_seconds_when_idle(self.excluded)
         return self._last - before
+
+
+def step_seconds(data_dir: Path, runs: Iterable[str]) -> dict[str, float]:
+    """The CPU time of these local runs, by step."""
+    milliseconds: Counter[str] = Counter()
+    for run in runs:
+        for file in (data_dir / "runs" / run).glob("*/result.json"):
+            for step in json.loads(file.read_text())["steps"]:
+                milliseconds[step["name"]] += step["user_cpu_ms"] + step["system_cpu_ms"]
+    return {name: used / 1000 for name, used in milliseconds.most_common() if used}
+
+
+def outside_engine(cpu: float, steps: dict[str, float]) -> float | None:
+    """The engine's steps include its children: providers, and git if the engine downloads a module."""
+    engine = sum(used for name, used in steps.items() if name.startswith("terraform "))
+    return cpu - engine if engine else None
 
 
 def allocated_bytes(*directories: Path) -> int:
