@@ -247,7 +247,7 @@ pub enum Error {
         reason: String,
     },
     /// A file is a placeholder for content that was not checked out.
-    #[error("{} {of}; or leave the file out with .terraformignore", display_path(.path))]
+    #[error("{} {of}; or, if Terraform never reads it, leave the file out with .terraformignore", display_path(.path))]
     NotCheckedOut {
         /// The file.
         path: PathBuf,

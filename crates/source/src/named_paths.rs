@@ -2,8 +2,8 @@
 
 use std::path::{Component, Path, PathBuf};
 
-/// The known start of each path with `..`, resolved from each of the `bases`. Module sources and the arguments of file
-/// functions are omitted, because they are analyzed exactly.
+/// The known start of each path with `..` or `dirname`, resolved from each of the `bases`. Module sources and the arguments of
+/// file functions are omitted, because they are analyzed exactly.
 pub(crate) fn named_paths(text: &str, bases: [&Path; 2]) -> Vec<PathBuf> {
     let is_path = |char: char| !char.is_whitespace() && !"\"${}*?[](),=".contains(char);
     let is_source = |line: &str| {
@@ -11,6 +11,12 @@ pub(crate) fn named_paths(text: &str, bases: [&Path; 2]) -> Vec<PathBuf> {
     };
     let mut paths = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', '/']) && !is_source(line)) {
+        let levels = line.matches("dirname(").count();
+        if levels > 0 && line.contains("path.") && !line.contains("basename(dirname(") {
+            paths.extend(
+                bases.iter().filter_map(|base| base.ancestors().take(levels + 1).last()).map(Path::to_owned),
+            );
+        }
         let mut start = 0;
         for piece in line.split_inclusive(|char| !is_path(char)) {
             let (before, word) = (&line[..start], piece.trim_end_matches(|char| !is_path(char)));
@@ -63,6 +69,9 @@ mod tests {
             (r#"source = "../modules/x""#, &[]),
             (r#"x = fileset("${path.module}/../a", "*") # ..."#, &[]),
             ("# see ../docs", &[]),
+            ("dir = dirname(abspath(path.root))", &["live"]),
+            ("dir = dirname(dirname(path.cwd))", &[""]),
+            ("stage = basename(dirname(path.cwd))", &[]),
         ] {
             let mut found = named_paths(text, [Path::new("live/app"); 2]);
             found.dedup();
