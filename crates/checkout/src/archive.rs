@@ -13,7 +13,7 @@ use tar::{EntryType, Header};
 use crate::editor::Editor;
 use crate::entry::{DIRECTORY_MODE, Entry, Node};
 use crate::error::{At as _, Error};
-use crate::revision::{Part, key};
+use crate::part::{Part, key};
 use crate::state::Replaced;
 
 /// Archives entries of `root`, and returns the archive's hexadecimal SHA-256 and its size.

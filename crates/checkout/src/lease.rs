@@ -15,8 +15,9 @@ use crate::editor::Editor;
 use crate::entry::{Entries, Node, split};
 use crate::error::{At as _, Error};
 use crate::moves::{move_in, move_out};
+use crate::part::Part;
 use crate::pool::{Pool, PoolName};
-use crate::revision::{Part, Revision, groups};
+use crate::revision::{Revision, groups};
 use crate::scan::{is_intact, is_supported, open_directory, scan};
 use crate::state::{Replaced, State, write_complete, write_parked};
 

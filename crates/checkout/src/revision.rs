@@ -7,23 +7,14 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::archive::pack;
-use crate::entry::{Entries, Entry, Node, bytes, checksum};
+use crate::entry::{Entries, Entry, Node, bytes};
 use crate::error::{At as _, Error};
-use crate::state::encode_node;
+use crate::part::{Part, key};
 
 /// The average number of entries in a part.
 const PART_ENTRIES: u64 = 256;
 /// A file of this size is a part of its own.
 const LARGE_FILE_BYTES: u64 = 1 << 20;
-
-/// A `.tar.gz` with consecutive entries of a configuration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Part {
-    /// The checksum of the entries' paths, modes and contents, in hexadecimal.
-    pub key: String,
-    /// The SHA-256 of the archive, in hexadecimal.
-    pub digest: String,
-}
 
 /// A configuration, as parts. It is stored, so later releases must be able to read it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,12 +90,6 @@ pub(crate) fn groups(entries: &Entries) -> Vec<Group<'_>> {
         }));
     }
     groups
-}
-
-pub(crate) fn key<'a>(is_private: bool, nodes: impl Iterator<Item = (&'a Path, &'a Node)>) -> String {
-    let mut encoded = Vec::new();
-    nodes.for_each(|(path, node)| encode_node(path, node, &mut encoded));
-    text::hex(&checksum(&[&[is_private.into()], &encoded]))
 }
 
 /// FNV-1a, with a final mix because its low bits are weak. Unlike the standard hashers, it never changes.

@@ -1,0 +1,23 @@
+//! Identifies one part of a stored configuration.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::entry::{Node, checksum};
+use crate::state::encode_node;
+
+/// A `.tar.gz` with consecutive entries of a configuration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Part {
+    /// The checksum of the entries' paths, modes and contents, in hexadecimal.
+    pub key: String,
+    /// The SHA-256 of the archive, in hexadecimal.
+    pub digest: String,
+}
+
+pub(crate) fn key<'a>(is_private: bool, nodes: impl Iterator<Item = (&'a Path, &'a Node)>) -> String {
+    let mut encoded = Vec::new();
+    nodes.for_each(|(path, node)| encode_node(path, node, &mut encoded));
+    text::hex(&checksum(&[&[is_private.into()], &encoded]))
+}
