@@ -133,7 +133,7 @@ async fn upload_checks_signature_and_size() {
 
     let path = url(&first);
     let path = path.strip_prefix("https://signalbox.example").unwrap();
-    let length = (512_u64 << 20) + 1;
+    let length = (2_u64 << 30) + 1;
     let request = Request::builder().method(Method::PUT).uri(path).header(header::CONTENT_LENGTH, length);
     uploads.server.send(request.body(Body::empty()).unwrap()).await.ok(413);
     assert_eq!(uploads.read(&first).await["attributes"]["status"], "pending", "it may be made smaller");
