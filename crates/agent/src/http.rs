@@ -23,6 +23,8 @@ const POLL_MARGIN: Duration = Duration::from_secs(7);
 const IDLE_CONNECTION_LIMIT: Duration = Duration::from_secs(5);
 const MESSAGE_TIME_LIMIT: Duration = Duration::from_secs(45);
 const FILE_TIME_LIMIT: Duration = Duration::from_secs(3600);
+const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(1);
+const RATE_LIMIT_RETRIES: usize = 3;
 
 impl From<reqwest::Error> for Failure {
     fn from(error: reqwest::Error) -> Self {
@@ -178,8 +180,22 @@ async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, Failure
         .map_err(|_| Failure::Transient("the reply is not a Signalbox daemon's; check --address".to_owned()))
 }
 
+/// Waits for the rate limit, because a failure would repeat all the downloads of a configuration with many parts.
+async fn send_throttled(mut request: RequestBuilder) -> reqwest::Result<Response> {
+    for _ in 0..RATE_LIMIT_RETRIES {
+        let Some(again) = request.try_clone() else { break };
+        let response = request.send().await?;
+        if response.status() != StatusCode::TOO_MANY_REQUESTS {
+            return Ok(response);
+        }
+        tokio::time::sleep(RATE_LIMIT_WINDOW).await;
+        request = again;
+    }
+    request.send().await
+}
+
 async fn send(request: RequestBuilder) -> Result<Response, Failure> {
-    let response = request.send().await?;
+    let response = send_throttled(request).await?;
     let status = response.status();
     if status.is_success() {
         return Ok(response);
@@ -238,5 +254,26 @@ mod tests {
         let failure = daemon.download(ticket, "digest", &mut PauseClock).await.unwrap_err();
         assert!(matches!(&failure, Failure::Transient(why) if why.contains("no progress")), "{failure:?}");
         server.join().unwrap();
+    }
+
+    #[tokio::test]
+    async fn download_waits_for_the_rate_limit() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for (status, stream) in ["429 Too Many Requests", "200 OK"].iter().zip(listener.incoming()) {
+                let mut stream = stream.unwrap();
+                BufReader::new(&stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+                write!(stream, "HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: 4\r\n\r\npart")
+                    .unwrap();
+            }
+        });
+        let daemon = HttpDaemon::new(&address, "token", "key").unwrap();
+        let mut content = Vec::new();
+        daemon
+            .download(Ticket { run: RunId::generate(), stage: Stage::Plan, epoch: 1 }, "digest", &mut content)
+            .await
+            .unwrap();
+        assert_eq!(content, b"part");
     }
 }
