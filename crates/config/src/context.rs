@@ -4,13 +4,13 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use hcl_functions::Node;
+use hcl_functions::Patterns;
 use indexmap::IndexMap;
 
 use crate::diagnostic::{Code, Diagnostics};
 use crate::findings::Findings;
-use crate::functions::Patterns;
 use crate::host::Host;
-use crate::node::Node;
 use crate::secret_scan;
 use crate::source::{DefinedAt, SourceFile};
 use crate::sources::Sources;

@@ -1,8 +1,9 @@
 //! Decodes evaluated values into Rust types.
 
+use hcl_functions::{Node, Value};
+
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{Node, Value};
 use crate::suggest::quoted;
 use crate::text::FromText;
 

@@ -3,13 +3,13 @@
 use std::ops::RangeInclusive;
 
 use ::text::nearest;
+use hcl_functions::{Node, Value};
 use hcl_reader::{Block, Body, Kind};
 
 use crate::context::{Context, Issue, Span};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
 use crate::expression::{Mode, evaluate, redact_literals};
-use crate::node::{Node, Value};
 use crate::schema::Schema;
 use crate::suggest::{listed, quoted};
 

@@ -62,7 +62,6 @@ pub mod diff;
 mod expression;
 mod fields;
 mod findings;
-mod functions;
 mod git;
 mod glob;
 mod host;
@@ -72,7 +71,6 @@ mod isolation;
 mod load;
 mod locals;
 mod model;
-mod node;
 mod objects;
 mod parse;
 #[cfg(test)]

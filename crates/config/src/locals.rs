@@ -2,13 +2,13 @@
 
 use std::rc::Rc;
 
+use hcl_functions::{Node, Value};
 use hcl_reader::{Attribute, Body};
 use indexmap::IndexMap;
 
 use crate::context::{Context, Issue};
 use crate::diagnostic::Code;
 use crate::expression::{Mode, evaluate, local_references, redact_literals};
-use crate::node::{Node, Value};
 use crate::suggest::quoted;
 
 type Definitions<'a> = IndexMap<&'a str, &'a Attribute<'a>>;

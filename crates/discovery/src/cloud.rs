@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use lifecycle::names::{check_project_name, is_tag_key, is_tag_value};
+use module_reader::Backend;
 use serde_json::Value;
 
-use crate::module::{Backend, Module, Modules};
+use crate::module::{Module, Modules};
 use crate::notes::{Notes, remark};
 use crate::paths::file_name;
 use crate::workspace::{State, Workspace};

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use module_reader::{Backend, Inputs, StateRead, Values};
 use serde_json::{Value, json};
 
-use crate::expression::{Scope, Values};
 use crate::location::{Location, Locations};
-use crate::module::{Backend, Modules, StateRead};
+use crate::module::Modules;
 use crate::notes::{Notes, remark};
 use crate::terramate;
 use crate::tree::Tree;
@@ -174,23 +174,27 @@ fn states_read(workspace: &Workspace, tree: &Tree, modules: &Modules) -> Vec<(Ba
     let directory = &workspace.directory;
     let is_cloud = workspace.backend.as_ref().is_some_and(Backend::is_cloud);
     let selected = workspace.options.terraform_workspace.as_deref().unwrap_or("default");
-    let selected = Some(if is_cloud { &workspace.name } else { selected });
+    let selected = if is_cloud { &workspace.name } else { selected };
     let mut found = Vec::new();
     for (position, module) in modules.reachable(directory).into_iter().enumerate() {
+        if !module.files.iter().any(|file| file.reads_states) {
+            continue;
+        }
         let mut variables = Values::new();
         // The inputs of child modules and of units are unknown.
-        if position == 0 && !workspace.options.terragrunt && !module.reads.is_empty() {
+        if position == 0 && !workspace.options.terragrunt {
             variables.clone_from(&module.defaults);
             variables.extend(workspace.values(tree));
         }
-        let scope = Scope { variables: &variables, locals: &module.locals, workspace: selected };
-        found.extend(module.reads.iter().map(|read| locate(read, &scope, directory)));
+        let files: Vec<_> = module.files.iter().map(|file| &**file).collect();
+        let reads = module_reader::state_reads(&files, Inputs { variables: &variables, workspace: selected });
+        found.extend(reads.into_iter().map(|read| locate(read, directory)));
     }
     found
 }
 
-fn locate(read: &StateRead, scope: &Scope<'_>, directory: &Path) -> (Backend, Option<Location>) {
-    let mut body = scope.evaluate(&read.body);
+fn locate(read: StateRead, directory: &Path) -> (Backend, Option<Location>) {
+    let mut body = read.arguments;
     if read.is_tfe_outputs {
         let config =
             json!({ "organization": body["organization"], "workspaces": { "name": body["workspace"] } });

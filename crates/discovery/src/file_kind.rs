@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use crate::expression::Values;
+use module_reader::Values;
+
 use crate::paths::{file_name, is_among, parent, words};
 
 /// Backend arguments that identify a state's location.

@@ -17,7 +17,6 @@ mod atlantis;
 mod cloud;
 mod dependencies;
 mod environments;
-mod expression;
 mod file_kind;
 mod git;
 mod location;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use module_reader::Backend;
 use source::Survey;
 
-use crate::module::{Backend, Modules};
+use crate::module::Modules;
 use crate::notes::{Notes, remark};
 use crate::paths::normal;
 use crate::tree::Tree;

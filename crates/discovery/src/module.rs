@@ -2,50 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use serde_json::Value;
+use module_reader::{Backend, ModuleFile, ModuleSource, Values};
 use source::Dialect;
 
-use crate::expression::{Expr, Values};
 use crate::file_kind::FileKind;
 use crate::paths::{file_name, parent};
 use crate::tree::Tree;
 
-/// A `backend` block, or a `cloud` block as the kind `cloud`.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Backend {
-    pub(crate) kind: String,
-    pub(crate) arguments: Values,
-}
-
-impl Backend {
-    /// Whether the backend is HCP Terraform or Terraform Enterprise.
-    pub(crate) fn is_cloud(&self) -> bool {
-        matches!(self.kind.as_str(), "cloud" | "remote")
-    }
-
-    pub(crate) fn text(&self, argument: &str) -> Option<&str> {
-        self.arguments.get(argument)?.as_str().filter(|text| !text.is_empty())
-    }
-
-    /// An argument of the nested `workspaces` block.
-    pub(crate) fn workspaces(&self, argument: &str) -> &Value {
-        &self.arguments.get("workspaces").unwrap_or(&Value::Null)[argument]
-    }
-}
-
-/// A data source that reads another configuration's state.
-#[derive(Debug)]
-pub(crate) struct StateRead {
-    /// Whether the data source is `tfe_outputs` rather than `terraform_remote_state`.
-    pub(crate) is_tfe_outputs: bool,
-    pub(crate) body: Expr,
-}
-
 #[derive(Debug, Default)]
 pub(crate) struct Module {
-    /// The types of the module's top-level blocks.
-    blocks: BTreeSet<String>,
+    pub(crate) files: Vec<Arc<ModuleFile>>,
     pub(crate) backend: Option<Backend>,
     pub(crate) required_versions: BTreeSet<String>,
     pub(crate) defaults: Values,
@@ -53,11 +21,9 @@ pub(crate) struct Module {
     pub(crate) required: BTreeSet<String>,
     /// Variables for which `-var` takes HCL rather than text.
     pub(crate) structured: BTreeSet<String>,
-    pub(crate) locals: BTreeMap<String, Expr>,
     /// The directories of local child modules.
     pub(crate) calls: BTreeSet<PathBuf>,
     pub(crate) remote_sources: BTreeSet<String>,
-    pub(crate) reads: Vec<StateRead>,
     pub(crate) uses_workspace_name: bool,
     /// Files that could not be read, with the reason.
     pub(crate) broken: Vec<(PathBuf, String)>,
@@ -69,18 +35,17 @@ impl Module {
         for name in source::terraform_files(&tree.base.join(directory), Dialect::OpenTofu).unwrap_or_default()
         {
             let file = directory.join(name.to_string_lossy().as_ref());
-            if let Err(reason) = module.add_file(tree, &file) {
-                module.broken.push((file, reason));
+            let text = tree.read_lossy(&file).map_err(|error| error.to_string());
+            match text.and_then(|text| ModuleFile::read(file_name(&file), &text)) {
+                Ok(parsed) => module.add(tree, directory, parsed.into()),
+                Err(reason) => module.broken.push((file, reason)),
             }
         }
-        let is_local = |source: &String| source.starts_with("./") || source.starts_with("../");
-        let local = module.remote_sources.extract_if(.., is_local);
-        module.calls = local.filter_map(|source| tree.resolve(&directory.join(source))).collect();
         module
     }
 
     pub(crate) fn has(&self, block: &str) -> bool {
-        self.blocks.contains(block)
+        self.files.iter().flat_map(|file| &file.block_types).any(|kind| kind == block)
     }
 
     /// Whether the module has no resources, data sources, module calls, outputs or backend.
@@ -89,86 +54,26 @@ impl Module {
         !has_content && self.backend.is_none() && self.broken.is_empty()
     }
 
-    fn add_file(&mut self, tree: &Tree, file: &Path) -> Result<(), String> {
-        let text = tree.read_lossy(file).map_err(|error| error.to_string())?;
-        self.uses_workspace_name |= text.contains("terraform.workspace") || text.contains("tofu.workspace");
-        if file_name(file).ends_with(".json") {
-            let document: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-            for (kind, value) in document.as_object().into_iter().flatten() {
-                self.add_json(kind, &[], value);
-            }
-            return Ok(());
-        }
-        let document = hcl_reader::parse_with_operations(&text, text.len())
-            .or_else(|_| hcl_reader::parse(&text, text.len()))
-            .map_err(|broken| broken.to_string())?;
-        for block in &document.body.blocks {
-            let labels: Vec<_> = block.labels.iter().map(hcl_reader::Word::as_str).collect();
-            self.add_block(block.kind.as_str(), &labels, &|| Expr::of_body(&block.body));
-        }
-        Ok(())
-    }
-
-    fn add_json(&mut self, kind: &str, labels: &[&str], value: &Value) {
-        let lacks_label = matches!((kind, labels.len()), ("data", 0 | 1) | ("module" | "variable", 0));
-        match value {
-            Value::Array(items) => items.iter().for_each(|item| self.add_json(kind, labels, item)),
-            Value::Object(map) if lacks_label => {
-                for (label, inner) in map {
-                    self.add_json(kind, &[labels, &[label.as_str()]].concat(), inner);
-                }
-            }
-            _ => self.add_block(kind, labels, &|| Expr::of_json(value)),
-        }
-    }
-
-    fn add_block(&mut self, kind: &str, labels: &[&str], body: &dyn Fn() -> Expr) {
-        self.blocks.insert(kind.into());
-        match (kind, labels) {
-            ("terraform", _) => self.add_settings(&body().constants().into()),
-            ("variable", [name]) => self.add_variable(name, &body()),
-            ("module", _) => {
-                let arguments = Value::from(body().constants());
-                self.remote_sources.extend(arguments["source"].as_str().map(Into::into));
-            }
-            ("locals", _) => {
-                if let Expr::Map(locals) = body() {
-                    self.locals.extend(locals);
-                }
-            }
-            ("data", [source @ ("terraform_remote_state" | "tfe_outputs"), _]) => {
-                self.reads.push(StateRead { is_tfe_outputs: *source == "tfe_outputs", body: body() });
-            }
-            _ => {}
-        }
-    }
-
-    fn add_settings(&mut self, settings: &Value) {
-        self.required_versions.extend(settings["required_version"].as_str().map(Into::into));
-        let backends = settings["backend"].as_object().into_iter().flatten().map(|(k, v)| (k.as_str(), v));
-        for (kind, arguments) in backends.chain([("cloud", &settings["cloud"])]) {
-            if let Value::Object(arguments) = arguments {
-                self.backend = Some(Backend { kind: kind.into(), arguments: arguments.clone() });
+    fn add(&mut self, tree: &Tree, directory: &Path, file: Arc<ModuleFile>) {
+        self.uses_workspace_name |= file.uses_workspace_name;
+        self.required_versions.extend(file.required_versions.iter().cloned());
+        self.backend = file.backend.clone().or(self.backend.take());
+        for source in file.calls.iter().filter_map(|call| call.source.as_ref()) {
+            match source {
+                ModuleSource::Local(path) => self.calls.extend(tree.resolve(&directory.join(path))),
+                ModuleSource::Remote(address) => self.remote_sources.extend([address.clone()]),
+                ModuleSource::Computed => {}
             }
         }
-    }
-
-    fn add_variable(&mut self, name: &str, body: &Expr) {
-        if let Some(default) = body.constants().remove("default") {
-            self.defaults.insert(name.into(), default);
-        } else {
-            self.required.insert(name.into());
+        for variable in &file.variables {
+            let name = || variable.name.clone();
+            match &variable.default {
+                Some(default) => self.defaults.extend([(name(), default.clone())]),
+                None => self.required.extend([name()]),
+            }
+            self.structured.extend(variable.is_structured.then(name));
         }
-        let Expr::Map(arguments) = body else { return };
-        let keyword = match arguments.get("type") {
-            None => return,
-            Some(Expr::Reference(path)) => path.first(),
-            other => other,
-        };
-        let is_primitive = |keyword: &Value| matches!(keyword.as_str(), Some("string" | "number" | "bool"));
-        if !matches!(keyword, Some(Expr::Literal(keyword)) if is_primitive(keyword)) {
-            self.structured.insert(name.into());
-        }
+        self.files.push(file);
     }
 }
 

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::{fs, io};
 
-use crate::expression::{Expr, Values};
+use module_reader::Values;
+
 use crate::file_kind::FileKind;
 use crate::notes::Notes;
 use crate::paths::{file_name, parent};
@@ -137,6 +138,6 @@ impl Tree {
             return serde_json::from_str(&text).unwrap_or_default();
         }
         let document = hcl_reader::parse(&text, text.len());
-        document.map(|document| Expr::of_body(&document.body).constants()).unwrap_or_default()
+        document.map(|document| hcl_eval::constants(&document.body)).unwrap_or_default()
     }
 }

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use lifecycle::CommandOptions;
+use module_reader::{Backend, Values};
 use serde_json::Value;
 use versions::Engine;
 
-use crate::expression::Values;
-use crate::module::Backend;
 use crate::tree::Tree;
 
 /// A proposed `workspace` block, and its current state location.

@@ -9,8 +9,8 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 pub enum Node {
     /// `null`.
     Null,
-    /// A number or a bool.
-    Scalar,
+    /// The text of a number or a bool.
+    Scalar(String),
     /// A string.
     String(String),
     /// An array.
@@ -25,7 +25,7 @@ impl Node {
         match self {
             Self::Object(properties) => Box::new(properties.iter()),
             Self::Array(items) => Box::new(items.iter().flat_map(Self::properties)),
-            Self::Null | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
+            Self::Null | Self::Scalar(_) | Self::String(_) => Box::new(std::iter::empty()),
         }
     }
 
@@ -34,7 +34,7 @@ impl Node {
         match self {
             Self::Object(_) => Box::new(std::iter::once(self)),
             Self::Array(items) => Box::new(items.iter().flat_map(Self::bodies)),
-            Self::Null | Self::Scalar | Self::String(_) => Box::new(std::iter::empty()),
+            Self::Null | Self::Scalar(_) | Self::String(_) => Box::new(std::iter::empty()),
         }
     }
 }
@@ -58,20 +58,20 @@ impl<'de> Visitor<'de> for NodeVisitor {
         Ok(Node::Null)
     }
 
-    fn visit_bool<E>(self, _: bool) -> Result<Node, E> {
-        Ok(Node::Scalar)
+    fn visit_bool<E>(self, value: bool) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string()))
     }
 
-    fn visit_i64<E>(self, _: i64) -> Result<Node, E> {
-        Ok(Node::Scalar)
+    fn visit_i64<E>(self, value: i64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string()))
     }
 
-    fn visit_u64<E>(self, _: u64) -> Result<Node, E> {
-        Ok(Node::Scalar)
+    fn visit_u64<E>(self, value: u64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string()))
     }
 
-    fn visit_f64<E>(self, _: f64) -> Result<Node, E> {
-        Ok(Node::Scalar)
+    fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
+        Ok(Node::Scalar(value.to_string()))
     }
 
     fn visit_str<E>(self, text: &str) -> Result<Node, E> {

@@ -39,6 +39,7 @@ mod extract;
 pub mod json;
 mod lexer;
 mod location;
+pub mod native;
 mod number;
 mod parser;
 mod standalone;

@@ -5,11 +5,11 @@ use std::io;
 use std::path::Path;
 
 use cli_config::ReadScope;
+use module_reader::{ModuleCall, ModuleSource, Source};
 use versions::Engine;
 
 use crate::address::Address;
 use crate::listing::configuration_files;
-use crate::syntax::Node;
 
 const MAX_FILE_MIB: u64 = 16;
 
@@ -21,23 +21,27 @@ pub(crate) fn read(scope: &ReadScope, directory: &Path, engine: Engine) -> io::R
     for name in configuration_files(&scope.list(directory)?, engine) {
         let text = scope.read(&directory.join(name), MAX_FILE_MIB)?;
         if text.contains("module") {
-            merge(&mut calls, &Node::parse(name, &text).map_err(io::Error::other)?);
+            merge(&mut calls, name, &text).map_err(io::Error::other)?;
         }
     }
     Ok(calls)
 }
 
 /// A later file overrides the sources of an earlier one.
-fn merge(calls: &mut Calls, file: &Node) {
-    for (name, block) in file.all("module").flat_map(Node::members) {
-        let address = calls.entry(name.to_owned()).or_default();
+fn merge(calls: &mut Calls, file: &str, text: &str) -> Result<(), String> {
+    for ModuleCall { name, source, has_version } in module_reader::calls(&Source::new(file, text)?.body()?) {
         // The engine refuses a version for any module that is not from a registry.
-        if !hcl_reader::is_identifier(name) || block.all("version").next().is_some() {
-            *address = None;
-        } else if let Some(source) = block.text("source").transpose() {
-            *address = source.ok().as_deref().and_then(Address::parse);
+        let is_valid = hcl_reader::is_identifier(&name) && !has_version;
+        let address = calls.entry(name).or_default();
+        match source {
+            Some(ModuleSource::Local(text) | ModuleSource::Remote(text)) if is_valid => {
+                *address = Address::parse(&text)
+            }
+            None if is_valid => {}
+            _ => *address = None,
         }
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -56,8 +60,8 @@ mod tests {
         "#;
         let json =
             r#"{"module": {"overridden": {"source": "./b"}, "plain": {}, "versioned": {"version": "1"}}}"#;
-        merge(&mut calls, &Node::parse("main.tf", main).unwrap());
-        merge(&mut calls, &Node::parse("override.tf.json", json).unwrap());
+        merge(&mut calls, "main.tf", main).unwrap();
+        merge(&mut calls, "override.tf.json", json).unwrap();
         calls.retain(|_, address| address.is_some());
         let expected = [("overridden", "./b"), ("plain", "./a")];
         assert_eq!(calls, expected.map(|(name, source)| (name.to_owned(), Address::parse(source))).into());

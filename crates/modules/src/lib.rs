@@ -30,7 +30,6 @@ mod manifest;
 mod package;
 mod refs;
 mod request;
-mod syntax;
 mod workdir;
 
 pub use environment::{is_equivalent, route};
@@ -38,4 +37,3 @@ pub use install::{install, run_install};
 pub use listing::configuration_files;
 pub use manifest::{Manifest, Record};
 pub use request::{InstallRequest, MAX_CACHE_BYTES};
-pub use syntax::Node;

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
-use hcl_reader::Kind;
+use module_reader::{ModuleSource, Source};
 
 use crate::module_files::{Dialect, terraform_files};
 
@@ -33,23 +33,16 @@ pub fn may_download_modules(work: &Path, root: &Path, dialect: Dialect) -> bool 
 
 /// `None` if the file may have any other module source.
 fn local_sources(file: &Path) -> Option<Vec<String>> {
-    if file.extension()? == "json" {
-        return None;
-    }
     let text = fs::read_to_string(file).ok()?;
-    if hcl_reader::extract_labelled_blocks(&text, "module").is_empty() {
+    if !text.contains("module") {
         return Some(Vec::new());
     }
-    let document = hcl_reader::parse(&text, MAX_FILE_BYTES).ok()?;
-    let modules = document.body.blocks.iter().filter(|block| block.kind.as_str() == "module");
-    modules
-        .map(|module| match &module.body.attribute("source")?.value.kind {
-            Kind::String(source) if source.starts_with("./") || source.starts_with("../") => {
-                Some(source.to_string())
-            }
-            _ => None,
-        })
-        .collect()
+    let source = Source::new(file.to_str()?, &text).ok().filter(|_| text.len() <= MAX_FILE_BYTES)?;
+    let local = module_reader::calls(&source.body().ok()?).into_iter().map(|call| match call.source? {
+        ModuleSource::Local(path) => Some(path),
+        ModuleSource::Remote(_) | ModuleSource::Computed => None,
+    });
+    local.collect()
 }
 
 #[cfg(test)]

@@ -17,10 +17,8 @@
 //! - Time, memory and recursion are bounded for any input. A unit over a limit is unresolved.
 //! - Paths in results start at the repository's root, which is `""`. Symbolic links in them are not resolved.
 
-mod decode;
 mod evaluate;
 mod files;
-mod functions;
 mod merge;
 mod path;
 mod refusals;
@@ -30,7 +28,6 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod unit;
-mod value;
 
 pub use evaluate::Overrides;
 pub use files::{Entry, Files, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};

@@ -1,6 +1,6 @@
 //! Merges a configuration into one that it includes.
 
-use crate::value::{Map, Value};
+use hcl_eval::{Map, Value};
 
 /// Merges `child` over `parent`. `deep` corresponds to `merge_strategy = "deep"`.
 pub(crate) fn configurations(mut parent: Map, child: Map, deep: bool) -> Map {
@@ -33,9 +33,10 @@ fn values(parent: &Value, child: &Value, levels: usize) -> Value {
             Value::map(merged)
         }
         (Value::List(..), Value::List(..)) => Value::list(parent.children().chain(child.children()).cloned()),
-        (Value::Unknown | Value::Error | Value::Matches(_), Value::Map(..) | Value::List(..)) => {
-            Value::Unknown
-        }
+        (
+            Value::Unknown | Value::Error | Value::Open(..) | Value::OneOf(..),
+            Value::Map(..) | Value::List(..),
+        ) => Value::Unknown,
         _ => child.clone(),
     }
 }

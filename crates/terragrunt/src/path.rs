@@ -1,6 +1,6 @@
 //! Lexical operations on paths, as Go's `filepath` performs them.
 
-use crate::value::ANY;
+use hcl_eval::ANY;
 
 /// A placeholder for the repository's absolute path.
 pub(crate) const ROOT: &str = "/\u{2}";
@@ -79,14 +79,7 @@ pub(crate) fn dirname(path: &str) -> Option<String> {
     Some(format!("{start}{}", relative("", parent(path))))
 }
 
-/// Replaces the part of a glob from its first to its last special character. The result may match more.
-pub(crate) fn widen(glob: &str) -> String {
-    let special = ['*', '?', '{', '}', '[', ']', '\\'];
-    let Some((first, last)) = glob.find(special).zip(glob.rfind(special)) else { return glob.to_owned() };
-    format!("{}{ANY}{}", &glob[..first], glob[last + 1..].trim_start_matches('/'))
-}
-
-/// Replaces the internal placeholders with `**` for display.
+/// Replaces the internal placeholders with wildcards for display.
 pub(crate) fn display(text: &str) -> String {
-    text.replace(ANY, "**").replace(&ROOT[1..], "**")
+    hcl_eval::display(text).replace(&ROOT[1..], "**")
 }

@@ -1,6 +1,6 @@
 //! The settings of a unit that runs may refuse. The runner decides, from the values that Terragrunt computes.
 
-use crate::value::Value;
+use hcl_eval::Value;
 
 pub(crate) fn refused(configuration: &Value) -> Vec<String> {
     let mut found = Vec::new();

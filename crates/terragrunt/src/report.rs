@@ -2,34 +2,27 @@
 
 use std::collections::BTreeSet;
 
+use hcl_eval::{Budget, Value};
+
 use crate::path::{self, Location, ROOT};
 use crate::unit::{Read, ReadKind, Subject, Unresolved};
-use crate::value::Value;
 
-/// Roughly the bytes that one unit may parse, copy and compare.
-const BUDGET: usize = 32 << 20;
 const MAX_FINDINGS: usize = 2000;
 
 #[derive(Default)]
 pub(crate) struct Report {
     pub(crate) reads: BTreeSet<Read>,
     pub(crate) unresolved: BTreeSet<Unresolved>,
-    spent: usize,
+    pub(crate) budget: Budget,
 }
 
 impl Report {
     /// Charges `cost` to the budget. Returns `false` once the budget is exhausted.
     pub(crate) fn spend(&mut self, cost: usize) -> bool {
-        self.spent = self.spent.saturating_add(cost);
-        !self.is_exhausted()
-    }
-
-    pub(crate) fn exhaust(&mut self) {
-        self.spent = usize::MAX;
-    }
-
-    pub(crate) fn is_exhausted(&self) -> bool {
-        self.spent > BUDGET || self.reads.len() + self.unresolved.len() > MAX_FINDINGS
+        if self.reads.len() + self.unresolved.len() > MAX_FINDINGS {
+            self.budget.exhaust();
+        }
+        self.budget.spend(cost)
     }
 
     pub(crate) fn problem(&mut self, subject: Subject, file: &str, problem: &str) {
@@ -56,8 +49,7 @@ impl Report {
 
     /// Records the absolute paths in a value that is passed to code that this crate does not evaluate.
     pub(crate) fn record_paths(&mut self, value: &Value, by: &str) {
-        let texts = if let Value::Matches(form) = value { vec![form.clone()] } else { value.choices() };
-        for text in texts {
+        if let Value::Text(text) = value {
             for rest in text.split(ROOT).skip(1) {
                 let quoted = rest.split(['"', '\'', '\n']).next().unwrap_or(rest);
                 // A space may be part of the name, or end a word of a command.
@@ -73,7 +65,7 @@ impl Report {
 
     /// Records the `../` paths in a value, resolved against `directory`.
     pub(crate) fn record_relative_paths(&mut self, value: &Value, directory: &str, by: &str) {
-        let text = value.choices().join(" ");
+        let text = if let Value::Text(text) = value { &**text } else { "" };
         let words = text.split([' ', '\n', '"', '\'', '=', ';']);
         for word in words.filter(|word| word.trim_start_matches("./").starts_with("../")) {
             if self.spend(directory.len()) {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use hcl_eval::{ANY, Map, Value};
+
 use crate::evaluate::{Overrides, Reader};
 use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
 use crate::path::{self, Location};
 use crate::refusals::refused;
 use crate::report::Report;
 use crate::unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
-use crate::value::{ANY, Map, Value};
 
 /// Reads the unit in a directory. `None` if the directory has none of [`UNIT_FILES`] and no [`STACK_FILE`].
 pub fn read_unit(files: &dyn Files, directory: &str, overrides: Overrides) -> Option<Unit> {
@@ -40,7 +41,7 @@ struct Summary<'a> {
 
 impl Summary<'_> {
     fn unit(mut self, configuration: &Value) -> Unit {
-        let is_partial = self.report.is_exhausted()
+        let is_partial = self.report.budget.is_exhausted()
             || self.report.unresolved.iter().any(|problem| problem.subject == Subject::Configuration);
         let source = match configuration.setting("terraform").setting("source") {
             Value::Null if is_partial => Source::Unknown,
@@ -54,7 +55,7 @@ impl Summary<'_> {
             self.arguments(configuration, base);
         }
         self.generated_modules(configuration, module);
-        if self.report.is_exhausted() {
+        if self.report.budget.is_exhausted() {
             let (file, problem) = (self.file.to_owned(), "is too complex to evaluate".to_owned());
             self.report.unresolved.insert(Unresolved { subject: Subject::Configuration, file, problem });
         }
@@ -194,7 +195,8 @@ fn var_files(block: &Value) -> Vec<Value> {
         let (flag, value) =
             argument.split_once('=').map_or((&*argument, None), |(flag, it)| (flag, Some(it)));
         let flag = flag.trim_start_matches('-');
-        if flag == ANY {
+        let may_name_file = |start| ["var-file", "backend-config"].iter().any(|name| name.starts_with(start));
+        if flag.split_once(ANY).is_some_and(|(start, _)| may_name_file(start)) {
             files.push(Value::Unknown);
         } else if matches!(flag, "var" | "var-file" | "backend-config") {
             let value = value.map(Into::into).or_else(|| arguments.next());
@@ -207,7 +209,7 @@ fn var_files(block: &Value) -> Vec<Value> {
 
 /// The Terraform files that may be generated, without comment lines. Unknown parts prevent parsing them.
 fn generated_code(configuration: &Value) -> impl Iterator<Item = String> {
-    let blocks = configuration.setting("generate").children().filter(|block| {
+    let blocks = configuration.setting("generate").entries().map(|(_, block)| block).filter(|block| {
         let name = block.setting("path").pattern();
         block.setting("disable").as_bool() != Some(true)
             && [".tf", ".tofu", ANY].iter().any(|end| name.trim_end_matches(".json").ends_with(end))
@@ -239,7 +241,7 @@ fn backend(configuration: &Value, is_partial: bool) -> Backend {
         return Backend::RemoteState(known(&remote_state.setting("backend").pattern()));
     }
     let mut is_unknown =
-        is_partial || matches!(configuration.setting("generate"), Value::Unknown | Value::Error);
+        is_partial || !matches!(configuration.setting("generate"), Value::Null | Value::Map(..));
     for code in generated_code(configuration) {
         let cloud = after_word(&code, "cloud").any(|rest| rest.starts_with('{')).then_some("cloud");
         if let Some(kind) = after_word(&code, "backend").find_map(quoted).or(cloud) {

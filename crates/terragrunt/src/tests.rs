@@ -139,7 +139,7 @@ fn records_file_reads() {
     let unit = with_root(root, "");
     assert_eq!(unit.includes, ["live/root.hcl"]);
     assert_eq!(paths(&unit, ReadKind::Absent), ["live/prod/root.hcl"]);
-    assert_eq!(paths(&unit, ReadKind::File), ["live/a.txt", "live/prod/secret.yaml", "live/rules/**.json"]);
+    assert_eq!(paths(&unit, ReadKind::File), ["live/a.txt", "live/prod/secret.yaml", "live/rules/*.json"]);
     assert_eq!(paths(&unit, ReadKind::VarFile), ["live/**.tfvars", "live/prod/x.tfvars"]);
     assert_eq!(unit.unresolved, []);
     let inputs =

@@ -67,7 +67,7 @@ pub enum Backend {
 pub struct Read {
     /// How the unit uses the path.
     pub kind: ReadKind,
-    /// The path. `**` replaces unknown text, which may contain slashes.
+    /// The path. `**` replaces unknown text, and `*` unknown text without a slash.
     pub path: String,
     /// The configuration file that refers to the path. For merged settings, this is the unit's own file.
     pub by: String,

@@ -8,13 +8,12 @@
 
 pub mod comment;
 mod credentials;
-mod file_reads;
 mod listing;
 mod module_calls;
-mod path_value;
 mod patterns;
 mod position;
 mod refs;
+mod relative_path;
 mod site;
 mod status;
 mod tags;
@@ -23,9 +22,9 @@ mod triggers;
 pub mod webhook;
 
 pub use credentials::{App, Credentials, Secret};
-pub use file_reads::template_ignores_read_errors;
 pub use listing::is_unit_file;
-pub use module_calls::{ModuleCalls, References, is_configuration_file};
+pub use module_calls::ModuleCalls;
+pub use module_reader::is_configuration_file;
 pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
 pub use position::{Movement, Position};
 pub use refs::{GitName, Refs, Tip};

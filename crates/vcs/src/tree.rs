@@ -4,11 +4,12 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::OnceLock;
 
+use module_reader::{MODULE_DIRECTORY, PathKind, PathUse, is_configuration_file};
 use terragrunt::{Entry, Files, Overrides, Unit};
 
 use crate::listing::Listing;
-use crate::module_calls::{ModuleCalls, is_configuration_file};
-use crate::path_value::{Expander, RelativePath};
+use crate::module_calls::ModuleCalls;
+use crate::relative_path::RelativePath;
 
 /// The maximum number of symlinks to follow, as in Linux.
 const MAX_LINKS: usize = 40;
@@ -129,27 +130,20 @@ impl Tree {
     }
 
     fn find_reads(&self, directory: &str) -> Reads {
-        let files = || {
-            self.module(directory).filter_map(|(file, calls)| match calls {
-                ModuleCalls::Local(references) => Some((file, &references.reads)),
-                ModuleCalls::Unknown => None,
-            })
-        };
-        let (mut reads, mut expander) = (Reads::default(), None);
-        for (file, found) in files() {
-            let arguments = found.arguments.iter().map(|value| (value, true));
-            for (value, may_be_directory) in found.files.iter().map(|value| (value, false)).chain(arguments) {
-                let expander = expander
-                    .get_or_insert_with(|| Expander::new(files().flat_map(|(_, found)| &found.definitions)));
-                let Some((paths, is_open)) = expander.paths(value) else {
-                    return Reads { unknown: Some(file.to_owned()), ..reads };
-                };
-                reads
-                    .open_ended
-                    .extend((is_open && found.unchecked.contains(value)).then(|| file.to_owned()));
-                let paths =
-                    paths.into_iter().map(|path| Read { path, may_be_directory, by: file.to_owned() });
-                reads.paths.extend(paths.filter(Read::is_trigger));
+        let files = self.module(directory).filter_map(|(name, calls)| Some((name, calls.complete()?)));
+        let (names, files): (Vec<_>, Vec<_>) = files.unzip();
+        let mut reads = Reads::default();
+        let uses = module_reader::paths(&files).unwrap_or_else(|(uses, file)| {
+            reads.unknown = Some(names[file].to_owned());
+            uses
+        });
+        for PathUse { file, kind, text } in uses {
+            let by = names[file].to_owned();
+            if kind == PathKind::UncheckedRead && text.starts_with("**") && !text.contains(MODULE_DIRECTORY) {
+                reads.open_ended.insert(by);
+            } else if let Some(path) = RelativePath::parse(&text) {
+                let read = Read { path, may_be_directory: kind == PathKind::Argument, by };
+                reads.paths.extend(Some(read).filter(Read::is_trigger));
             }
         }
         reads

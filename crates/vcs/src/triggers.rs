@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use module_reader::{ModuleSource, is_configuration_file};
 use terragrunt::{ReadKind, Source, Subject, Unit};
 
 use crate::listing::is_unit_file;
-use crate::module_calls::{ModuleCalls, is_configuration_file};
-use crate::path_value::{RelativePath, Wildcard};
 use crate::patterns::{PathPatterns, is_exclusion};
+use crate::relative_path::{RelativePath, Wildcard};
 use crate::tree::{Read, Tree, contents_prefix, is_settings_file, parent};
 
 /// The index of the first trigger.
@@ -220,12 +220,13 @@ impl<'r> Triggers<'r> {
     /// `base` is where the module's files are when Terraform runs.
     fn add_calls(&mut self, tree: &Tree, module: &str, base: &str, from: usize) {
         for (file, calls) in tree.module(module) {
-            let ModuleCalls::Local(references) = calls else {
+            let Some(parsed) = calls.complete() else {
                 self.unknown
                     .get_or_insert_with(|| format!("{file} cannot be parsed or computes a module source"));
                 continue;
             };
-            for source in &references.sources {
+            for call in &parsed.calls {
+                let Some(ModuleSource::Local(source)) = &call.source else { continue };
                 self.add(
                     tree,
                     (base, source),

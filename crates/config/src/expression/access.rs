@@ -3,13 +3,13 @@
 use std::rc::Rc;
 
 use ::text::nearest;
+use hcl_functions::{NODE_BYTES, Node, Value};
 use hcl_reader::{Expression, Kind, Operation, Step};
 
 use super::syntax::local_name;
 use super::{Evaluator, Mode};
 use crate::context::{Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{NODE_BYTES, Node, Value};
 use crate::suggest::quoted;
 
 impl Evaluator<'_, '_> {

@@ -1,13 +1,13 @@
 //! Function calls.
 
 use ::text::nearest;
+use hcl_functions::{Body, FUNCTIONS, Failure, Function, Outcome};
+use hcl_functions::{Node, Value};
 use hcl_reader::{Call, Expression};
 
 use super::{Evaluator, host_calls};
 use crate::context::{Issue, Span};
 use crate::diagnostic::Code;
-use crate::functions::{self, Body, FUNCTIONS, Failure, Function, Outcome};
-use crate::node::{Node, Value};
 use crate::suggest::quoted;
 
 impl Evaluator<'_, '_> {
@@ -35,13 +35,13 @@ impl Evaluator<'_, '_> {
         {
             let mut rest = self.arguments(rest, false, span);
             return self.borrow(first, &mut |this, first| {
-                let mut call = functions::Call::new(&[], span, this.context.budget());
+                let mut call = hcl_functions::Call::new(&[], span, this.context.budget());
                 let outcome = query(&mut call, first, rest.take()?);
                 this.finish(function, call.spent(), outcome, span)
             });
         }
         let arguments = self.arguments(&call.arguments, call.expands, span)?;
-        let mut call = functions::Call::new(&arguments, span, self.context.budget());
+        let mut call = hcl_functions::Call::new(&arguments, span, self.context.budget());
         let outcome = function.apply(&mut call, &mut self.context.patterns, arguments);
         self.finish(function, call.spent(), outcome, span)
     }

@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::rc::Rc;
 
+use hcl_functions::{Node, Origin, Value};
+
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{Node, Origin, Value};
 use crate::suggest::quoted;
 
 /// The budget cost of opening a file in a loop, which bounds the number of files read.

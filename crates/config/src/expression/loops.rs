@@ -2,12 +2,12 @@
 
 use std::rc::Rc;
 
+use hcl_functions::{Entry, NODE_BYTES, Node, Origin, Value};
 use hcl_reader::{Loop, Output};
 use indexmap::IndexMap;
 
 use super::Evaluator;
 use crate::context::Span;
-use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
 impl Evaluator<'_, '_> {
     pub(super) fn repeat(&mut self, head: &Loop<'_>, output: &Output<'_>, span: &Span) -> Option<Node> {

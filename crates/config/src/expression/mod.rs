@@ -10,11 +10,11 @@ mod syntax;
 use std::collections::HashSet;
 use std::rc::Rc;
 
+use hcl_functions::{Entry, NODE_BYTES, Node, Origin, Value};
 use hcl_reader::{Constant, ErrorKind, Expression, Kind, MAX_DEPTH, Operation, Part};
 
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
 pub(crate) use syntax::{local_references, redact_literals};
 

@@ -2,12 +2,12 @@
 
 use std::cmp::Ordering;
 
+use hcl_functions::{Node, Value};
 use hcl_reader::{Expression, Operator};
 use serde_json::Number;
 
 use super::Evaluator;
 use crate::context::Span;
-use crate::node::{Node, Value};
 
 impl Evaluator<'_, '_> {
     pub(super) fn condition(&mut self, expression: &Expression<'_>) -> Option<bool> {

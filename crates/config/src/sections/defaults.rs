@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use hcl_functions::{Entry, Node, Value};
 use hcl_reader::Block;
 
 use super::settings::hide_sensitive_literals;
@@ -9,7 +10,6 @@ use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::model::VariableOrigin;
-use crate::node::{Entry, Node, Value};
 use crate::schema::WORKSPACE_DEFAULTS;
 
 /// The definitions of each inherited variable by `(is_environment, name)`, highest precedence first.

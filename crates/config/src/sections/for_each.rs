@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use hcl_functions::{Node, Origin, Value};
 use hcl_reader::{Block, Expression, Kind};
 
 use super::labels::{only_label, register, register_name};
@@ -10,7 +11,6 @@ use crate::decode::Decode as _;
 use crate::diagnostic::Code;
 use crate::expression::{Mode, evaluate, redact_literals};
 use crate::fields::Fields;
-use crate::node::{Node, Origin, Value};
 use crate::schema::WORKSPACE;
 
 /// The maximum number of workspaces that all `for_each` attributes together may generate.

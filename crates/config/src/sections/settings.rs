@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use hcl_functions::{Entry, Node, Value};
 use hcl_reader::{Attribute, Block, Expression, Kind};
 use indexmap::IndexMap;
 
@@ -9,7 +10,6 @@ use crate::context::{Context, Issue, Span};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::node::{Entry, Node, Value};
 use crate::sensitive::Sensitive;
 use crate::suggest::quoted;
 

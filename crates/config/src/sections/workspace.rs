@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use hcl_functions::{Node, Value};
 use hcl_reader::Block;
 use indexmap::IndexMap;
 use lifecycle::AccessLevel;
@@ -32,7 +33,6 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::OWNERS;
 use crate::model::WorkspaceConfig;
-use crate::node::{Node, Value};
 use crate::schema::WORKSPACE;
 use crate::suggest::quoted;
 use crate::text::Line;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use modules::{Node, configuration_files};
+use hcl_reader::{Block, Body, Expression, Kind};
+use module_reader::{ModuleSource, Source, literal};
+use modules::configuration_files;
 
 use crate::error::Bypass;
 use crate::request::InstallRequest;
@@ -35,7 +37,7 @@ impl Module {
                 continue;
             }
             let Some(text) = request.read(&path)? else { continue };
-            Node::parse(name, &text).and_then(|file| module.merge(&file)).map_err(|problem| {
+            Source::new(name, &text).and_then(|source| module.merge(&source.body()?)).map_err(|problem| {
                 let path = path.strip_prefix(&request.working_dir).unwrap_or(&path);
                 Bypass::new(format!("cannot parse {}: {problem}", path.display()))
             })?;
@@ -43,50 +45,56 @@ impl Module {
         Ok(module)
     }
 
-    fn merge(&mut self, file: &Node) -> Result<(), String> {
+    fn merge(&mut self, file: &Body<'_>) -> Result<(), String> {
         // `init` starts the provider of a state store, so it must install that provider itself.
-        if file.all("terraform").any(|block| block.all("state_store").next().is_some()) {
+        if blocks(file, "terraform").any(|block| blocks(&block.body, "state_store").next().is_some()) {
             return Err("the cache does not support state_store".to_owned());
         }
-        let required = file.all("terraform").flat_map(|block| block.all("required_providers"));
-        for (name, entry) in required.flat_map(Node::members) {
-            let declaration = match entry {
-                Node::Text(version) => Declaration { source: None, version: Some(version.clone()) },
-                Node::Object(_) => {
-                    Declaration { source: entry.text("source")?, version: entry.text("version")? }
+        let required = blocks(file, "terraform").flat_map(|block| blocks(&block.body, "required_providers"));
+        for entry in required.flat_map(|block| &block.body.attributes) {
+            let name = entry.name.as_str();
+            let declaration = match (&entry.value.kind, literal(&entry.value)) {
+                (Kind::Map(entries), _) => {
+                    let member = |key| {
+                        let found =
+                            entries.iter().find(|entry| entry.key.key().is_ok_and(|other| other == key));
+                        text(key, found.map(|entry| &entry.value))
+                    };
+                    Declaration { source: member("source")?, version: member("version")? }
                 }
+                (_, Some(version)) => Declaration { source: None, version: Some(version) },
                 _ => return Err(format!("the requirement for provider {name:?} is not a literal")),
             };
             self.declared.insert(name.to_owned(), declaration);
         }
-        for (name, blocks) in file.all("provider").flat_map(Node::members) {
-            for block in blocks.repeated() {
-                let version = self.configured.entry((name.to_owned(), block.text("alias")?)).or_default();
-                *version = block.text("version")?.or(version.take());
-            }
+        for block in blocks(file, "provider") {
+            let Some(name) = block.labels.first() else { continue };
+            let version =
+                self.configured.entry((name.as_str().to_owned(), argument(block, "alias")?)).or_default();
+            *version = argument(block, "version")?.or(version.take());
         }
-        for (name, block) in file.all("module").flat_map(Node::members) {
-            if let Some(source) = block.text("source").transpose() {
-                let is_local = |source: &String| {
-                    (source.starts_with("./") || source.starts_with("../")) && !source.contains("${")
-                };
-                self.calls.insert(name.to_owned(), source.ok().filter(is_local));
-            }
+        for call in module_reader::calls(file) {
+            match call.source {
+                Some(ModuleSource::Local(path)) => self.calls.insert(call.name, Some(path)),
+                Some(_) => self.calls.insert(call.name, None),
+                None => None,
+            };
         }
-        let checks = file.all("check").flat_map(Node::members).map(|(_, block)| block);
-        checks.chain([file]).try_for_each(|body| self.merge_resources(body))
+        blocks(file, "check")
+            .map(|block| &block.body)
+            .chain([file])
+            .try_for_each(|body| self.merge_resources(body))
     }
 
-    fn merge_resources(&mut self, body: &Node) -> Result<(), String> {
+    fn merge_resources(&mut self, body: &Body<'_>) -> Result<(), String> {
         let prefix = |text: &str, end| text.split(end).next().unwrap_or_default().to_owned();
         for mode in ["resource", "data", "ephemeral", "action"] {
-            for (kind, named) in body.all(mode).flat_map(Node::members) {
-                for (name, block) in named.members() {
-                    let provider = self.resources.entry(format!("{mode}.{kind}.{name}"));
-                    let provider = provider.or_insert_with(|| prefix(kind, '_'));
-                    if let Some(reference) = block.text("provider")? {
-                        *provider = prefix(&reference, '.');
-                    }
+            for block in blocks(body, mode) {
+                let [kind, name] = &block.labels[..] else { continue };
+                let provider = self.resources.entry(format!("{mode}.{}.{}", kind.as_str(), name.as_str()));
+                let provider = provider.or_insert_with(|| prefix(kind.as_str(), '_'));
+                if let Some(reference) = argument(block, "provider")? {
+                    *provider = prefix(&reference, '.');
                 }
             }
         }
@@ -106,4 +114,19 @@ impl Module {
             )
         })
     }
+}
+
+fn blocks<'b>(body: &'b Body<'b>, kind: &'b str) -> impl Iterator<Item = &'b Block<'b>> {
+    body.blocks.iter().filter(move |block| block.kind.as_str() == kind)
+}
+
+fn argument(block: &Block<'_>, name: &str) -> Result<Option<String>, String> {
+    text(name, block.body.attribute(name).map(|attribute| &attribute.value))
+}
+
+/// The value of an optional argument, which must be a literal.
+fn text(name: &str, value: Option<&Expression<'_>>) -> Result<Option<String>, String> {
+    value
+        .map(|value| literal(value).ok_or_else(|| format!("a {name} argument is not a literal string")))
+        .transpose()
 }

@@ -65,7 +65,7 @@ fn is_absolute(local: &Node) -> Result<bool, ParseError> {
     match path {
         Node::String(path) if path.starts_with("${") || path.starts_with("%{") => {}
         Node::String(path) => return Ok(path.starts_with('/')),
-        Node::Null | Node::Scalar => return Ok(false),
+        Node::Null | Node::Scalar(_) => return Ok(false),
         Node::Array(_) | Node::Object(_) => {}
     }
     // The parser provides no location.

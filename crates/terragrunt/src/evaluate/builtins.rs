@@ -1,24 +1,38 @@
 //! The functions that depend on files, on the unit's location or on the environment.
 
-use super::scope::{Overrides, Scope};
+use hcl_eval::{ANY, Budget, CallSite, Evaluator, Host, Value, glob_pattern};
+use hcl_reader::native::template_expression;
+
+use super::reader::{Overrides, Scope};
 use crate::files::{Entry, UNIT_FILES};
 use crate::path::{self, Location, ROOT};
 use crate::unit::{ReadKind, Subject};
-use crate::value::{ANY, Value};
-use crate::{decode, syntax};
+
+impl Host for Scope<'_, '_> {
+    fn budget(&mut self) -> &mut Budget {
+        &mut self.reader.report.budget
+    }
+
+    fn call(&mut self, site: CallSite<'_>, arguments: &[Value]) -> Option<Value> {
+        self.builtin(site.name, arguments)
+    }
+
+    fn escape(&mut self, value: &Value) {
+        self.reader.report.record_paths(value, self.file);
+    }
+}
 
 impl Scope<'_, '_> {
     /// Evaluates a context-dependent function. Returns `None` for other functions, or if it cannot be evaluated.
-    pub(super) fn builtin(&mut self, name: &str, arguments: &[Value]) -> Option<Value> {
+    fn builtin(&mut self, name: &str, arguments: &[Value]) -> Option<Value> {
         let base = path::parent(self.file);
         Some(match (name, arguments) {
-            (_, [Value::OneOf(files), rest @ ..]) if name.contains("file") || name.starts_with("read_") => {
-                let results = files.iter().map(|file| {
-                    self.builtin(name, &[&[Value::text(file)], rest].concat()).unwrap_or(Value::Unknown)
-                });
-                results.reduce(|left, right| left.or(&right))?
-            }
-            ("can", [value]) if value.is_known() => Value::Bool(true),
+            // The repository's own location is unknown.
+            ("dirname", [path]) => path
+                .known_text()
+                .and_then(|path| path::dirname(&path))
+                .map_or(Value::Unknown, |it| Value::text(&it)),
+            ("basename", [path]) if path.pattern().trim_end_matches('/') == ROOT => Value::Unknown,
             ("get_env", [name, ..]) if &*name.pattern() == "HOME" => Value::concat(["/home/", ANY]),
             ("get_env", [_, default]) if self.reader.overrides == Overrides::None => default.clone(),
             ("run_cmd", _) => self.command(arguments),
@@ -33,7 +47,7 @@ impl Scope<'_, '_> {
                 _ => return None,
             },
             ("read_tfvars_file", [file]) => match self.content(self.directory, file) {
-                Value::Text(text) if !file.pattern().ends_with("json") => decode::tfvars(&text)?,
+                Value::Text(text) if !file.pattern().ends_with("json") => tfvars(&text)?,
                 other => other,
             },
             ("fileexists", [file]) => {
@@ -41,10 +55,11 @@ impl Scope<'_, '_> {
                 Value::Bool(self.reader.files.entry(&file).is_some())
             }
             ("fileset", [directory, glob]) => {
-                let form = path::widen(&glob.pattern());
+                let form = glob_pattern(&glob.pattern());
                 self.record(base, &path::join(&directory.pattern(), &form));
                 // A match is relative, even if nothing else is known about its start.
-                Value::Matches(if form.starts_with(ANY) { format!("./{form}") } else { form }.into())
+                let name = Value::text(&if form.starts_with(ANY) { format!("./{form}") } else { form });
+                Value::open(name.clone(), name)
             }
             (_, [file]) if name.starts_with("file") || name == "sops_decrypt_file" => {
                 self.record(if name.starts_with("file") { base } else { self.directory }, &file.pattern());
@@ -56,9 +71,9 @@ impl Scope<'_, '_> {
             }
             ("mark_glob_as_read", [.., glob]) => {
                 let start = if glob.pattern().starts_with(['*', '?', '{', '[']) { "./" } else { "" };
-                let form = format!("{start}{}", path::widen(&glob.pattern()));
+                let form = format!("{start}{}", glob_pattern(&glob.pattern()));
                 self.record(self.directory, &form);
-                Value::Matches(absolute(self.directory, &form)?.into())
+                Value::open(Value::Unknown, Value::text(&absolute(self.directory, &form)?))
             }
             _ => match name.strip_prefix("get_terraform_commands_that_need_") {
                 Some(need) => Value::list(commands_that_need(need)?.split(' ').map(Value::text)),
@@ -105,9 +120,9 @@ impl Scope<'_, '_> {
     }
 
     fn render(&mut self, template: &str, variables: &Value) -> Option<Value> {
-        let text = format!("value = {}\n", syntax::template(template)?);
+        let text = format!("value = {}\n", template_expression(template)?);
         let document = hcl_reader::parse_with_operations(&text, text.len()).ok()?;
-        let mut scope = Scope::new(self.reader, self.file, self.directory);
+        let mut scope = Evaluator::new(Scope::new(self.reader, self.file, self.directory));
         scope.globals.extend(variables.entries().map(|(name, value)| (&**name, value.clone())));
         Some(scope.value(&document.body.attribute("value")?.value))
     }
@@ -126,12 +141,12 @@ impl Scope<'_, '_> {
 
     /// Evaluates `find_in_parent_folders` for a partly unknown name, which may match in any parent.
     fn find_in_any_parent(&mut self, name: &str, fallback: Option<&Value>) -> Value {
-        let (mut directory, mut found) = (self.directory, fallback.map(Value::choices).unwrap_or_default());
+        let (mut directory, mut found) = (self.directory, Vec::from_iter(fallback.cloned()));
         while !directory.is_empty() && self.reader.report.spend(name.len()) {
             directory = path::parent(directory);
             let file = path::absolute(&path::join(directory, name));
             self.record("", &file);
-            found.push(file.into());
+            found.push(Value::text(&file));
         }
         Value::one_of(found)
     }
@@ -186,7 +201,7 @@ impl Scope<'_, '_> {
         }
         for argument in arguments {
             self.record_paths(argument);
-            if !self.reader.report.is_exhausted() {
+            if self.reader.report.spend(argument.weight()) {
                 self.reader.report.record_relative_paths(argument, self.directory, self.file);
             }
         }
@@ -199,6 +214,13 @@ fn absolute(directory: &str, file: &str) -> Option<String> {
         return None;
     };
     Some(path::absolute(&file))
+}
+
+/// The result of `read_tfvars_file`, which is JSON text.
+fn tfvars(text: &str) -> Option<Value> {
+    let attributes = hcl_reader::parse(text, text.len()).ok()?.body.attributes;
+    let members = attributes.iter().map(|it| Some((it.name.as_str().to_owned(), it.value.to_json().ok()?)));
+    Some(Value::text(&serde_json::Value::Object(members.collect::<Option<_>>()?).to_string()))
 }
 
 fn commands_that_need(need: &str) -> Option<&'static str> {

@@ -1,15 +1,14 @@
 //! Evaluates a file to a map of its attributes and blocks, as `read_terragrunt_config` returns it.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
-use hcl_reader::{Block, Body};
+use hcl_eval::{Evaluator, Map, Value};
+use hcl_reader::{Block, Body, native};
 
-use super::scope::{Local, Overrides, Reader, Scope};
+use super::reader::{Overrides, Reader, Scope};
 use crate::files::Entry;
 use crate::path::{self, Location};
 use crate::unit::{ReadKind, Subject};
-use crate::value::{Map, Value};
 use crate::{merge, syntax};
 
 const VALUES_FILE: &str = "terragrunt.values.hcl";
@@ -30,9 +29,9 @@ impl Reader<'_> {
 
     /// Evaluates a file and reports any failure. `includer` is the directory of the including file.
     fn load(&mut self, file: &str, includer: Option<&str>, subject: Subject) -> Value {
-        self.depth += FILE_DEPTH;
+        self.report.budget.depth += FILE_DEPTH;
         let result = self.evaluate(file, includer, subject);
-        self.depth -= FILE_DEPTH;
+        self.report.budget.depth -= FILE_DEPTH;
         result.unwrap_or_else(|problem| {
             self.report.problem(subject, file, &problem);
             Value::Unknown
@@ -44,7 +43,7 @@ impl Reader<'_> {
         let mut text = self.text(file).ok_or("cannot be read as UTF-8 text of at most 1 MiB")?;
         let is_json = file.ends_with(".json");
         if is_json {
-            text = Cow::Owned(syntax::from_json(&text).ok_or("cannot be parsed")?);
+            text = Cow::Owned(native::from_json(&text, syntax::member).map_err(|_| "cannot be parsed")?);
         }
         let document = hcl_reader::parse_with_operations(&text, text.len()).map_err(|broken| {
             let position = hcl_reader::position(&text, broken.error.span.start);
@@ -57,7 +56,7 @@ impl Reader<'_> {
             0..=MAX_INCLUDES => {}
             _ => return Err(format!("has more than {MAX_INCLUDES} includes")),
         }
-        match scope.configuration(&document.body, subject) {
+        match File(Evaluator::new(scope)).configuration(&document.body, subject) {
             Value::Unknown => Err("has values that are too large to evaluate".to_owned()),
             value => Ok(value),
         }
@@ -78,32 +77,40 @@ struct Included {
     configuration: Value,
 }
 
-impl<'a> Scope<'a, '_> {
-    fn configuration(&mut self, body: &'a Body<'a>, subject: Subject) -> Value {
-        let values = path::join(self.directory, VALUES_FILE);
-        if !self.file.ends_with(VALUES_FILE) && self.reader.files.entry(&values) == Some(Entry::File) {
-            self.reader.report.read(ReadKind::Configuration, Location::Exact(values.clone()), self.file);
-            self.globals.insert("values", self.reader.configuration(&values, Subject::Read));
+/// The evaluation of one file.
+struct File<'a, 'f>(Evaluator<'a, Scope<'a, 'f>>);
+
+impl<'a> File<'a, '_> {
+    fn configuration(mut self, body: &'a Body<'a>, subject: Subject) -> Value {
+        let Scope { reader, file, directory, .. } = &mut self.0.host;
+        let values = path::join(directory, VALUES_FILE);
+        if !file.ends_with(VALUES_FILE) && reader.files.entry(&values) == Some(Entry::File) {
+            reader.report.read(ReadKind::Configuration, Location::Exact(values.clone()), file);
+            self.0.globals.insert("values", reader.configuration(&values, Subject::Read));
         }
         let parents = self.include_all(body, subject);
-        let locals = blocks(body, "locals").flat_map(|block| &block.body.attributes);
-        self.locals.extend(locals.map(|local| (local.name.as_str(), Local::Pending(&local.value))));
-        if self.reader.overrides == Overrides::None {
+        self.0.define_locals(body);
+        if self.0.host.reader.overrides == Overrides::None {
             self.define_features(body, &parents);
         }
         let mut locals = Map::new();
         for local in blocks(body, "locals").flat_map(|block| &block.body.attributes) {
-            locals.insert(local.name.as_str().into(), self.local(local.name.as_str()));
+            locals.insert(local.name.as_str().into(), self.0.local(local.name.as_str()));
         }
         let mut merged = self.body(body);
+        if let Some(dependencies) = merged.get_mut("dependency") {
+            let blocks = dependencies.entries().map(|(label, block)| (label.clone(), dependency(block)));
+            *dependencies = Value::map(blocks.collect());
+        }
         // A merge with unknown inputs would lose these paths.
         if let Some(inputs) = merged.get("inputs").filter(|_| subject == Subject::Configuration) {
-            self.record_paths(inputs);
+            self.0.host.record_paths(inputs);
         }
         merged.insert("locals".into(), Value::map(locals));
         for Included { settings, configuration } in parents.into_iter().rev() {
             let strategy = settings.setting("merge_strategy").pattern();
-            if let Some(parent) = self.charged(configuration).as_map().filter(|_| &*strategy != "no_merge") {
+            if let Some(parent) = self.0.charged(configuration).as_map().filter(|_| &*strategy != "no_merge")
+            {
                 merged = merge::configurations(parent.clone(), merged, &*strategy == "deep");
             }
         }
@@ -114,14 +121,15 @@ impl<'a> Scope<'a, '_> {
         let (mut parents, mut files, mut exposed) = (Vec::new(), Vec::new(), Map::new());
         for block in blocks(body, "include") {
             let settings = Value::map(self.body(&block.body));
-            let location = path::locate(self.directory, &settings.setting("path").pattern());
+            let Scope { reader, file: own, directory, .. } = &mut self.0.host;
+            let location = path::locate(directory, &settings.setting("path").pattern());
             let file = Some(location)
                 .filter(|location| matches!(location, Location::Exact(_)))
-                .and_then(|location| self.reader.report.read(ReadKind::Include, location, self.file));
+                .and_then(|location| reader.report.read(ReadKind::Include, location, own));
             let configuration = match &file {
-                Some(file) => self.reader.load(file, Some(self.directory), subject),
+                Some(file) => reader.load(file, Some(directory), subject),
                 None => {
-                    self.reader.report.problem(subject, self.file, "includes a file that cannot be located");
+                    reader.report.problem(subject, own, "includes a file that cannot be located");
                     Value::Unknown
                 }
             };
@@ -132,12 +140,13 @@ impl<'a> Scope<'a, '_> {
             files.push((label(block), file));
             parents.push(Included { settings, configuration });
         }
-        if self.file == self.reader.unit {
-            self.reader.includes = files.iter().filter_map(|(_, file)| file.clone()).collect();
+        let scope = &mut self.0.host;
+        if scope.file == scope.reader.unit {
+            scope.reader.includes = files.iter().filter_map(|(_, file)| file.clone()).collect();
         }
-        self.includes.extend(files);
+        scope.includes.extend(files);
         let bare = exposed.get("").filter(|_| parents.len() == 1).cloned();
-        self.globals.insert("include", bare.unwrap_or_else(|| Value::map(exposed)));
+        self.0.globals.insert("include", bare.unwrap_or_else(|| Value::map(exposed)));
         parents
     }
 
@@ -148,32 +157,21 @@ impl<'a> Scope<'a, '_> {
         for block in blocks(body, "feature") {
             flags.insert(label(block).into(), flag(&Value::map(self.body(&block.body))));
         }
-        self.globals.insert("feature", Value::map(flags));
+        self.0.globals.insert("feature", Value::map(flags));
     }
 
-    /// Evaluates a body. Labelled blocks become maps keyed by label.
     fn body(&mut self, body: &'a Body<'a>) -> Map {
-        let mut map: Map =
-            body.attributes.iter().map(|it| (it.name.as_str().into(), self.value(&it.value))).collect();
-        let mut labelled: BTreeMap<&str, Map> = BTreeMap::new();
-        self.reader.depth += 1;
-        for block in body.blocks.iter().filter(|block| !matches!(block.kind.as_str(), "locals" | "include")) {
-            let (kind, mut inner) = (block.kind.as_str(), self.body(&block.body));
-            if kind == "dependency" {
-                inner.extend(["outputs", "inputs"].map(|name| (name.into(), Value::Unknown)));
-                // Terragrunt orders by such a block, even if a deep merge would disable it.
-                if inner.contains_key("config_path") {
-                    inner.entry("enabled".into()).or_insert(Value::Bool(true));
-                }
-            }
-            if block.labels.is_empty() {
-                map.insert(kind.into(), Value::map(inner));
-            } else {
-                labelled.entry(kind).or_default().insert(label(block).into(), Value::map(inner));
-            }
-        }
-        self.reader.depth -= 1;
-        map.extend(labelled.into_iter().map(|(kind, blocks)| (kind.into(), Value::map(blocks))));
-        map
+        self.0.body(body, |kind| !matches!(kind, "locals" | "include"))
     }
+}
+
+/// Completes a `dependency` block with the attributes that Terragrunt adds.
+fn dependency(block: &Value) -> Value {
+    let Some(mut block) = block.as_map().cloned() else { return Value::Unknown };
+    block.extend(["outputs", "inputs"].map(|name| (name.into(), Value::Unknown)));
+    // Terragrunt orders by such a block, even if a deep merge would disable it.
+    if block.contains_key("config_path") {
+        block.entry("enabled".into()).or_insert(Value::Bool(true));
+    }
+    Value::map(block)
 }

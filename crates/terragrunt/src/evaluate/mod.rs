@@ -2,8 +2,7 @@
 
 mod builtins;
 mod configuration;
-mod expression;
-mod scope;
+mod reader;
 
-pub use scope::Overrides;
-pub(crate) use scope::Reader;
+pub use reader::Overrides;
+pub(crate) use reader::Reader;

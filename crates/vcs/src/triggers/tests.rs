@@ -1,6 +1,7 @@
 //! Tests for trigger path analysis.
 
 use super::*;
+use crate::ModuleCalls;
 
 fn tree(entries: &[(&str, &str)]) -> Tree {
     let mut tree = Tree::default();
@@ -209,7 +210,8 @@ fn paths_in_child_modules() {
 fn expansion_is_bounded() {
     let doubling: Vec<_> =
         (0..28).map(|n| format!("a{n} = \"${{local.a{0}}}${{local.a{0}}}\"", n + 1)).collect();
-    for locals in ["a0 = [local.a0, local.a0]", &doubling.join("\n")] {
+    let chain: Vec<_> = (0..500).map(|n| format!("a{n} = local.a{}", n + 1)).collect();
+    for locals in [chain.join("\n"), doubling.join("\n")] {
         let tree = tree(&[("app/main.tf", &format!("locals {{\n{locals}\nb = file(local.a0)\n}}"))]);
         assert!(
             trigger_reason(&tree, &[root("app", &[], &[])], "README.md").unwrap().contains("too complex")

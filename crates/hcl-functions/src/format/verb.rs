@@ -2,7 +2,7 @@
 
 use unicode_segmentation::UnicodeSegmentation as _;
 
-use crate::functions::call::{Failure, Outcome, invalid};
+use crate::call::{Failure, Outcome, invalid};
 
 const MAX_PRECISION: usize = 1000;
 

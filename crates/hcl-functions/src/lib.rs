@@ -11,6 +11,7 @@ mod format;
 mod json;
 mod lists;
 mod maps;
+mod node;
 mod numbers;
 mod pattern;
 mod queries;
@@ -21,6 +22,7 @@ mod table;
 mod yaml;
 mod yaml_scalar;
 
-pub(crate) use call::{Call, Failure, Outcome};
-pub(crate) use pattern::Patterns;
-pub(crate) use table::{Body, FUNCTIONS, Function};
+pub use call::{Call, Failure, Outcome};
+pub use node::{Entry, Map, NODE_BYTES, Node, Origin, Value};
+pub use pattern::Patterns;
+pub use table::{Body, FUNCTIONS, Function};

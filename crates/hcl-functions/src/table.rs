@@ -6,32 +6,35 @@ use super::pattern::Patterns;
 use super::{convert, encoding, format, json, lists, maps, numbers, queries, search, sets, strings, yaml};
 use crate::node::{Node, Value};
 
-pub(crate) struct Function {
-    pub(crate) name: &'static str,
-    pub(crate) body: Body,
+/// A function.
+pub struct Function {
+    /// Its name.
+    pub name: &'static str,
+    /// Its implementation.
+    pub body: Body,
     /// Describes the parameters in error messages.
-    pub(crate) takes: &'static str,
+    pub takes: &'static str,
     /// The arguments of a valid call.
-    pub(crate) example: &'static str,
+    pub example: &'static str,
 }
 
-pub(crate) enum Body {
+/// The signature of an implementation.
+pub enum Body {
+    /// Takes any arguments.
     General(fn(&mut Call, Vec<Node>) -> Outcome),
     /// Borrows its first argument, which may be large and shared by many workspaces.
     Query(fn(&mut Call, &Node, Vec<Node>) -> Outcome),
+    /// Uses a regular expression.
     Search(fn(&mut Call, &mut Patterns, Vec<Node>) -> Outcome),
+    /// Compares two strings.
     Test(fn(&str, &str) -> bool),
     /// Maps a string to another that is at most a few times as long.
     Text(fn(&str) -> String),
 }
 
 impl Function {
-    pub(crate) fn apply(
-        &self,
-        call: &mut Call,
-        patterns: &mut Patterns,
-        mut arguments: Vec<Node>,
-    ) -> Outcome {
+    /// Calls the function.
+    pub fn apply(&self, call: &mut Call, patterns: &mut Patterns, mut arguments: Vec<Node>) -> Outcome {
         match self.body {
             General(body) => body(call, arguments),
             Query(_) if arguments.is_empty() => Err(Failure::Misuse),
@@ -47,7 +50,8 @@ const fn function(name: &'static str, body: Body, takes: &'static str, example: 
     Function { name, body, takes, example }
 }
 
-pub(crate) const FUNCTIONS: &[Function] = &[
+/// All functions, sorted by name.
+pub const FUNCTIONS: &[Function] = &[
     function("abs", General(numbers::abs), "one number", "-1.5"),
     function("alltrue", General(lists::alltrue), "one list of booleans", "[true, false]"),
     function("anytrue", General(lists::anytrue), "one list of booleans", "[true, false]"),

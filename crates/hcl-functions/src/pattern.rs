@@ -15,7 +15,7 @@ const MAX_GROUPS: usize = 64;
 
 /// The compiled patterns of a configuration. They use the Pike VM, whose cost is known before a search.
 #[derive(Default)]
-pub(crate) struct Patterns(HashMap<String, PikeVM>);
+pub struct Patterns(HashMap<String, PikeVM>);
 
 impl Patterns {
     pub(super) fn get(&mut self, call: &mut Call, pattern: &str) -> Outcome<&PikeVM> {

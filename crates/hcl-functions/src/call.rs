@@ -5,7 +5,7 @@ use hcl_reader::{MAX_DEPTH, Span};
 use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
 /// An error from a function call. Messages never quote an argument, which may be a secret.
-pub(crate) enum Failure {
+pub enum Failure {
     /// The number or the types of the arguments are wrong.
     Misuse,
     /// An argument has an invalid value.
@@ -16,7 +16,8 @@ pub(crate) enum Failure {
     OverBudget,
 }
 
-pub(crate) type Outcome<T = Node> = Result<T, Failure>;
+/// The result of a call.
+pub type Outcome<T = Node> = Result<T, Failure>;
 
 pub(super) fn invalid(problem: impl Into<String>) -> Failure {
     Failure::Invalid(problem.into())
@@ -31,7 +32,7 @@ pub(super) fn check_depth(depth: usize) -> Outcome<()> {
 }
 
 /// Creates the values of a result within a budget.
-pub(crate) struct Call {
+pub struct Call {
     span: Span,
     origin: Origin,
     budget: usize,
@@ -39,13 +40,15 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    pub(crate) fn new(arguments: &[Node], span: &Span, budget: usize) -> Self {
+    /// Starts a call that may create `budget` bytes.
+    pub fn new(arguments: &[Node], span: &Span, budget: usize) -> Self {
         let mut origin = Origin::default();
         arguments.iter().for_each(|argument| origin.add_nested(argument));
         Self { span: span.clone(), origin, budget, spent: 0 }
     }
 
-    pub(crate) const fn spent(&self) -> usize {
+    /// The bytes that the call has created.
+    pub const fn spent(&self) -> usize {
         self.spent
     }
 

@@ -9,43 +9,48 @@ use std::rc::Rc;
 use hcl_reader::Span;
 
 /// The memory that a node is assumed to take, without its text.
-pub(crate) const NODE_BYTES: usize = 64;
+pub const NODE_BYTES: usize = 64;
 
 /// A value and its source span.
 #[derive(Debug, Clone)]
-pub(crate) struct Node {
-    pub(crate) span: Span,
-    pub(crate) value: Value,
+pub struct Node {
+    /// Where the value is written.
+    pub span: Span,
+    /// The value itself.
+    pub value: Value,
     /// Whether the value is a literal. Diagnostics must not quote computed values, which may come from the environment
     /// or a file.
-    pub(crate) literal: bool,
+    pub literal: bool,
     /// Only primitive values have an origin. The elements of a collection have their own.
-    pub(crate) origin: Origin,
+    pub origin: Origin,
 }
 
 /// Whether a value contains text from `env` or `file`, which may be a secret, and the files that it came from.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Origin {
+pub struct Origin {
     is_secret: bool,
     /// Retained by `nonsensitive`, so that a file that also feeds a sensitive attribute stays hidden from runs.
     files: Option<Rc<BTreeSet<PathBuf>>>,
 }
 
 impl Origin {
-    pub(crate) fn external(file: Option<PathBuf>) -> Self {
+    /// The origin of text from the environment, or from this file.
+    pub fn external(file: Option<PathBuf>) -> Self {
         Self { is_secret: true, files: file.map(|file| Rc::new([file].into())) }
     }
 
-    pub(crate) const fn is_secret(&self) -> bool {
+    /// Whether the value may contain a secret.
+    pub const fn is_secret(&self) -> bool {
         self.is_secret
     }
 
-    pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+    /// The files that the value came from.
+    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
         self.files.iter().flat_map(|files| files.iter())
     }
 
     /// Adds the origins of a value, its keys and its elements.
-    pub(crate) fn add_nested(&mut self, node: &Node) {
+    pub fn add_nested(&mut self, node: &Node) {
         self.add(&node.origin);
         node.items().unwrap_or_default().iter().for_each(|item| self.add_nested(item));
         let Value::Map(map) = &node.value else { return };
@@ -55,7 +60,8 @@ impl Origin {
         }
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    /// Adds another origin.
+    pub fn add(&mut self, other: &Self) {
         self.is_secret |= other.is_secret;
         match (&mut self.files, &other.files) {
             (_, None) => {}
@@ -66,39 +72,51 @@ impl Origin {
     }
 }
 
+/// An evaluated value.
 #[derive(Debug, Clone)]
-pub(crate) enum Value {
+pub enum Value {
+    /// `null`.
     Null,
+    /// A boolean.
     Bool(bool),
     /// A number, without loss of precision.
     Number(serde_json::Number),
+    /// A string.
     String(String),
+    /// A list or tuple.
     List(Vec<Node>),
     /// Distinct elements. A set has no indexes, so `for` uses each element as its own key.
     Set(Vec<Node>),
+    /// A map or object.
     Map(Map),
     /// Evaluation failed and the error was reported. Decoders do not report it again.
     Invalid,
 }
 
+/// An entry of a map.
 #[derive(Debug, Clone)]
-pub(crate) struct Entry {
-    pub(crate) key: String,
-    pub(crate) key_span: Span,
-    pub(crate) key_origin: Origin,
-    pub(crate) value: Node,
+pub struct Entry {
+    /// The key.
+    pub key: String,
+    /// Where the key is written.
+    pub key_span: Span,
+    /// Whether the key may contain a secret.
+    pub key_origin: Origin,
+    /// The value.
+    pub value: Node,
 }
 
 /// A map with unique keys, in source order.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Map {
+pub struct Map {
     entries: Vec<Entry>,
     /// Built by the first lookup in a large map, so that a lookup for each workspace takes linear time in total.
     index: OnceCell<Rc<HashMap<String, usize>>>,
 }
 
 impl Map {
-    pub(crate) fn find(&self, key: &str) -> Option<&Node> {
+    /// Looks up a key.
+    pub fn find(&self, key: &str) -> Option<&Node> {
         if self.entries.len() <= 16 {
             return self.entries.iter().find(|entry| entry.key == key).map(|entry| &entry.value);
         }
@@ -107,11 +125,13 @@ impl Map {
         self.entries.get(*index.get(key)?).map(|entry| &entry.value)
     }
 
-    pub(crate) fn pairs_mut(&mut self) -> impl Iterator<Item = (&str, &mut Node)> {
+    /// The keys with their mutable values.
+    pub fn pairs_mut(&mut self) -> impl Iterator<Item = (&str, &mut Node)> {
         self.entries.iter_mut().map(|entry| (entry.key.as_str(), &mut entry.value))
     }
 
-    pub(crate) fn into_entries(self) -> Vec<Entry> {
+    /// The entries, in source order.
+    pub fn into_entries(self) -> Vec<Entry> {
         self.entries
     }
 }
@@ -131,16 +151,18 @@ impl Deref for Map {
 }
 
 impl Node {
-    pub(crate) fn computed(value: Value, span: &Span) -> Self {
+    /// A computed value without secrets.
+    pub fn computed(value: Value, span: &Span) -> Self {
         Self { span: span.clone(), value, literal: false, origin: Origin::default() }
     }
 
-    pub(crate) fn string(text: String, origin: Origin, span: &Span) -> Self {
+    /// A computed string with this origin.
+    pub fn string(text: String, origin: Origin, span: &Span) -> Self {
         Self { origin, ..Self::computed(Value::String(text), span) }
     }
 
     /// A map with fixed keys, such as `each`.
-    pub(crate) fn object<const N: usize>(fields: [(&str, Self); N], span: &Span) -> Self {
+    pub fn object<const N: usize>(fields: [(&str, Self); N], span: &Span) -> Self {
         let entries = fields.map(|(key, value)| Entry {
             key: key.to_owned(),
             key_span: span.clone(),
@@ -151,7 +173,7 @@ impl Node {
     }
 
     /// The elements of a list or a set.
-    pub(crate) fn items(&self) -> Option<&[Self]> {
+    pub fn items(&self) -> Option<&[Self]> {
         match &self.value {
             Value::List(items) | Value::Set(items) => Some(items),
             _ => None,
@@ -159,7 +181,7 @@ impl Node {
     }
 
     /// Marks the value as computed, and gives every nested value this node's span.
-    pub(crate) fn mark_computed(&mut self) {
+    pub fn mark_computed(&mut self) {
         self.literal = false;
         let mark = |node: &mut Self| {
             node.span = self.span.clone();
@@ -176,7 +198,7 @@ impl Node {
     }
 
     /// Declares that the value, its keys and its elements are not secret.
-    pub(crate) fn mark_nonsensitive(&mut self) {
+    pub fn mark_nonsensitive(&mut self) {
         self.origin.is_secret = false;
         match &mut self.value {
             Value::List(items) | Value::Set(items) => items.iter_mut().for_each(Self::mark_nonsensitive),
@@ -189,7 +211,7 @@ impl Node {
     }
 
     /// Estimates the node's memory use.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         NODE_BYTES
             + match &self.value {
                 Value::String(text) => text.len(),
@@ -202,7 +224,7 @@ impl Node {
     }
 
     /// Returns the nesting depth of lists and maps.
-    pub(crate) fn depth(&self) -> usize {
+    pub fn depth(&self) -> usize {
         match &self.value {
             Value::List(items) | Value::Set(items) => 1 + items.iter().map(Self::depth).max().unwrap_or(0),
             Value::Map(entries) => 1 + entries.iter().map(|entry| entry.value.depth()).max().unwrap_or(0),
@@ -211,7 +233,7 @@ impl Node {
     }
 
     /// Converts a string, number or boolean to a string, as Terraform does.
-    pub(crate) fn to_text(&self) -> Option<String> {
+    pub fn to_text(&self) -> Option<String> {
         match &self.value {
             Value::String(text) => Some(text.clone()),
             Value::Bool(value) => Some(value.to_string()),
@@ -223,7 +245,7 @@ impl Node {
     }
 
     /// Describes the value's type for error messages.
-    pub(crate) fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> &'static str {
         match self.value {
             Value::Null => "null",
             Value::Bool(_) => "true or false",
@@ -236,16 +258,18 @@ impl Node {
         }
     }
 
-    pub(crate) fn is_null(&self) -> bool {
+    /// Whether the value is null.
+    pub fn is_null(&self) -> bool {
         matches!(self.value, Value::Null)
     }
 
-    pub(crate) fn is_invalid(&self) -> bool {
+    /// Whether evaluation failed.
+    pub fn is_invalid(&self) -> bool {
         matches!(self.value, Value::Invalid)
     }
 
     /// Converts the value to JSON. Returns `None` if any part is invalid.
-    pub(crate) fn to_json(&self) -> Option<serde_json::Value> {
+    pub fn to_json(&self) -> Option<serde_json::Value> {
         Some(match &self.value {
             Value::Null => serde_json::Value::Null,
             Value::Bool(value) => (*value).into(),

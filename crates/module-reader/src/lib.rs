@@ -1,0 +1,15 @@
+//! Reads Terraform modules in either syntax, without I/O and without running them.
+//!
+//! [`Source`] is one parsed file, and [`ModuleFile`] a summary of it that is small enough to keep for every file of a large
+//! repository. [`paths`] and [`state_reads`] evaluate the summaries of one module.
+
+mod file;
+mod module;
+mod paths;
+mod source;
+mod states;
+
+pub use file::{Backend, ModuleFile, Values, Variable};
+pub use paths::{MODULE_DIRECTORY, PathKind, PathUse, paths, template_ignores_read_errors};
+pub use source::{ModuleCall, ModuleSource, Source, calls, is_configuration_file, literal};
+pub use states::{Inputs, StateRead, state_reads};

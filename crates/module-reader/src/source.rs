@@ -1,0 +1,110 @@
+//! One configuration file, and its module calls.
+
+use std::borrow::Cow;
+
+use hcl_reader::json::Node;
+use hcl_reader::native::{self, Member};
+use hcl_reader::{Body, Expression, Kind};
+
+/// Whether Terraform or OpenTofu reads a file with this path.
+pub fn is_configuration_file(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    !name.starts_with('.')
+        && [".tf", ".tofu", ".tf.json", ".tofu.json"].iter().any(|extension| name.ends_with(extension))
+}
+
+/// The text of a configuration file in the native syntax.
+pub struct Source<'t>(pub(crate) Cow<'t, str>);
+
+impl<'t> Source<'t> {
+    /// Takes a file in the syntax that its name implies.
+    ///
+    /// # Errors
+    /// A description of a JSON syntax error.
+    pub fn new(name: &str, text: &'t str) -> Result<Self, String> {
+        if name.ends_with(".json") {
+            return native::from_json(text, member)
+                .map(|text| Self(text.into()))
+                .map_err(|error| error.to_string());
+        }
+        Ok(Self(text.trim_start_matches('\u{feff}').into()))
+    }
+
+    /// Parses the blocks and literals. Other expressions are skipped, so that newer syntax is accepted.
+    ///
+    /// # Errors
+    /// A description of the syntax error.
+    pub fn body(&self) -> Result<Body<'_>, String> {
+        hcl_reader::parse(&self.0, usize::MAX)
+            .map(|document| document.body)
+            .map_err(|error| error.to_string())
+    }
+}
+
+fn member(block: &str, name: &str, _: &Node) -> Member {
+    match (block, name) {
+        ("" | "check", "resource" | "data" | "ephemeral" | "action") => Member::Block(2),
+        ("", "locals" | "terraform" | "import" | "moved" | "removed")
+        | ("terraform", "cloud" | "required_providers")
+        | ("cloud" | "backend", "workspaces")
+        | ("dynamic", "content") => Member::Block(0),
+        ("", _) | ("terraform", "backend" | "state_store") | ("resource" | "data" | "content", "dynamic") => {
+            Member::Block(1)
+        }
+        ("terraform" | "backend" | "cloud" | "workspaces" | "required_providers", _)
+        | ("variable", "default" | "type")
+        | ("variable" | "output", "description") => Member::Literal,
+        _ => Member::Expression,
+    }
+}
+
+/// A `module` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModuleCall {
+    /// The block's label.
+    pub name: String,
+    /// `None` in a block that overrides other arguments.
+    pub source: Option<ModuleSource>,
+    /// Whether the block has a `version`.
+    pub has_version: bool,
+}
+
+/// The `source` of a module call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ModuleSource {
+    /// A path that begins with `./` or `../`.
+    Local(String),
+    /// An address that the engine downloads.
+    Remote(String),
+    /// An expression.
+    Computed,
+}
+
+/// The module calls of a file.
+pub fn calls(file: &Body<'_>) -> Vec<ModuleCall> {
+    let blocks = file.blocks.iter().filter(|block| block.kind.as_str() == "module");
+    let calls = blocks.map(|block| ModuleCall {
+        name: block.labels.first().map_or("", |label| label.as_str()).to_owned(),
+        source: block.body.attribute("source").map(|source| match &source.value.kind {
+            Kind::String(text)
+                if ["./", "../", ".\\", "..\\"].iter().any(|start| text.starts_with(start)) =>
+            {
+                ModuleSource::Local(text.replace('\\', "/"))
+            }
+            Kind::String(text) => ModuleSource::Remote(text.to_string()),
+            _ => ModuleSource::Computed,
+        }),
+        has_version: block.body.attribute("version").is_some(),
+    });
+    calls.collect()
+}
+
+/// The text of a string, a number or a reference, as in `version = 3` or `provider = aws.west`.
+pub fn literal(expression: &Expression<'_>) -> Option<String> {
+    match &expression.kind {
+        Kind::String(text) => Some(text.to_string()),
+        Kind::Variable(name) => Some((*name).to_owned()),
+        Kind::Number(number) => number.exact().map(|number| number.to_string()),
+        _ => None,
+    }
+}
