@@ -143,6 +143,18 @@ pub struct Step {
     /// Whether an interrupt goes to its whole process group, as from a terminal. A shell does not pass one on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupts_group: bool,
+    /// If set, the step runs only after another one has failed. It must be [`optional`](Self::optional).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_failure: Option<OnFailure>,
+}
+
+/// The failure that starts a step.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OnFailure {
+    /// The name of the step that failed.
+    pub of: String,
+    /// Receives the end of that step's log. No confined step may be able to write its directory.
+    pub output: PathBuf,
 }
 
 /// Where a step's standard output goes.
@@ -287,6 +299,7 @@ impl Step {
             preserve: Vec::new(),
             announce: false,
             interrupts_group: false,
+            on_failure: None,
         }
     }
 

@@ -138,8 +138,8 @@ mod tests {
 
     #[test]
     fn every_function_is_documented_and_compared() {
-        let manual = include_str!("../../../../docs/reference/functions.md");
-        let cases = include_str!("../../tests/integration/language/functions.txt");
+        let manual = include_str!("../../../docs/reference/functions.md");
+        let cases = include_str!("../../config/tests/integration/language/functions.txt");
         for Function { name, .. } in FUNCTIONS {
             assert!(manual.contains(&format!("`{name}`")), "{name}");
             assert!(cases.contains(&format!("\n{name}(")), "{name}");

@@ -216,6 +216,9 @@ pub struct Plan {
     /// Whether a Terragrunt unit may use mock outputs, because nothing relies on the plan.
     #[serde(default)]
     pub allows_mock_outputs: bool,
+    /// Whether a user started this one run. Like a command in one unit, it ignores an `exclude` block without `no_run`.
+    #[serde(default)]
+    pub is_single: bool,
     /// The engine version that wrote the current state.
     pub state_written_by: Option<String>,
     /// Lines for the start of the log.

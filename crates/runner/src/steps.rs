@@ -10,6 +10,8 @@ pub const FETCH: &str = "take-configuration";
 pub const PREPARE_UNIT: &str = "prepare-unit";
 /// Finds the backend and the variables of that module.
 pub const INSPECT_UNIT: &str = "inspect-unit";
+/// Assumes a unit's `iam_role`.
+pub const ASSUME_ROLE: &str = "assume-role";
 /// Installs git modules from the cache.
 pub const MODULES: &str = "install-modules";
 /// Warns if OpenTofu has yet to rewrite the state with another encryption.

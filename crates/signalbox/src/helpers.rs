@@ -20,6 +20,7 @@ pub(crate) fn run() -> Option<ExitCode> {
         exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
         steps::CHECK_ENCRYPTION => Some(state_encryption::run_check()),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
+        terragrunt::HOOKS => Some(terragrunt::run_hooks(arguments)),
         name => match (helper(name)?, arguments.next()?, arguments.next()) {
             (part, argument, None) => Some(part(Path::new(&argument))),
             _ => None,
@@ -33,6 +34,7 @@ fn helper(name: &str) -> Option<Helper> {
     match name {
         steps::PREPARE_UNIT => Some(terragrunt::run_prepare),
         steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
+        steps::ASSUME_ROLE => Some(terragrunt::run_assume_role),
         steps::MODULES => Some(modules::run_install),
         "executor" => Some(executor::run),
         "policy-check" => Some(policy::run_check),

@@ -196,6 +196,13 @@ pub enum Error {
         display_path(.0)
     )]
     RepositoryName(PathBuf),
+    /// A state key that a run would compute differently.
+    #[error(
+        "the state location of {} depends on the name or the remote of the clone, so a run would select an empty state; write \
+         the name instead",
+        display_path(.0)
+    )]
+    StateOfClone(PathBuf),
     /// A setting names a file that the configuration does not contain.
     #[error(
         "`{setting}` names {}, which is not a file in the configuration; use a path relative to the working directory, \

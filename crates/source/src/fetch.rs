@@ -51,17 +51,21 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
     record::track(&request, lease, &mut taken, &root)?;
     let invocation = &request.invocation;
     usage::check(&mut taken, &root, invocation, log)?;
-    is_directory(&taken, &root)?;
+    let stack = unit::stack_of(&taken.work, &root).filter(|_| invocation.terragrunt);
+    // The directory of a generated unit does not exist yet.
+    let existing = root.ancestors().find(|path| stack.is_none() || taken.entries.get(path).is_some());
+    is_directory(&taken, existing.unwrap_or(Path::new("")))?;
 
     let workdir = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
     if invocation.terragrunt {
-        if !unit::is_unit(&workdir) {
+        if stack.is_none() && !unit::is_unit(&workdir) {
             return Err(Error::NoUnit(display_root(&request.source, &root)));
         }
+        let unit = Some(unit::set_up(&request, &taken, &root)?);
         root_module::check_files(invocation, &taken.work, &workdir)?;
         let report = FetchReport {
             format: FORMAT,
-            unit: Some(unit::set_up(&request, &taken, &root)?),
+            unit,
             digest: record(&request, lease, &taken, log)?,
             root: workdir,
             commit,

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use terragrunt::{Entry, Files, MAX_FILE_BYTES, Overrides, UNIT_FILES};
+use terragrunt::{Entry, Files, Input, MAX_FILE_BYTES, Overrides, STACK_FILE, UNIT_FILES};
 
 use crate::backend::{self, BackendMode, ReplacedBackend};
 use crate::error::Error;
@@ -34,13 +34,26 @@ impl Files for Fetched<'_> {
 }
 
 /// Reads the unit at `root` in the configuration `work`, without executing it.
-pub fn read_unit(work: &Path, root: &Path) -> Option<terragrunt::Unit> {
-    terragrunt::read_unit(&Fetched(work), root.to_str()?, Overrides::None)
+pub fn read_unit(work: &Path, root: &Path, overrides: Overrides) -> Option<terragrunt::Unit> {
+    terragrunt::read_unit(&Fetched(work), root.to_str()?, overrides)
+}
+
+/// The inputs that decide where the state of that unit is.
+pub fn state_inputs(work: &Path, root: &Path) -> Vec<Input> {
+    terragrunt::state_inputs(&Fetched(work), &root.to_string_lossy())
+}
+
+/// The directory of the stack that may generate a unit at `root`, unless the unit is committed.
+pub fn stack_of<'r>(work: &Path, root: &'r Path) -> Option<&'r Path> {
+    let stacks = root.ancestors().skip(1).filter(|parent| work.join(parent).join(STACK_FILE).is_file());
+    // A nested stack is generated too, so only the outermost is certain to be committed.
+    let is_committed = |stack: &&Path| !stack.iter().any(|name| name == ".terragrunt-stack");
+    stacks.filter(is_committed).last().filter(|_| !is_unit(&work.join(root)))
 }
 
 /// The files of the configuration that the unit at `root` is known to read.
 pub(crate) fn files_read(taken: &FetchedTree, root: &Path) -> Vec<PathBuf> {
-    let reads = read_unit(&taken.work, root).map(|unit| unit.reads).unwrap_or_default();
+    let reads = read_unit(&taken.work, root, Overrides::None).map(|unit| unit.reads).unwrap_or_default();
     let is_read = |path: &&PathBuf| {
         reads.iter().any(|read| text::matches_wildcard(&read.path, &path.to_string_lossy()))
     };
@@ -50,6 +63,15 @@ pub(crate) fn files_read(taken: &FetchedTree, root: &Path) -> Vec<PathBuf> {
 /// Prepares the fetched files for Terragrunt. `root` is the unit, relative to the configuration.
 pub(crate) fn set_up(request: &FetchRequest, taken: &FetchedTree, root: &Path) -> Result<Unit, Error> {
     check_repository_root(&request.source, taken, root)?;
+    // An established workspace has its state under the name that runs see.
+    if request.kept.is_none()
+        && !request.allow_new_state
+        && state_inputs(&taken.work, root).contains(&Input::CloneName)
+    {
+        return Err(Error::StateOfClone(root.to_owned()));
+    }
+    let directory = taken.work.join(root);
+    fs::create_dir_all(&directory).map_err(|cause| Error::Unwritable { path: directory, cause })?;
     // `get_repo_root()` calls git, for which an empty repository is enough.
     let git = taken.work.join(".git");
     let created = ["objects", "refs"].iter().try_for_each(|name| fs::create_dir_all(git.join(name)));

@@ -21,8 +21,12 @@ mod evaluate;
 mod files;
 mod merge;
 mod path;
+mod read;
 mod refusals;
+mod rendered;
 mod report;
+mod stack;
+mod state;
 mod summary;
 mod syntax;
 #[cfg(test)]
@@ -31,5 +35,8 @@ mod unit;
 
 pub use evaluate::Overrides;
 pub use files::{Entry, Files, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};
-pub use summary::read_unit;
-pub use unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
+pub use read::read_unit;
+pub use refusals::excludes;
+pub use stack::{Stack, read_stack};
+pub use state::state_inputs;
+pub use unit::{Backend, Input, Read, ReadKind, Source, Subject, Unit, Unresolved};

@@ -1,36 +1,38 @@
-//! The settings of a unit that runs may refuse. The runner decides, from the values that Terragrunt computes.
+//! The settings of a unit that make runs fail, and `exclude`.
 
 use hcl_eval::Value;
 
+/// The attributes that Terragrunt 1.0 no longer has, with their replacements.
+const REMOVED: [(&str, &str); 4] = [
+    ("skip", "exclude"),
+    ("retryable_errors", "errors"),
+    ("retry_max_attempts", "errors"),
+    ("retry_sleep_interval_sec", "errors"),
+];
+
 pub(crate) fn refused(configuration: &Value) -> Vec<String> {
-    let mut found = Vec::new();
-    for kind in ["before_hook", "after_hook", "error_hook"] {
-        for (label, hook) in configuration.setting("terraform").setting(kind).entries() {
-            let commands: &[&str] =
-                if kind == "before_hook" { &["apply"] } else { &["init", "plan", "apply"] };
-            if may_list(hook.setting("commands"), commands) {
-                found.push(format!("{kind} {}", hcl_reader::quoted(label)));
-            }
-        }
-    }
-    for (label, _) in configuration.setting("errors").setting("ignore").entries() {
-        found.push(format!("errors {{ ignore {} }}", hcl_reader::quoted(label)));
-    }
-    let exclude = configuration.setting("exclude");
-    if exclude.setting("if").as_bool() != Some(false)
-        && may_list(exclude.setting("actions"), &["all", "all_except_output", "plan", "apply"])
-    {
-        found.push("exclude".to_owned());
-    }
-    for name in ["iam_role", "engine"] {
-        let value = configuration.setting(name);
-        if *value != Value::Null && !value.pattern().is_empty() {
-            found.push(name.to_owned());
-        }
-    }
-    found
+    let is_set = |name| *configuration.setting(name) != Value::Null;
+    let ignored = configuration.setting("errors").setting("ignore").entries();
+    let ignored = ignored.map(|(label, _)| {
+        format!("runs refuse Terragrunt's `errors {{ ignore {} }}`", hcl_reader::quoted(label))
+    });
+    let removed = REMOVED.into_iter().filter(|(name, _)| is_set(name));
+    let removed =
+        removed.map(|(name, block)| format!("Terragrunt 1.0 rejects `{name}`; use the `{block}` block"));
+    let engine = is_set("engine").then(|| "runs refuse Terragrunt's `engine`".to_owned());
+    ignored.chain(engine).chain(removed).collect()
 }
 
-fn may_list(list: &Value, names: &[&str]) -> bool {
-    list.possible_items().iter().any(|item| item.known_text().is_none_or(|text| names.contains(&&*text)))
+pub(crate) fn excluded_actions(configuration: &Value) -> Vec<String> {
+    let exclude = configuration.setting("exclude");
+    let actions =
+        exclude.setting("actions").as_list().filter(|_| exclude.setting("if").as_bool() == Some(true));
+    actions.into_iter().flatten().filter_map(|action| Some(action.known_text()?.to_string())).collect()
+}
+
+/// Whether the `actions` of an `exclude` block cover a command other than `output`.
+pub fn excludes(actions: &[String], command: &str) -> bool {
+    actions.iter().any(|action| {
+        action == "all" || action == "all_except_output" || action.eq_ignore_ascii_case(command)
+    })
 }

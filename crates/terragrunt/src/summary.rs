@@ -2,34 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use hcl_eval::{ANY, Map, Value};
+use hcl_eval::{ANY, Value};
 
-use crate::evaluate::{Overrides, Reader};
-use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
+use crate::files::{Entry, Files};
 use crate::path::{self, Location};
-use crate::refusals::refused;
+use crate::refusals::{excluded_actions, refused};
+use crate::rendered;
 use crate::report::Report;
 use crate::unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
 
-/// Reads the unit in a directory. `None` if the directory has none of [`UNIT_FILES`] and no [`STACK_FILE`].
-pub fn read_unit(files: &dyn Files, directory: &str, overrides: Overrides) -> Option<Unit> {
-    let Location::Exact(directory) = path::locate(directory, ".") else { return None };
-    let existing =
-        |name| Some(path::join(&directory, name)).filter(|file| files.entry(file) == Some(Entry::File));
-    let stack = existing(STACK_FILE);
-    let file = UNIT_FILES.into_iter().find_map(existing).or_else(|| stack.clone())?;
-    let mut reader = Reader::new(files, &file, overrides);
-    let configuration = match reader.configuration(&file, Subject::Configuration) {
-        Value::Unknown => Value::map(Map::new()),
-        value => value,
-    };
-    for generator in stack.iter().chain(&existing("terragrunt.autoinclude.hcl")) {
-        reader.report.problem(Subject::Configuration, generator, "belongs to a Terragrunt stack");
-    }
-    let summary = Summary { files, file: &file, directory: &directory, report: reader.report };
-    let mut unit = Unit { includes: reader.includes, ..summary.unit(&configuration) };
-    unit.refused.extend(stack.map(|_| STACK_FILE.to_owned()));
-    Some(unit)
+/// Summarizes the configuration of a unit's `file`.
+pub(crate) fn summarize(files: &dyn Files, file: &str, report: Report, configuration: &Value) -> Unit {
+    Summary { files, file, directory: path::parent(file), report }.unit(configuration)
 }
 
 struct Summary<'a> {
@@ -68,7 +52,6 @@ impl Summary<'_> {
         let hint = |name| configuration.setting(name).known_text().map(|text| path::display(&text));
         Unit {
             file: self.file.to_owned(),
-            includes: Vec::new(),
             source,
             dependencies,
             reads: self.report.reads.into_iter().collect(),
@@ -76,8 +59,13 @@ impl Summary<'_> {
             terraform_binary: hint("terraform_binary"),
             terraform_version_constraint: hint("terraform_version_constraint"),
             terragrunt_version_constraint: hint("terragrunt_version_constraint"),
+            rendered: rendered::predict(configuration)
+                .filter(|_| !is_partial && !self.report.budget.is_exhausted()),
             unresolved: self.report.unresolved.into_iter().collect(),
             refused: refused(configuration),
+            excluded_actions: if is_partial { Vec::new() } else { excluded_actions(configuration) },
+            state_config: configuration.setting("remote_state").setting("config").to_json(),
+            ..Unit::default()
         }
     }
 
@@ -180,7 +168,7 @@ impl Summary<'_> {
 }
 
 /// Whether go-getter recognizes `address` as remote. Terragrunt treats any other address as a path, even without `./`.
-fn is_remote(address: &str) -> bool {
+pub(crate) fn is_remote(address: &str) -> bool {
     let host = address.split('/').next().unwrap_or(address);
     host.contains(':')
         || ["github.com", "gitlab.com", "bitbucket.org"].contains(&host)
@@ -208,7 +196,7 @@ fn var_files(block: &Value) -> Vec<Value> {
 }
 
 /// The Terraform files that may be generated, without comment lines. Unknown parts prevent parsing them.
-fn generated_code(configuration: &Value) -> impl Iterator<Item = String> {
+pub(crate) fn generated_code(configuration: &Value) -> impl Iterator<Item = String> {
     let blocks = configuration.setting("generate").entries().map(|(_, block)| block).filter(|block| {
         let name = block.setting("path").pattern();
         block.setting("disable").as_bool() != Some(true)

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Backend, Overrides, ReadKind, Source, Subject, Unit, read_unit};
+use crate::{
+    Backend, Input, Overrides, ReadKind, Source, Subject, Unit, read_stack, read_unit, state_inputs,
+};
 
 const UNIT: &str = "live/prod/app/terragrunt.hcl";
 const INCLUDE: &str = "include \"root\" {\n path = find_in_parent_folders(\"root.hcl\")\n expose = true\n}\n";
@@ -173,27 +175,89 @@ fn detects_backend_type() {
 }
 
 #[test]
-fn reports_unsupported_settings() {
-    let root = r#"terraform {
-          before_hook "lint" { commands = ["plan"] }
-          before_hook "build" { commands = get_terraform_commands_that_need_vars() }
-          after_hook "replaced" { commands = ["apply"] }
-          after_hook "cost" { commands = ["plan"] }
-          error_hook "page" { commands = ["apply"] }
-        }
-        iam_role = get_env("ROLE")
+fn reports_settings_that_fail_or_exclude() {
+    let root = r#"iam_role = get_env("ROLE")
+        skip = true
         errors {
           ignore "all" {}
         }
+        feature "off" { default = true }
         exclude {
-          if = true
+          if = feature.off.value
           actions = ["all"]
+        }"#;
+    let unit = with_root(root, "");
+    assert!(unit.refused[0].contains("ignore \"all\"") && unit.refused[1].contains("rejects `skip`"));
+    assert_eq!((unit.refused.len(), unit.rendered, unit.excluded_actions.len()), (2, None, 0));
+    assert_eq!(unit.required_variables, ["ROLE"]);
+    let files = BTreeMap::from([("terragrunt.hcl", root)]);
+    assert_eq!(read_unit(&files, "", Overrides::Environment).unwrap().excluded_actions, ["all"]);
+}
+
+#[test]
+fn names_the_inputs_of_a_state_location() {
+    let variable = |name: &str| Input::Variable(name.to_owned());
+    for (key, expected) in [
+        ("path_relative_to_include()", vec![]),
+        (r#""${get_env("STAGE", "dev")}/a""#, vec![variable("STAGE")]),
+        (r#"get_env("CI", "") == "" ? "a" : get_aws_account_id()"#, vec![variable("CI")]),
+        (r#"basename(run_cmd("git", "rev-parse", "--show-toplevel"))"#, vec![Input::CloneName]),
+        (
+            r#"run_cmd("--terragrunt-quiet", "sh", "-c", "basename $(git rev-parse --show-toplevel)")"#,
+            vec![Input::CloneName],
+        ),
+        (r#"reverse(split("/", get_repo_root()))[0]"#, vec![Input::CloneName]),
+        (r#"run_cmd("${get_repo_root()}/key.sh")"#, vec![Input::Command("key.sh".to_owned())]),
+    ] {
+        let state = format!("remote_state {{\n config = {{ key = {key}, region = get_env(\"REGION\") }}\n}}");
+        let generated = format!(
+            "generate \"b\" {{\n path = \"b.tf\"\n contents = <<E\nterraform {{\n backend \"s3\" {{\n key = \"${{{key}}}\"\n}}\n}}\nE\n}}"
+        );
+        for text in [state, generated] {
+            assert_eq!(state_inputs(&BTreeMap::from([(UNIT, &*text)]), "live/prod/app"), expected, "{text}");
         }
-        engine { source = "x" }"#;
-    let unit = with_root(root, "terraform {\n after_hook \"replaced\" { commands = [\"validate\"] }\n}");
-    assert_eq!(unit.refused[..3], ["before_hook \"build\"", "after_hook \"cost\"", "error_hook \"page\""]);
-    assert_eq!(unit.refused[3..], ["errors { ignore \"all\" }", "exclude", "iam_role", "engine"]);
-    assert_eq!(read(&[("live/prod/app/terragrunt.stack.hcl", "")]).refused, ["terragrunt.stack.hcl"]);
+    }
+}
+
+#[test]
+fn stacks_generate_units() {
+    let outer = r#"stack "env" {
+          source = "../stacks/app"
+          path   = "eu"
+          values = { db = "../../../db" }
+        }
+        unit "db" {
+          source = "git::https://example.com/units.git//db"
+          path   = "db"
+          values = { network = "../../net" }
+        }
+        unit "net" {
+          source = "../units/net"
+          path   = "net"
+          no_dot_terragrunt_stack = true
+        }"#;
+    let inner =
+        "unit \"web\" {\n source = \"${get_repo_root()}/units/web\"\n path = \"web\"\n values = values\n}";
+    let web = format!("{INCLUDE}dependency \"db\" {{ config_path = values.db }}");
+    let files = BTreeMap::from([
+        ("root.hcl", "remote_state { config = { key = path_relative_to_include() } }"),
+        ("live/terragrunt.stack.hcl", outer),
+        ("stacks/app/terragrunt.stack.hcl", inner),
+        ("units/net/terragrunt.hcl", ""),
+        ("units/web/terragrunt.hcl", &web),
+    ]);
+    let (db, web) = ("live/.terragrunt-stack/db", "live/.terragrunt-stack/eu/.terragrunt-stack/web");
+    let stack = read_stack(&files, "live");
+    assert_eq!((stack.units, stack.unresolved), ([db, "live/net", web].map(str::to_owned).into(), vec![]));
+    let unit = read_unit(&files, web, Overrides::Possible).unwrap();
+    assert_eq!((&unit.dependencies[..], &unit.state_config["key"]), (&[db.to_owned()][..], &web.into()));
+    assert_eq!((&unit.source, unit.stack.as_deref()), (&local("units/web", "units/web"), Some("live")));
+    assert_eq!(
+        paths(&unit, ReadKind::Configuration),
+        ["stacks/app/terragrunt.stack.hcl", "live/terragrunt.stack.hcl"]
+    );
+    assert_eq!(read_unit(&files, db, Overrides::Possible).unwrap().dependencies, ["live/net"]);
+    assert_eq!(read_unit(&files, "live/.terragrunt-stack/other", Overrides::Possible), None);
 }
 
 #[test]
@@ -213,6 +277,7 @@ fn parses_json_syntax() {
 fn unresolved_items_report_their_cause() {
     for (root, expected) in [
         ("a = = 1", "cannot be parsed at line 1, column 5"),
+        ("# a\rdependencies {}\r", "has only carriage returns as line endings"),
         (INCLUDE, "is included, so it cannot include a file"),
         ("a = file(get_env(\"F\"))", "computes the path of a file"),
         (

@@ -25,8 +25,42 @@ pub struct Unit {
     pub terragrunt_version_constraint: Option<String>,
     /// Problems that may leave the other fields incomplete.
     pub unresolved: Vec<Unresolved>,
-    /// The blocks and attributes that runs refuse, such as `after_hook "notify"` or `iam_role`.
+    /// The blocks and attributes that make runs fail, each with the reason.
     pub refused: Vec<String>,
+    /// The actions of an `exclude` block whose condition is known to be true.
+    pub excluded_actions: Vec<String>,
+    /// The environment variables that `get_env` reads without a default.
+    pub required_variables: Vec<String>,
+    /// The `config` of `remote_state`, with null for unknown values.
+    pub state_config: serde_json::Value,
+    /// The directory of the stack that generates the unit.
+    pub stack: Option<String>,
+    /// What a run needs from `terragrunt render --json`, if all of that is known.
+    pub rendered: Option<serde_json::Value>,
+}
+
+/// A value from outside the repository.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Input {
+    /// The result of `get_env`.
+    Variable(String),
+    /// The output of this program, from `run_cmd`.
+    Command(String),
+    /// The name of the directory that holds the repository.
+    CloneName,
+    /// The result of a function such as `get_aws_account_id`.
+    Account,
+}
+
+impl fmt::Display for Input {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Variable(name) => write!(f, "the environment variable {name:.100}"),
+            Self::Command(program) => write!(f, "the output of `{program:.100}`"),
+            Self::CloneName => f.write_str("the name of the clone's directory"),
+            Self::Account => f.write_str("the account of the AWS credentials"),
+        }
+    }
 }
 
 /// The `source` attribute of the `terraform` block.
@@ -114,7 +148,9 @@ pub enum Subject {
     Dependency,
     /// The list of reads may be incomplete, because a path is unknown.
     Read,
-    /// The list of reads may be incomplete, because `run_cmd` starts a program.
+    /// Any field may be incomplete, because a file of `read_terragrunt_config` cannot be evaluated.
+    Unreadable,
+    /// The list of reads may be incomplete, because `run_cmd` starts a program or the unit's own files are remote.
     Command,
 }
 

@@ -65,6 +65,10 @@ impl Listing {
         self.files.insert(path.to_owned(), text.map(str::to_owned));
     }
 
+    pub(crate) fn has_units(&self) -> bool {
+        !self.units.is_empty()
+    }
+
     pub(crate) fn has_unit(&self, directory: &str) -> bool {
         self.units.contains(directory)
     }

@@ -112,10 +112,10 @@ impl Tree {
         self.listing.is_submodule(path)
     }
 
-    /// The Terragrunt unit in a directory.
-    pub(crate) fn unit(&self, directory: &str) -> Option<Unit> {
-        let directory = self.resolve("", directory).path.filter(|directory| self.has_unit(directory))?;
-        terragrunt::read_unit(self, &directory, Overrides::Possible)
+    /// The Terragrunt unit that is in a directory, or that a stack generates there.
+    pub fn unit(&self, directory: &str, overrides: Overrides) -> Option<Unit> {
+        let directory = self.resolve("", directory).path.filter(|_| self.listing.has_units())?;
+        terragrunt::read_unit(self, &directory, overrides)
     }
 
     fn add_to_module(&mut self, path: &str) {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use module_reader::{ModuleSource, is_configuration_file};
-use terragrunt::{ReadKind, Source, Subject, Unit};
+use terragrunt::{Overrides, ReadKind, Source, Subject, Unit};
 
 use crate::listing::is_unit_file;
 use crate::patterns::{PathPatterns, is_exclusion};
@@ -149,7 +149,8 @@ impl<'r> Triggers<'r> {
             patterns: &root.patterns,
         };
         this.add(tree, ("", &root.directory), Scope::Module, "the working directory", None);
-        let source = tree.unit(&root.directory).and_then(|unit| this.add_unit(tree, unit));
+        let source =
+            tree.unit(&root.directory, Overrides::Possible).and_then(|unit| this.add_unit(tree, unit));
         let runs_in = source.as_ref().unwrap_or(&root.directory);
         for file in &root.files {
             for base in [&root.directory, runs_in] {
@@ -195,7 +196,7 @@ impl<'r> Triggers<'r> {
                 ReadKind::Include => format!("a file that {by} includes"),
                 ReadKind::Configuration | ReadKind::File => format!("a path that {by} reads"),
                 ReadKind::VarFile => format!("a variable or backend file of {by}"),
-                ReadKind::Module => format!("a module that the generated code of {by} calls"),
+                ReadKind::Module => format!("a module of the generated code of {by}"),
                 ReadKind::Named => format!("a path that {by} names"),
                 ReadKind::Absent => format!("a path that {by} would use if it existed"),
             };
@@ -204,12 +205,16 @@ impl<'r> Triggers<'r> {
             let exact = if kind == ReadKind::Module { Scope::Module } else { Scope::Contents };
             self.add(tree, ("", &path.literal), path.wildcard.map_or(exact, Scope::Matches), &reason, from);
         }
+        for missing in unit.dependencies.iter().filter(|other| !tree.has_unit(other)) {
+            let reason = format!("a deleted dependency of {}", unit.file);
+            self.add(tree, (missing, "terragrunt.hcl"), Scope::File, &reason, from);
+        }
         for problem in unit.unresolved {
             match problem.subject {
                 // A dependency affects the unit through its outputs, not through its files.
                 Subject::Dependency => {}
                 Subject::Command => self.command = Some((problem.to_string(), unit.file.clone())),
-                Subject::Configuration | Subject::Source | Subject::Read => {
+                Subject::Configuration | Subject::Source | Subject::Read | Subject::Unreadable => {
                     self.unknown.get_or_insert_with(|| problem.to_string());
                 }
             }

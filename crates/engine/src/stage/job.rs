@@ -88,6 +88,7 @@ pub(crate) async fn plan(
         generate_configuration: run.options.generate_configuration,
         provider_schemas: run.facts.save_plan,
         may_create_workspace,
+        is_single: run.facts.cause == lifecycle::RunCause::User,
         allows_mock_outputs: run.facts.plan_only && !run.facts.cause.is_assessment(),
         state_written_by: state.map(|state| state.meta.terraform_version),
         notes,

@@ -76,7 +76,7 @@ impl Execution {
     pub(crate) fn run(&mut self) -> Completion {
         self.log.write(&self.spec.preamble.clone());
         let mut results = Vec::new();
-        let mut outcome = Outcome::Succeeded;
+        let (mut outcome, mut output_start) = (Outcome::Succeeded, 0);
         for step in self.spec.steps.clone() {
             self.handle_events_until(Instant::now());
             if outcome == Outcome::Succeeded && self.stop.stopping() && !step.optional {
@@ -86,13 +86,21 @@ impl Execution {
                 ));
                 outcome = Outcome::Interrupted;
             }
-            if outcome != Outcome::Succeeded || self.stop.stopping() {
+            let is_due = match (&step.on_failure, &outcome) {
+                (Some(after), Outcome::Failed { step, .. }) => after.of == *step,
+                (after, outcome) => after.is_none() && *outcome == Outcome::Succeeded,
+            };
+            if !is_due || self.stop.stopping() {
                 results.push(StepResult::not_started(&step.name, "the execution ended before it"));
                 continue;
             }
             if step.skip_if_exists.as_ref().is_some_and(|path| self.spec.resolve(path).exists()) {
                 results.push(StepResult::not_started(&step.name, "it was not needed"));
                 continue;
+            }
+            match &step.on_failure {
+                Some(after) => self.log.copy_end(output_start, &after.output),
+                None => output_start = self.log.length(),
             }
             let StepOutcome { result, failure } = self.run_step(&step);
             if let Some(Failure { why, asked }) = failure {

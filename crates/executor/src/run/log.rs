@@ -69,6 +69,23 @@ impl Log {
         &self.file
     }
 
+    pub(crate) fn length(&self) -> u64 {
+        self.file.metadata().map_or(0, |metadata| metadata.len())
+    }
+
+    /// Copies what was logged since the offset `start` to a file, up to the last 256 KiB.
+    pub(crate) fn copy_end(&self, start: u64, to: &Path) {
+        let end = self.length();
+        let start = start.max(end.saturating_sub(256 << 10));
+        let mut text = vec![0; usize::try_from(end.saturating_sub(start)).unwrap_or_default()];
+        let create = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(to);
+        if let Err(error) =
+            self.file.read_exact_at(&mut text, start).and_then(|()| create()?.write_all(&text))
+        {
+            write_diagnostic(format_args!("cannot copy the end of the log to {to:?}: {error}"));
+        }
+    }
+
     fn ends_within_a_line(&self) -> bool {
         let mut last = [0];
         self.file

@@ -63,7 +63,8 @@ pub(super) async fn apply(
     let before_init = apply.restore.as_ref().is_some_and(|restore| restore.snapshot.has_exports());
     let at = steps.len() - usize::from(before_init);
     spec.steps = steps;
-    spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply));
+    let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &settings };
+    spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply).chain(extras.role(Stage::Apply)));
     spec.steps.push(step);
     // OpenTofu may encrypt the state.
     if report.as_ref().is_none_or(|report| report.state != DetectedStorage::ByDaemon)
@@ -72,6 +73,10 @@ pub(super) async fn apply(
         let mut pull = Step { confinement, ..commands.pull() };
         pull.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
         spec.steps.push(pull);
+    }
+    extras.add_hooks(&mut spec.steps, crate::steps::APPLY, "apply");
+    for step in spec.steps.iter_mut().filter(|step| step.time_limit.is_none()) {
+        step.limit_time(job.limits.apply, "apply_time_limit in the server block");
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);

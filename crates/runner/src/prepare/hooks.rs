@@ -114,7 +114,8 @@ pub(super) fn connect_exports(
         if step.working_dir.as_deref() != Some(run_dir.root()) {
             step.exported_environment.clone_from(&exported);
         }
-        if !HookPoint::ALL.into_iter().any(|point| steps::is_hook(&step.name, point)) {
+        let is_role = step.name == steps::ASSUME_ROLE;
+        if !is_role && !HookPoint::ALL.into_iter().any(|point| steps::is_hook(&step.name, point)) {
             steps.push(step);
             continue;
         }
@@ -122,7 +123,9 @@ pub(super) fn connect_exports(
         write_private_text(&file, "")?;
         let arguments =
             [READ_EXPORTS.to_owned(), file.display().to_string(), collected.display().to_string()];
-        let arguments = arguments.into_iter().chain(stages.protected_variables.iter().cloned());
+        // A role is assumed with the stage's own credentials, so it may replace them.
+        let arguments =
+            arguments.into_iter().chain(stages.protected_variables.iter().filter(|_| !is_role).cloned());
         step.environment.get_or_insert_default().insert(VARIABLE.to_owned(), file.display().to_string());
         if let Some(confinement) = &mut step.confinement {
             confinement.writable.push(file);
@@ -131,6 +134,7 @@ pub(super) fn connect_exports(
             working_dir: Some(run_dir.root().to_owned()),
             environment: Some(Default::default()),
             optional: step.optional,
+            skip_if_exists: step.skip_if_exists.clone(),
             ..Step::new(format!("{} (exports)", step.name), runner.program()).arguments(arguments)
         };
         steps.extend([step, read]);

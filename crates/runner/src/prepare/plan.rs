@@ -91,6 +91,10 @@ pub(super) async fn plan(
     }
     spec.steps.extend(module_cache::step(runner, job, &plan.setup.access, &place, &stages)?);
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
+    let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &stages };
+    steps.splice(..0, extras.role(Stage::Plan));
+    extras.add_hooks(&mut steps, crate::steps::INIT, "init");
+    extras.add_hooks(&mut steps, crate::steps::PLAN, "plan");
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
     spec.steps.extend(steps);
     connect_exports(runner, &run_dir, &stages, Stage::Plan, &mut spec.steps)?;

@@ -6,12 +6,16 @@ use std::path::{Path, PathBuf};
 use lifecycle::cli_args;
 use serde::{Deserialize, Serialize};
 
-use super::error::{Error, unsupported};
+use super::error::{Error, read, unsupported};
+use super::hooks::Hooks;
+use super::role::Role;
+use crate::run_files::{write_private, write_private_text};
 
 /// Where [`Commands`] are saved, relative to the root module. They reach agents with it.
-pub(super) const FILE: &str = ".terraform/signalbox-unit.json";
-/// The directory of a unit in which Terragrunt generates its module.
-pub(super) const CACHE: &str = ".terragrunt-cache";
+const FILE: &str = ".terraform/signalbox-unit.json";
+/// These files exist next to it if the steps for hooks or a role are not needed.
+pub(crate) const NO_HOOKS: &str = ".terraform/signalbox-no-hooks";
+pub(crate) const NO_ROLE: &str = ".terraform/signalbox-no-role";
 /// Options whose effect Signalbox decides itself.
 const IGNORED: [&str; 5] = ["auto-approve", "detailed-exitcode", "input", "lock", "out"];
 /// Options whose value may be the next argument.
@@ -48,9 +52,57 @@ pub(super) struct Commands {
     pub(super) init: Additions,
     pub(super) plan: Additions,
     pub(super) apply: Additions,
+    #[serde(default)]
+    pub(super) hooks: Hooks,
+    #[serde(default)]
+    pub(super) roles: Roles,
+}
+
+/// The role of each stage.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Roles {
+    pub(super) plan: Option<Role>,
+    pub(super) apply: Option<Role>,
+}
+
+/// An earlier release would apply the plan without its hooks and role, so those get a form that it cannot read.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum Saved {
+    Extended { extended: Commands },
+    Plain(Commands),
 }
 
 impl Commands {
+    /// Reads the file in the current directory.
+    pub(super) fn read() -> Result<Self, Error> {
+        Self::read_in(Path::new(""))
+    }
+
+    pub(super) fn read_in(root: &Path) -> Result<Self, Error> {
+        let (Saved::Extended { extended: commands } | Saved::Plain(commands)) = read(&root.join(FILE))?;
+        Ok(commands)
+    }
+
+    pub(super) fn save(self, root: &Path) -> Result<(), Error> {
+        let needs = [
+            (NO_HOOKS, !self.hooks.all.is_empty()),
+            (NO_ROLE, self.roles.plan.is_some() || self.roles.apply.is_some()),
+        ];
+        let is_extended = needs.iter().any(|(_, is_needed)| *is_needed);
+        write_private(
+            &root.join(FILE),
+            &if is_extended { Saved::Extended { extended: self } } else { Saved::Plain(self) },
+        )?;
+        for (marker, is_needed) in needs {
+            files::remove(&root.join(marker))?;
+            if !is_needed {
+                write_private_text(&root.join(marker), "")?;
+            }
+        }
+        Ok(())
+    }
+
     /// `apply` is `None` if the unit treats it like the plan.
     pub(super) fn new(init: Additions, plan: Additions, apply: Option<Additions>) -> Result<Self, Error> {
         let mut apply = apply.unwrap_or_else(|| plan.clone());
@@ -66,7 +118,7 @@ impl Commands {
         // The engine compares them with the values in the saved plan.
         apply.variables.clone_from(&plan.variables);
         apply.environment.extend(plan.environment.clone().into_iter().filter(|(name, _)| is_input(name)));
-        Ok(Self { init, plan, apply })
+        Ok(Self { init, plan, apply, hooks: Hooks::default(), roles: Roles::default() })
     }
 }
 

@@ -16,6 +16,16 @@ pub const REFUSAL: &str = "Cannot run the Terragrunt unit: ";
 pub(super) enum Error {
     #[error("cannot start `terragrunt` ({0}); install it in the PATH of the daemon or agent")]
     Start(io::Error),
+    #[error("{0}")]
+    Version(String),
+    #[error("{0}")]
+    Refused(String),
+    #[error("the run's credentials cannot assume its `iam_role`; see Terragrunt's messages in the log")]
+    Role,
+    #[error("its `exclude` block excludes `{0}`")]
+    Excluded(&'static str),
+    #[error("its stack generates no unit in the working directory")]
+    NotGenerated,
     #[error("Terragrunt failed; see its messages in the log")]
     Failed,
     #[error("Terragrunt did not run `{0}`; check the unit's `exclude` block and its hooks")]

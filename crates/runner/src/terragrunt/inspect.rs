@@ -7,7 +7,7 @@ use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
 use source::{DetectedStorage, Dialect, FetchReport};
 
-use super::commands::{self, Commands};
+use super::commands::Commands;
 use super::error::{Error, exit_code, log, read};
 use super::session::Prepared;
 use crate::run_dir::RunDir;
@@ -46,7 +46,7 @@ fn inspect(request: &InspectRequest) -> Result<(), Error> {
     if !source::may_download_modules(work, &root, request.dialect) {
         write_private_text(&run_dir.no_modules_marker(), "")?;
     }
-    if bypasses_provider_cache(&read::<Commands>(&root.join(commands::FILE))?.init.options) {
+    if bypasses_provider_cache(&Commands::read_in(&root)?.init.options) {
         write_private_text(&run_dir.no_cache_marker(), "")?;
     }
     files::remove(&run_dir.unit_module())?;

@@ -3,59 +3,33 @@
 //! Terragrunt does not report every use of a mock, and does not render the dependencies of files that a unit only reads.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::io;
+use std::path::Path;
 
 use serde_json::Value;
 
-use super::commands::CACHE;
+use super::edits::{Edits, with_parentheses};
 use super::error::{Error, unsupported};
 
 const ATTRIBUTE: &str = "mock_outputs";
-const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// The files of a configuration that define mock outputs.
-#[derive(Default)]
 pub(super) struct MockFiles {
-    files: Vec<MockFile>,
+    /// Removes the mocks.
+    pub(super) without: Edits,
     /// The labels of their `dependency` blocks with mocks.
     labels: BTreeSet<String>,
 }
 
-struct MockFile {
-    path: PathBuf,
-    original: String,
-    stripped: String,
-}
-
 impl MockFiles {
     pub(super) fn find(work: &Path) -> io::Result<Self> {
-        let mut found = Self::default();
-        let mut directories = vec![work.to_owned()];
-        while let Some(directory) = directories.pop() {
-            for entry in fs::read_dir(directory)? {
-                let entry = entry?;
-                let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-                if entry.file_type()?.is_dir() {
-                    directories.extend((name != CACHE).then_some(path));
-                } else if name.trim_end_matches(".json").ends_with(".hcl") && path.is_file() {
-                    let bytes = files::text::read_bytes(fs::File::open(&path)?, MAX_FILE_BYTES)?;
-                    let original = String::from_utf8_lossy(&bytes).into_owned();
-                    let strip = if name.ends_with(".json") { strip_json } else { strip_native };
-                    if original.contains(ATTRIBUTE) {
-                        // If Terragrunt reads a file that cannot be parsed here, it fails on the unknown attribute.
-                        let stripped = strip(&original, &mut found.labels)
-                            .unwrap_or_else(|| original.replace(ATTRIBUTE, "unreadable_mocks"));
-                        found.files.push(MockFile { path, original, stripped });
-                    }
-                }
-            }
-        }
-        Ok(found)
-    }
-
-    pub(super) const fn is_empty(&self) -> bool {
-        self.files.is_empty()
+        let mut labels = BTreeSet::new();
+        let without = Edits::of(work, ATTRIBUTE, |text, is_json| {
+            let strip = if is_json { strip_json } else { strip_native };
+            // If Terragrunt reads a file that cannot be parsed here, it fails on the unknown attribute.
+            strip(text, &mut labels).unwrap_or_else(|| text.replace(ATTRIBUTE, "unreadable_mocks"))
+        })?;
+        Ok(Self { without, labels })
     }
 
     /// Checks that the mocks of this dependency are in these files.
@@ -68,14 +42,6 @@ impl MockFiles {
             "move the block to a `.hcl` file in the workspace's source",
         ))
     }
-
-    /// Calls `action` while the files have no mocks.
-    pub(super) fn without<T>(&self, action: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        self.files.iter().try_for_each(|file| fs::write(&file.path, &file.stripped))?;
-        let result = action();
-        self.files.iter().try_for_each(|file| fs::write(&file.path, &file.original))?;
-        result
-    }
 }
 
 /// Removes `mock_outputs`, preserving line numbers for Terragrunt's diagnostics. Returns `None` on a syntax error.
@@ -85,11 +51,7 @@ fn strip_native(text: &str, labels: &mut BTreeSet<String>) -> Option<String> {
     let mut stripped = text.to_owned();
     for block in document.body.blocks.iter().rev().filter(|block| block.kind.as_str() == "dependency") {
         if let Some(attribute) = block.body.attribute(ATTRIBUTE) {
-            let mut span = attribute.span();
-            // The span of an expression excludes its outer parentheses.
-            while let Some(rest) = text[span.end..].trim_start().strip_prefix(')') {
-                span.end = text.len() - rest.len();
-            }
+            let span = attribute.span().start..with_parentheses(text, attribute.span().end);
             stripped.replace_range(span.clone(), &text[span].replace(|c| c != '\n', ""));
             labels.extend(block.labels.first().map(|label| label.as_str().to_owned()));
         }

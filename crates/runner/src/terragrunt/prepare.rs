@@ -1,19 +1,26 @@
 //! The step that has Terragrunt generate the root module of the unit in the current directory.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
+use std::{env, fs};
 
 use serde_json::Value;
+use terragrunt::{Input, Overrides};
 
-use super::commands::{self, Additions, CACHE, Commands};
+use super::commands::{Additions, Commands, Roles};
+use super::edits::{CACHE, Edits};
 use super::error::{Error, exit_code, log, read, unsupported};
-use super::mocks::{self, MockFiles};
+use super::hooks::Hooks;
 use super::recorder::NULL_INPUTS;
+use super::recording::Recording;
 use super::rendered::Rendered;
+use super::role::{CREDENTIALS, Role};
 use super::session::{Calls, PrepareRequest, Prepared, Session};
+use super::version::check_version;
 use crate::run_files::write_private;
+
+const CURRENT_COMMAND: &str = "get_terraform_command()";
 
 /// Runs the step for the JSON request in a file.
 pub fn run_prepare(request: &Path) -> ExitCode {
@@ -27,12 +34,24 @@ pub fn run_prepare(request: &Path) -> ExitCode {
 
 fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     log("Preparing the unit with Terragrunt...");
-    let (work, cache) = (request.work.canonicalize()?, std::env::current_dir()?.join(CACHE));
+    if !request.is_version_supported {
+        check_version(Path::new("terragrunt")).map_err(Error::Version)?;
+    }
+    let (work, here) = (request.work.canonicalize()?, env::current_dir()?);
+    let (cache, directory) = (here.join(CACHE), here.strip_prefix(&work).map_err(|_| Error::Outside)?);
     let mut session = Session::start(request)?;
-    let rendered = session
-        .render(&request.scratch.join("rendered.json"))
-        .map_err(|error| refused_block(&work).unwrap_or(error))?;
-    rendered.check(request.destroys)?;
+    let unit = source::read_unit(&work, directory, Overrides::Possible).unwrap_or_default();
+    warn_about_state(&session, &work, directory);
+    generate_stacks(&session, &work, directory)?;
+    let is_predicted = unit.rendered.is_some();
+    let rendered = match unit.rendered {
+        Some(predicted) => Rendered(predicted),
+        None => Rendered(
+            session.render().map_err(|error| unit.refused.first().cloned().map_or(error, Error::Refused))?,
+        ),
+    };
+    rendered.check(request)?;
+    let roles = roles(&session, request, &rendered, &work)?;
     let mut ignored = BTreeSet::new();
     if rendered.has("/download_dir") {
         session.environment.insert("TG_DOWNLOAD_DIR".to_owned(), cache.join("sources").display().to_string());
@@ -41,7 +60,23 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     ignored.extend(rendered.has("/errors/retry").then_some("errors.retry"));
     ignored.extend(rendered.has("/terraform_binary").then_some("terraform_binary"));
 
-    let Calls { init, plan, apply } = record(&session, &rendered, &work, request.allows_mocks)?;
+    let hooked: Vec<_> = ["init"].into_iter().chain(request.commands()).collect();
+    let Calls { mut init, mut plan, mut apply, hooks } = {
+        let deferred: Vec<_> = hooked
+            .iter()
+            .copied()
+            .filter(|command| rendered.deferred_hooks(command).next().is_some())
+            .collect();
+        let recording =
+            Recording { session: &session, request, rendered: &rendered, work: &work, deferred: &deferred };
+        recording.with_deferred_hooks(is_predicted)?
+    };
+    if roles.plan.is_some() || roles.apply.is_some() {
+        // Each stage assumes the role itself.
+        for call in [&mut init, &mut plan].into_iter().chain(&mut apply) {
+            call.environment.retain(|name, _| !CREDENTIALS.contains(&name.as_str()));
+        }
+    }
     let root = &plan.directory;
     if root.join(".terraform/environment").exists() {
         return Err(unsupported(
@@ -62,72 +97,74 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         ));
     }
     plan.null_inputs.as_ref().map(|json| fs::write(root.join(NULL_INPUTS), json)).transpose()?;
-    write_private(&root.join(commands::FILE), &commands)?;
+    let relative = root.strip_prefix(&work).map_err(|_| Error::Outside)?.to_owned();
+    let hooks = Hooks { all: rendered.hooks(hooks, &hooked), work: work.clone(), root: relative.clone() };
+    Commands { hooks, roles, ..commands }.save(root)?;
     let outputs = session.recorder.outputs()?;
     let sensitive = outputs
         .iter()
         .flat_map(|outputs| outputs.parse().into_values())
         .filter(|output| output["sensitive"] == true);
     let prepared = Prepared {
-        root: root.strip_prefix(&work).map_err(|_| Error::Outside)?.to_owned(),
+        root: relative,
         secrets: sensitive.filter_map(|output| Some(output["value"].as_str()?.to_owned())).collect(),
     };
     Ok(write_private(&request.result, &prepared)?)
 }
 
-/// Looks for an unsupported block that explains a rendering failure.
-fn refused_block(work: &Path) -> Option<Error> {
-    let unit = source::read_unit(work, std::env::current_dir().ok()?.strip_prefix(work).ok()?)?;
-    Some(unsupported(format!("`{}`", unit.refused.first()?), "see docs/guides/terragrunt.md"))
-}
-
-/// Records the calls without mock outputs. If that fails or changes them, the unit needs its mocks.
-fn record(session: &Session, rendered: &Rendered, work: &Path, allows_mocks: bool) -> Result<Calls, Error> {
-    let record = || session.record(rendered.has_own_apply() && !allows_mocks);
-    let missing = missing_outputs(session, rendered)?;
-    let names = if missing.is_empty() { String::new() } else { format!(" ({:.500})", missing.join(", ")) };
-    let with_mocks = (!missing.is_empty()).then(record).transpose()?;
-    let mocked = match with_mocks {
-        Some(calls) if allows_mocks => calls,
-        with_mocks => {
-            let files = MockFiles::find(work)?;
-            rendered.mocked().keys().try_for_each(|label| files.check_covers(label))?;
-            if with_mocks.is_some() {
-                log("Preparing it again, without mock outputs...");
+/// Warns if a value from outside the repository may select another state than the team uses.
+fn warn_about_state(session: &Session, work: &Path, directory: &Path) {
+    for input in source::state_inputs(work, directory) {
+        match &input {
+            Input::Variable(name) if !session.environment.contains_key(name) => {
+                log(&format!(
+                    "Warning: the state's location depends on {input}, which this run does not set."
+                ));
             }
-            match (files.without(record), with_mocks) {
-                (Ok(calls), Some(mocked)) if calls != mocked => mocked,
-                (Err(Error::Failed), Some(mocked)) => mocked,
-                (Err(Error::Failed), None)
-                    if !files.is_empty() && !session.recorder.outputs()?.is_empty() =>
-                {
-                    log("Preparing it again, with mock outputs...");
-                    record()?
-                }
-                (result, _) => return result,
+            Input::Command(_) | Input::CloneName => {
+                log(&format!("Warning: the state's location depends on {input}."))
             }
+            Input::Variable(_) | Input::Account => {}
         }
-    };
-    if !allows_mocks {
-        return Err(Error::NeedsMocks(names));
     }
-    log(&format!("Warning: this plan may contain mock outputs{names}."));
-    Ok(mocked)
 }
 
-/// The mock outputs for which no real output was read, as `DEPENDENCY.OUTPUT`.
-fn missing_outputs(session: &Session, rendered: &Rendered) -> Result<Vec<String>, Error> {
-    let read = session.recorder.outputs()?;
-    let real = |path: &str| {
-        let path = Path::new(path).canonicalize().ok()?;
-        let cache = if path.is_file() { path.with_file_name(CACHE) } else { path.join(CACHE) };
-        let outputs = read.iter().find(|outputs| outputs.directory.starts_with(&cache))?.parse();
-        Some(outputs.into_iter().map(|(name, output)| (name, output["value"].clone())).collect::<Value>())
-    };
-    let mocked = rendered.mocked().into_iter();
-    Ok(mocked
-        .flat_map(|(label, dependency)| {
-            mocks::missing(label, dependency.mocks, &real(dependency.path).unwrap_or_default())
-        })
-        .collect())
+/// Generates the stacks of the unit and of its direct and indirect dependencies.
+fn generate_stacks(session: &Session, work: &Path, directory: &Path) -> Result<(), Error> {
+    let (mut pending, mut seen) = (vec![directory.to_owned()], BTreeSet::new());
+    while let Some(unit) = pending.pop() {
+        if let Some(stack) = source::stack_of(work, &unit) {
+            session.generate(&work.join(stack))?;
+        }
+        let found = source::read_unit(work, &unit, Overrides::None);
+        if found.is_none() && unit == directory {
+            return Err(Error::NotGenerated);
+        }
+        let dependencies = found.into_iter().flat_map(|unit| unit.dependencies);
+        pending.extend(dependencies.filter(|other| seen.insert(other.clone())).map(Into::into));
+    }
+    Ok(())
+}
+
+/// A unit may choose its role by the command, which `render` cannot be given.
+fn roles(
+    session: &Session,
+    request: &PrepareRequest,
+    rendered: &Rendered,
+    work: &Path,
+) -> Result<Roles, Error> {
+    let of = |rendered: &Value| Role::of(rendered, &session.environment);
+    let may_have_role = rendered.0.get("iam_role").is_some()
+        && !Edits::of(work, "iam_role", |text, _| text.to_owned())?.is_empty();
+    let mut roles = request.commands().into_iter().map(|command| {
+        let as_command = |text: &str, is_json| {
+            let literal = if is_json { format!("\\\"{command}\\\"") } else { format!("\"{command}\"") };
+            text.replace(CURRENT_COMMAND, &literal)
+        };
+        match may_have_role.then(|| Edits::of(work, CURRENT_COMMAND, as_command)).transpose()? {
+            Some(edits) if !edits.is_empty() => Ok::<_, Error>(of(&edits.during(|| session.render())?)),
+            _ => Ok(of(&rendered.0)),
+        }
+    });
+    Ok(Roles { plan: roles.next().transpose()?.flatten(), apply: roles.next().transpose()?.flatten() })
 }

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Output};
 use std::{env, fs};
@@ -11,8 +12,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use source::Dialect;
 
-use super::commands::{CACHE, Call};
+use super::commands::Call;
+use super::edits::CACHE;
 use super::error::{Error, exit_code, read, unsupported};
+use super::hooks::{self, Hook, Point};
 use crate::run_files::{create_directory, read_json, write_private};
 
 /// The file name under which this binary is the recorder.
@@ -30,6 +33,8 @@ pub(super) struct Engine {
     pub(super) program: PathBuf,
     /// The first line that `-version` prints, if it is known.
     pub(super) version: Option<String>,
+    /// The unit that is being prepared.
+    pub(super) unit: PathBuf,
 }
 
 /// The result of `output -json` for a dependency. Holds secrets.
@@ -75,6 +80,42 @@ impl Recorder {
         Ok(call)
     }
 
+    /// Removes and returns the hooks that were recorded, in order.
+    pub(super) fn take_hooks(&self) -> Result<Vec<Hook>, Error> {
+        let path = self.0.join("hooks");
+        let hooks = read_json(&path)?;
+        files::remove(&path)?;
+        Ok(hooks.unwrap_or_default())
+    }
+
+    /// Records a hook of the unit for its stage. Runs one that belongs to the preparation, or to a dependency.
+    fn hook(&self, arguments: &[String]) -> Result<(), Error> {
+        let [point, unit, execute @ ..] = arguments else { return Err(Error::Failed) };
+        let (Some(point), [program, arguments @ ..]) = (Point::parse(point), execute) else {
+            return Err(Error::Failed);
+        };
+        let [command, name] =
+            ["TG_CTX_COMMAND", "TG_CTX_HOOK_NAME"].map(|name| env::var(name).unwrap_or_default());
+        if !point.is_deferred(&command)
+            || fs::canonicalize(unit)? != read::<Engine>(&self.0.join("engine"))?.unit
+        {
+            return Err(Command::new(program).args(arguments).exec().into());
+        }
+        let (execute, directory) = (execute.to_vec(), Some(env::current_dir()?));
+        let mut all = self.take_hooks()?;
+        all.push(Hook {
+            point,
+            command,
+            name,
+            execute,
+            directory,
+            runs_on_error: false,
+            is_quiet: false,
+            on_errors: Vec::new(),
+        });
+        Ok(write_private(&self.0.join("hooks"), &all)?)
+    }
+
     /// The last call of `init` in a directory.
     pub(super) fn init(&self, directory: &Path) -> Result<Option<Call>, Error> {
         Ok(read_json(&self.init_file(directory))?)
@@ -90,6 +131,9 @@ impl Recorder {
     }
 
     fn handle(&self, command: &str, mut arguments: Vec<String>) -> Result<(), Error> {
+        if command == hooks::RECORD {
+            return self.hook(&arguments);
+        }
         let is_marked = arguments.iter().any(|argument| argument == MARK);
         arguments.retain(|argument| argument != MARK);
         let call = Call {

@@ -1,4 +1,4 @@
-//! The output of `terragrunt render --json`, and the blocks in it that a run cannot honour.
+//! The output of `terragrunt render --json`, and what it means for a run.
 
 use std::collections::BTreeMap;
 
@@ -6,15 +6,12 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::error::{Error, unsupported};
-
-/// The commands of a run that change infrastructure.
-const APPLYING: [&str; 2] = ["apply", "destroy"];
-/// The commands for which Terragrunt never sees the engine's result.
-const RECORDED: [&str; 4] = ["init", "plan", "apply", "destroy"];
+use super::hooks::{Hook, Point};
+use super::session::PrepareRequest;
 
 /// A unit's configuration, merged with its includes. Terragrunt omits an unused block or writes null.
 #[derive(Deserialize)]
-pub(super) struct Rendered(Value);
+pub(super) struct Rendered(pub(super) Value);
 
 /// A `dependency` block with `mock_outputs`.
 pub(super) struct Mocked<'a> {
@@ -25,27 +22,9 @@ pub(super) struct Mocked<'a> {
 
 impl Rendered {
     /// Rejects settings that would be silently skipped or would act on a wrong result.
-    pub(super) fn check(&self, destroys: bool) -> Result<(), Error> {
+    pub(super) fn check(&self, request: &PrepareRequest) -> Result<(), Error> {
         let config = &self.0;
-        for (kind, commands) in
-            [("before_hook", &APPLYING[..]), ("after_hook", &RECORDED), ("error_hook", &RECORDED)]
-        {
-            for (name, hook) in blocks(&config["terraform"][kind]) {
-                let mut used = commands.iter().filter(|command| destroys || **command != "destroy");
-                if let Some(command) = used.find(|command| lists(&hook["commands"], command)) {
-                    return Err(unsupported(
-                        format!("{kind} \"{name}\" for `{command}`"),
-                        "use a `hook` block in the workspace instead",
-                    ));
-                }
-            }
-        }
         for (pointer, what, fix) in [
-            (
-                "/iam_role",
-                "`iam_role`",
-                "use `assume_role` in the provider and backend, or workload identity",
-            ),
             ("/errors/ignore", "`ignore` in the `errors` block", "a failed command always fails the run"),
             ("/engine", "the `engine` block", "use the workspace setting `engine`"),
         ] {
@@ -53,20 +32,55 @@ impl Rendered {
                 return Err(unsupported(what, fix));
             }
         }
-        let excludes = |action| lists(&config["exclude"]["actions"], action);
-        if config["exclude"]["if"] == true
-            && (["all", "all_except_output", "plan"].into_iter().any(excludes)
-                || excludes(APPLYING[usize::from(destroys)]))
-        {
-            return Err(unsupported(
-                "an `exclude` block whose condition is true",
-                "remove it, or remove the workspace",
-            ));
+        let exclude = &config["exclude"];
+        let actions = texts(&exclude["actions"]);
+        for command in request.commands().into_iter().filter(|_| exclude["if"] == true) {
+            // Without `no_run`, Terragrunt runs a single unit unless the command is listed by name.
+            let is_excluded = match exclude["no_run"].as_bool() {
+                _ if !request.is_single => terragrunt::excludes(&actions, command),
+                Some(no_run) => no_run && terragrunt::excludes(&actions, command),
+                None => lists(&exclude["actions"], command),
+            };
+            if is_excluded {
+                return Err(Error::Excluded(command));
+            }
         }
-        if destroys && config["prevent_destroy"] == true {
+        if request.destroys && config["prevent_destroy"] == true {
             return Err(Error::Protected);
         }
         Ok(())
+    }
+
+    /// The labels of the before and after hooks that run as steps of this command.
+    pub(super) fn deferred_hooks<'r>(&'r self, command: &'r str) -> impl Iterator<Item = &'r String> {
+        let points =
+            [Point::Before, Point::After].into_iter().filter(move |point| point.is_deferred(command));
+        let hooks = points.flat_map(|point| blocks(&self.0["terraform"][point.as_str()]));
+        hooks.filter(move |(_, hook)| lists(&hook["commands"], command)).map(|(label, _)| label)
+    }
+
+    /// Completes the recorded hooks with their options, and adds the error hooks of these commands.
+    pub(super) fn hooks(&self, mut recorded: Vec<Hook>, commands: &[&str]) -> Vec<Hook> {
+        let terraform = &self.0["terraform"];
+        for (name, block) in blocks(&terraform[Point::Error.as_str()]) {
+            let listed = commands.iter().filter(|command| lists(&block["commands"], command));
+            recorded.extend(listed.map(|command| Hook {
+                point: Point::Error,
+                command: (*command).to_owned(),
+                name: name.clone(),
+                execute: texts(&block["execute"]),
+                directory: block["working_dir"].as_str().filter(|path| !path.is_empty()).map(Into::into),
+                runs_on_error: false,
+                is_quiet: false,
+                on_errors: texts(&block["on_errors"]),
+            }));
+        }
+        for hook in &mut recorded {
+            let block = &terraform[hook.point.as_str()][&hook.name];
+            (hook.runs_on_error, hook.is_quiet) =
+                (block["run_on_error"] == true, block["suppress_stdout"] == true);
+        }
+        recorded
     }
 
     /// Whether the setting at this JSON pointer is present and not empty.
@@ -103,4 +117,9 @@ fn blocks(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
 
 fn lists(list: &Value, item: &str) -> bool {
     list.as_array().is_some_and(|items| items.iter().any(|listed| listed == item))
+}
+
+fn texts(list: &Value) -> Vec<String> {
+    let text = |item: &Value| item.as_str().map_or_else(|| item.to_string(), str::to_owned);
+    list.as_array().into_iter().flatten().map(text).collect()
 }

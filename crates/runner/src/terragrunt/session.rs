@@ -1,19 +1,20 @@
 //! Runs Terragrunt in the current directory, with the recorder as its engine.
 
-use std::io::{self, Write as _};
+use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
-use super::commands::{CACHE, Call, Environment};
+use super::commands::{Call, Environment};
+use super::edits::CACHE;
 use super::error::{Error, read, unsupported};
+use super::hooks::Hook;
 use super::recorder::{Engine, MARK, Recorder};
-use super::rendered::Rendered;
 
 /// Terragrunt's variables, after `TG_` or `TERRAGRUNT_`, that select other units or engines, create resources, or provide
 /// credentials and servers that are gone by the time of the apply.
-const RESERVED: [&str; 16] = [
+const RESERVED: [&str; 14] = [
     "ALL",
     "AUTH_PROVIDER_CMD",
     "BACKEND_BOOTSTRAP",
@@ -23,13 +24,18 @@ const RESERVED: [&str; 16] = [
     "FILTER",
     "FILTER_AFFECTED",
     "GRAPH",
-    "IAM_ASSUME_ROLE",
-    "IAM_ROLE",
     "NO_AUTO_INIT",
     "PROVIDER_CACHE",
     "TFPATH",
     "TF_PATH",
     "WORKING_DIR",
+];
+/// These let Terragrunt read a dependency's state itself, so the recorder would not see its sensitive outputs.
+const STATE_READS: [&str; 4] = [
+    "TG_DEPENDENCY_FETCH_OUTPUT_FROM_STATE",
+    "TERRAGRUNT_FETCH_DEPENDENCY_OUTPUT_FROM_STATE",
+    "TG_EXPERIMENT_MODE",
+    "TERRAGRUNT_EXPERIMENT_MODE",
 ];
 const ENABLED: [&str; 5] =
     ["TG_NON_INTERACTIVE", "TG_NO_AUTO_PROVIDER_CACHE_DIR", "TG_NO_AUTO_RETRY", "TG_NO_CAS", "TG_NO_TIPS"];
@@ -48,6 +54,20 @@ pub(crate) struct PrepareRequest {
     pub(crate) engine_version: Option<String>,
     pub(crate) allows_mocks: bool,
     pub(crate) destroys: bool,
+    /// See [`Plan::is_single`](crate::job::Plan::is_single).
+    #[serde(default)]
+    pub(crate) is_single: bool,
+    /// Whether Terragrunt's version has been checked.
+    #[serde(default)]
+    pub(crate) is_version_supported: bool,
+}
+
+impl PrepareRequest {
+    /// The Terragrunt commands that the run stands for, after `init`. A plan with mocks is never applied.
+    pub(super) fn commands(&self) -> Vec<&'static str> {
+        let applying = if self.destroys { "destroy" } else { "apply" };
+        ["plan"].into_iter().chain((!self.allows_mocks).then_some(applying)).collect()
+    }
 }
 
 /// The output of the step that prepares a unit.
@@ -62,6 +82,8 @@ pub(super) struct Prepared {
 pub(super) struct Session {
     pub(super) recorder: Recorder,
     pub(super) environment: Environment,
+    /// If set, Terragrunt's messages go here instead of the log.
+    pub(super) held_messages: std::cell::RefCell<Option<Vec<u8>>>,
 }
 
 /// The calls that make up a run of the unit.
@@ -70,11 +92,34 @@ pub(super) struct Calls {
     pub(super) init: Call,
     pub(super) plan: Call,
     pub(super) apply: Option<Call>,
+    pub(super) hooks: Vec<Hook>,
 }
 
 impl Session {
     pub(super) fn start(request: &PrepareRequest) -> Result<Self, Error> {
+        let (program, version) = (request.engine.clone(), request.engine_version.clone());
+        Self::with(&request.scratch, &Engine { program, version, unit: std::env::current_dir()? })
+    }
+
+    /// A session for a unit that reads no dependency.
+    pub(super) fn without_engine(scratch: &Path) -> Result<Self, Error> {
+        let version = Some("Terraform v1.11.0".to_owned());
+        Self::with(scratch, &Engine { program: PathBuf::new(), version, unit: PathBuf::new() })
+    }
+
+    fn with(scratch: &Path, engine: &Engine) -> Result<Self, Error> {
         let mut environment: Environment = std::env::vars().collect();
+        environment.retain(|name, value| {
+            if name.ends_with("_EXPERIMENT") && (name.starts_with("TG_") || name.starts_with("TERRAGRUNT_")) {
+                *value = value
+                    .split(',')
+                    .filter(|one| !one.contains("fetch-output-from-state"))
+                    .collect::<Vec<_>>()
+                    .join(",");
+                return !value.is_empty();
+            }
+            !STATE_READS.contains(&name.as_str())
+        });
         let is_reserved = |name: &&String| {
             name.strip_prefix("TG_")
                 .or_else(|| name.strip_prefix("TERRAGRUNT_"))
@@ -83,17 +128,17 @@ impl Session {
         if let Some(name) = environment.keys().find(is_reserved) {
             return Err(unsupported(name, "remove it from the workspace's environment"));
         }
-        let engine = Engine { program: request.engine.clone(), version: request.engine_version.clone() };
-        let recorder = Recorder::create(&request.scratch, &engine)?;
+        let recorder = Recorder::create(scratch, engine)?;
         environment.extend(ENABLED.map(|name| (name.to_owned(), "true".to_owned())));
         // Terragrunt spends a fifth of its startup on garbage collection.
         environment.entry("GOGC".to_owned()).or_insert_with(|| "400".to_owned());
         environment.insert("TG_TF_PATH".to_owned(), recorder.program().display().to_string());
-        Ok(Self { recorder, environment })
+        Ok(Self { recorder, environment, held_messages: None.into() })
     }
 
     /// Evaluates the configuration without running hooks. Its messages are shown only after a failure, because they recur.
-    pub(super) fn render(&self, file: &Path) -> Result<Rendered, Error> {
+    pub(super) fn render(&self) -> Result<serde_json::Value, Error> {
+        let file = &self.recorder.program().with_file_name("rendered.json");
         let output = self
             .terragrunt()
             .args(["render", "--json", "--write", "--out"])
@@ -107,14 +152,29 @@ impl Session {
         read(file)
     }
 
-    /// The plan is recorded last, so that the generated files are the plan's.
-    pub(super) fn record(&self, with_apply: bool) -> Result<Calls, Error> {
+    /// Generates the units of the stacks in and below a directory.
+    pub(super) fn generate(&self, stack: &Path) -> Result<(), Error> {
+        self.run(self.terragrunt().args(["stack", "generate"]).current_dir(stack))
+    }
+
+    /// Records the other commands, and then the plan, so that the generated files are the plan's. Of `apply`, the call is kept
+    /// if `keeps_apply` is set. Hooks are kept for the commands in `hooked`.
+    pub(super) fn record(&self, keeps_apply: bool, hooked: &[&str]) -> Result<Calls, Error> {
         let from_scratch = |command| {
             // A file that an earlier evaluation generated may hold a mock, and `if_exists` may keep it.
             files::remove_tree(&std::env::current_dir()?.join(CACHE))?;
+            self.recorder.take_hooks()?;
             self.record_one(command)
         };
-        let apply = with_apply.then(|| from_scratch("apply")).transpose()?;
+        let (mut apply, mut hooks) = (None, Vec::new());
+        for command in ["destroy", "apply"] {
+            let is_kept = keeps_apply && command == "apply";
+            if is_kept || hooked.contains(&command) {
+                apply = Some(from_scratch(command)?).filter(|_| is_kept);
+                let own = |hook: &Hook| hook.command == command && hooked.contains(&command);
+                hooks.extend(self.recorder.take_hooks()?.into_iter().filter(own));
+            }
+        }
         let plan = from_scratch("plan")?;
         let mut init = match self.recorder.init(&plan.directory)? {
             Some(init) => init,
@@ -124,21 +184,35 @@ impl Session {
         for values in init.arguments.split_mut(|argument| backend_key(argument).is_none()) {
             values.sort_by(|a, b| backend_key(a).cmp(&backend_key(b)));
         }
-        Ok(Calls { init, plan, apply })
+        hooks.extend(self.recorder.take_hooks()?);
+        Ok(Calls { init, plan, apply, hooks })
     }
 
-    fn record_one(&self, command: &str) -> Result<Call, Error> {
-        let status = self.terragrunt().args(["run", "--", command, MARK]).status().map_err(Error::Start)?;
+    pub(super) fn record_one(&self, command: &str) -> Result<Call, Error> {
+        let result = self.run(self.terragrunt().args(["run", "--", command, MARK]));
         let call = self.recorder.take_marked()?;
-        if !status.success() {
-            return Err(Error::Failed);
-        }
+        result?;
         call.ok_or_else(|| Error::NotRun(command.to_owned()))
+    }
+
+    fn run(&self, command: &mut Command) -> Result<(), Error> {
+        let mut child = command.stderr(Stdio::piped()).spawn().map_err(Error::Start)?;
+        for line in child.stderr.take().into_iter().flat_map(|messages| BufReader::new(messages).split(b'\n'))
+        {
+            let line = [line?, vec![b'\n']].concat();
+            match &mut *self.held_messages.borrow_mut() {
+                // Most hooks are only recorded here, and named again when they run.
+                _ if String::from_utf8_lossy(&line).contains("Executing hook: ") => {}
+                Some(held) => held.extend(line),
+                None => io::stderr().write_all(&line)?,
+            }
+        }
+        child.wait()?.success().then_some(()).ok_or(Error::Failed)
     }
 
     fn terragrunt(&self) -> Command {
         let mut command = Command::new("terragrunt");
-        command.envs(&self.environment);
+        command.env_clear().envs(&self.environment);
         command
     }
 }

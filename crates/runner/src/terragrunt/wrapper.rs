@@ -9,8 +9,8 @@ use std::process::{Command, ExitCode};
 
 use lifecycle::{Stage, StageError};
 
-use super::commands::{self, Commands, Environment};
-use super::error::{exit_code, read};
+use super::commands::{Commands, Environment};
+use super::error::exit_code;
 
 /// The hidden subcommand: `in-unit STAGE PROGRAM ARGUMENTS…`.
 pub const WRAPPER: &str = "in-unit";
@@ -19,7 +19,7 @@ pub const WRAPPER: &str = "in-unit";
 pub fn run_wrapper(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<String> = arguments.map(|argument| argument.to_string_lossy().into_owned()).collect();
     let [stage, program, arguments @ ..] = &arguments[..] else { return ExitCode::FAILURE };
-    exit_code(read(commands::FILE.as_ref()).and_then(|commands| {
+    exit_code(Commands::read().and_then(|commands| {
         let environment = environment(commands, stage == Stage::Apply.as_str(), arguments);
         let error = Command::new(program).args(arguments).envs(environment).exec();
         Err(StageError::file("start", program.as_ref(), &error).into())

@@ -403,7 +403,10 @@ fn check_git(findings: &mut Findings) {
 fn check_terragrunt(config: &Config, findings: &mut Findings) {
     if config.workspaces.values().any(|workspace| workspace.command_options.terragrunt) {
         match version(Path::new("terragrunt"), &["--version"]) {
-            Some(version) => findings.good("terragrunt", version),
+            Some(_) => match runner::terragrunt::check_version(Path::new("terragrunt")) {
+                Ok(version) => findings.good("terragrunt", version),
+                Err(problem) => findings.warn("terragrunt", problem, "runs of units fail until then"),
+            },
             None => findings.warn("terragrunt", "not found", "install it, unless all units run on agents"),
         }
     }

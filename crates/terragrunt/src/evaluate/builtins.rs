@@ -3,10 +3,10 @@
 use hcl_eval::{ANY, Budget, CallSite, Evaluator, Host, Value, glob_pattern};
 use hcl_reader::native::template_expression;
 
-use super::reader::{Overrides, Scope};
+use super::reader::Scope;
 use crate::files::{Entry, UNIT_FILES};
 use crate::path::{self, Location, ROOT};
-use crate::unit::{ReadKind, Subject};
+use crate::unit::{Input, ReadKind, Subject};
 
 impl Host for Scope<'_, '_> {
     fn budget(&mut self) -> &mut Budget {
@@ -14,6 +14,9 @@ impl Host for Scope<'_, '_> {
     }
 
     fn call(&mut self, site: CallSite<'_>, arguments: &[Value]) -> Option<Value> {
+        if let ("get_env", [name], false) = (site.name, arguments, site.is_guarded) {
+            self.reader.required_variables.extend(name.known_text().map(|name| name.to_string()));
+        }
         self.builtin(site.name, arguments)
     }
 
@@ -32,9 +35,14 @@ impl Scope<'_, '_> {
                 .known_text()
                 .and_then(|path| path::dirname(&path))
                 .map_or(Value::Unknown, |it| Value::text(&it)),
-            ("basename", [path]) if path.pattern().trim_end_matches('/') == ROOT => Value::Unknown,
+            ("basename", [path]) if path.pattern().trim_end_matches('/') == ROOT => {
+                self.reader.input(Input::CloneName, None)
+            }
             ("get_env", [name, ..]) if &*name.pattern() == "HOME" => Value::concat(["/home/", ANY]),
-            ("get_env", [_, default]) if self.reader.overrides == Overrides::None => default.clone(),
+            ("get_env", [name, default @ ..]) => {
+                self.reader.input(Input::Variable(path::display(&name.pattern())), default.first())
+            }
+            _ if name.starts_with("get_aws_") => self.reader.input(Input::Account, None),
             ("run_cmd", _) => self.command(arguments),
             ("find_in_parent_folders", _) => self.find_in_parents(arguments),
             ("read_terragrunt_config", [file, default @ ..]) => {
@@ -187,7 +195,7 @@ impl Scope<'_, '_> {
         };
         let Some(file) = file else { return default.cloned().unwrap_or(Value::Error) };
         self.reader.report.read(ReadKind::Configuration, Location::Exact(file.clone()), self.file);
-        self.reader.configuration(&file, Subject::Read)
+        self.reader.configuration(&file, Subject::Unreadable)
     }
 
     fn command(&mut self, arguments: &[Value]) -> Value {
@@ -196,6 +204,9 @@ impl Scope<'_, '_> {
             words.iter().map(|word| &**word).skip_while(|word| word.starts_with("--")).collect();
         match words.as_slice() {
             ["git", "rev-parse", "--show-toplevel"] => return Value::text(ROOT),
+            ["basename", path, ..] if path.trim_end_matches('/') == ROOT => {
+                return self.reader.input(Input::CloneName, None);
+            }
             ["echo" | "date" | "whoami", ..] => {}
             _ => self.reader.report.problem(Subject::Command, self.file, "calls run_cmd"),
         }
@@ -205,7 +216,13 @@ impl Scope<'_, '_> {
                 self.reader.report.record_relative_paths(argument, self.directory, self.file);
             }
         }
-        Value::Unknown
+        // A run has no git remote, and a directory of its own.
+        let script = words.join(" ");
+        let names_clone = script.contains("remote.origin.url")
+            || script.contains("remote get-url")
+            || script.contains("basename") && script.contains("--show-toplevel");
+        let program = path::display(words.first().map_or("", |word| word.rsplit('/').next().unwrap_or(word)));
+        self.reader.input(if names_clone { Input::CloneName } else { Input::Command(program) }, None)
     }
 }
 

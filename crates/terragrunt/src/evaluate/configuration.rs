@@ -41,6 +41,10 @@ impl Reader<'_> {
     fn evaluate(&mut self, file: &str, includer: Option<&str>, subject: Subject) -> Result<Value, String> {
         self.files.entry(file).ok_or("does not exist")?;
         let mut text = self.text(file).ok_or("cannot be read as UTF-8 text of at most 1 MiB")?;
+        // The first comment would hide the rest of the file.
+        if text.trim_end().contains('\r') && !text.trim_end().contains('\n') {
+            return Err("has only carriage returns as line endings".to_owned());
+        }
         let is_json = file.ends_with(".json");
         if is_json {
             text = Cow::Owned(native::from_json(&text, syntax::member).map_err(|_| "cannot be parsed")?);
@@ -84,13 +88,15 @@ impl<'a> File<'a, '_> {
     fn configuration(mut self, body: &'a Body<'a>, subject: Subject) -> Value {
         let Scope { reader, file, directory, .. } = &mut self.0.host;
         let values = path::join(directory, VALUES_FILE);
-        if !file.ends_with(VALUES_FILE) && reader.files.entry(&values) == Some(Entry::File) {
+        if let Some(generated) = reader.values.get(*directory) {
+            self.0.globals.insert("values", generated.clone());
+        } else if !file.ends_with(VALUES_FILE) && reader.files.entry(&values) == Some(Entry::File) {
             reader.report.read(ReadKind::Configuration, Location::Exact(values.clone()), file);
-            self.0.globals.insert("values", reader.configuration(&values, Subject::Read));
+            self.0.globals.insert("values", reader.configuration(&values, Subject::Unreadable));
         }
         let parents = self.include_all(body, subject);
         self.0.define_locals(body);
-        if self.0.host.reader.overrides == Overrides::None {
+        if self.0.host.reader.overrides != Overrides::Possible {
             self.define_features(body, &parents);
         }
         let mut locals = Map::new();

@@ -286,6 +286,16 @@ fn terragrunt_unit_triggers_on_files_read() {
 }
 
 #[test]
+fn deleted_dependency_is_a_trigger() {
+    let tree = tree(&[("app/terragrunt.hcl", r#"dependency "db" { config_path = "../db" }"#)]);
+    assert!(
+        trigger_reason(&tree, &[root("app", &[], &[])], "db/terragrunt.hcl")
+            .unwrap()
+            .contains("deleted dependency")
+    );
+}
+
+#[test]
 fn unresolved_unit_widens_triggers() {
     let roots = [root("live/prod/app", &[], &["!*.md"])];
     for (shared, by_other_units) in
