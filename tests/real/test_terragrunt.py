@@ -113,10 +113,6 @@ def test_mocks_are_never_applied(daemon, root):
 
 
 def test_unsupported_settings_are_refused_by_name(daemon, root, scratch):
-    def hook(kind, command, more=""):
-        body = f'commands = ["{command}"]\nexecute = ["touch", "{scratch}/ran"]\n{more}'
-        return NETWORK.replace("terraform {", f'terraform {{\n{kind} "mine" {{\n{body}\n}}')
-
     def extra(command, setting):
         block = f'extra_arguments "x" {{\ncommands = ["{command}"]\n{setting}\n}}'
         return NETWORK.replace("terraform {", f"terraform {{\n{block}")
@@ -124,14 +120,10 @@ def test_unsupported_settings_are_refused_by_name(daemon, root, scratch):
     start(daemon, root)
     parent = (root / "live/root.hcl").read_text()
     for unit, expected in [
-        (hook("before_hook", "apply"), 'before_hook "mine" for `apply`'),
-        (hook("after_hook", "plan"), 'after_hook "mine" for `plan`'),
-        (hook("error_hook", "apply", 'on_errors = [".*"]'), 'error_hook "mine"'),
         (extra("plan", 'arguments = ["-destroy"]'), "-destroy for `plan`"),
         (extra("apply", 'env_vars = { TF_WORKSPACE = "other" }'), "TF_WORKSPACE"),
-        (NETWORK + 'iam_role = "arn:aws:iam::123456789012:role/deploy"', "`iam_role`"),
         (NETWORK + 'errors {\nignore "all" { ignorable_errors = [".*"] }\n}', "`ignore`"),
-        (NETWORK + 'exclude {\nif = true\nactions = ["apply"]\n}', "`exclude`"),
+        (NETWORK + "skip = true", "rejects `skip`"),
         (NETWORK + 'engine { source = "/engine" }', "`engine`"),
         (NETWORK + "locals { name = basename(get_repo_root()) }", "another name than the repository"),
         (NETWORK + "locals {", "Terragrunt failed"),

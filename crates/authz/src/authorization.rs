@@ -177,8 +177,17 @@ impl Authorizer {
         }
         // A removed workspace has only destroy runs, which need the same inputs as its last apply.
         let removed = &self.grants().removed;
+        // A repository chooses the rest of a discovered name, so only a pattern that starts with the label may match it.
+        let prefix = self
+            .config
+            .block_of(with.name)
+            .and_then(|block| Some(format!("{}-", block.discovery.as_ref()?.label)));
+        let matches = |pattern: &str| {
+            text::matches_wildcard(pattern, with.name)
+                && pattern.starts_with(prefix.as_deref().unwrap_or_default())
+        };
         if let Some(consumers) = removed.get(&workspace.id).filter(|_| removed.contains_key(&with.workspace))
-            && consumers.iter().any(|pattern| text::matches_wildcard(pattern, with.name))
+            && consumers.iter().any(|pattern| matches(pattern))
         {
             return true;
         }
@@ -187,7 +196,7 @@ impl Authorizer {
         if self.grants().shared_in_project.contains(&workspace.id) {
             return self.grants().projects.get(&with.workspace) == Some(&workspace.project);
         }
-        of_file.is_some_and(|one| one.remote_state_consumers.iter().any(|pattern| pattern.matches(with.name)))
+        of_file.is_some_and(|one| one.remote_state_consumers.iter().any(|pattern| matches(pattern.as_str())))
             || self.grants().shared_with_all.contains(&workspace.id)
             || self
                 .grants()

@@ -17,6 +17,7 @@
 
 pub mod dataflow;
 mod dependencies;
+pub mod discovery;
 pub mod failure;
 pub mod outbox;
 mod outcome;

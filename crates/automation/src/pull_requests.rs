@@ -10,6 +10,7 @@ use vcs::{Refs, StatusState};
 
 use crate::dataflow::Dataflow;
 use crate::dependencies::Dependencies;
+use crate::discovery::Proposals;
 use crate::records::{
     Closed, Entry, Failure, Followed, Hold, Merge, Progress, Provisional, PullRequest, Pushed, Retried, Start,
 };
@@ -54,6 +55,8 @@ pub struct Analysis {
     pub changed: HashSet<WorkspaceId>,
     /// The workspaces that the merge changes and that plan no pull requests, with their names.
     pub unplanned: BTreeMap<WorkspaceId, String>,
+    /// The roots that the merge adds, moves and deletes.
+    pub roots: Proposals,
 }
 
 impl PullRequest {
@@ -67,7 +70,7 @@ impl PullRequest {
     ) {
         let mut plans = std::mem::take(&mut self.plans);
         if let Some(analysis) = analysis {
-            self.merge = analysis.merge.clone();
+            (self.merge, self.roots) = (analysis.merge.clone(), analysis.roots.clone());
             let start = |name: &String| Start { workspace: name.clone(), is_triggered: false };
             self.starts = analysis.unplanned.iter().map(|(id, name)| (*id, start(name))).collect();
             for (id, reason) in &analysis.affected {
@@ -184,13 +187,25 @@ impl PullRequest {
     }
 
     /// The workspaces that the merge triggers, and that have no plan or push run of their own.
-    pub fn triggered(&self, triggers: &Dependencies) -> BTreeSet<WorkspaceId> {
+    pub fn triggered(&self, triggers: &Dependencies, readers: &Dependencies) -> BTreeSet<WorkspaceId> {
         let may_apply =
             |entry: &Entry| entry.ended().is_some_and(|plan| plan.has_changes) || entry.is_excused();
         let pushed = || self.starts.iter().filter(|(_, start)| !start.is_triggered).map(|(id, _)| *id);
         let applying =
             self.plans.iter().filter(|(_, entry)| may_apply(entry)).map(|(id, _)| *id).chain(pushed());
         let mut triggered: BTreeSet<_> = applying.flat_map(|id| triggers.descendants(id)).collect();
+        let changes_outputs = |entry: &Entry| {
+            entry
+                .ended()
+                .and_then(|plan| plan.dataflow.as_deref())
+                .is_some_and(|flow| !flow.changed_outputs.is_empty())
+        };
+        triggered.extend(
+            self.plans
+                .iter()
+                .filter(|(_, entry)| changes_outputs(entry))
+                .flat_map(|(id, _)| readers.descendants(*id)),
+        );
         triggered.retain(|id| {
             !self.plans.get(id).is_some_and(Entry::is_affected) && pushed().all(|other| other != *id)
         });
@@ -231,7 +246,8 @@ impl PullRequest {
     /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
     pub fn supersede(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
         let Some(old) = old else { return self };
-        self.outdated = old.outdated;
+        // The proposed workspaces stay until the new head has been analyzed.
+        (self.outdated, self.roots.workspaces) = (old.outdated, old.roots.workspaces);
         for (id, mut entry) in old.plans {
             if (&old.head, &old.base) != (&self.head, &self.base) {
                 self.outdated.extend(entry.progress.active_run().filter(|_| cancels(id)));

@@ -9,6 +9,7 @@ use store::{Digest, PullRequestLink, Tracked};
 use vcs::{Outcome, StatusState, Tip};
 
 use crate::dataflow::Dataflow;
+use crate::discovery::Proposals;
 
 /// A run's last observed status, which outlives the run's own record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,6 +127,9 @@ pub struct PullRequest {
     pub planned_starts: BTreeMap<WorkspaceId, Start>,
     /// The runs that include the merge commit, and those that they triggered.
     pub applies: BTreeMap<WorkspaceId, Entry>,
+    /// The roots that the merge adds, moves and deletes.
+    #[serde(default, skip_serializing_if = "Proposals::is_empty")]
+    pub roots: Proposals,
     /// Runs that are still to be canceled.
     pub outdated: Vec<RunId>,
 }
@@ -352,6 +356,8 @@ impl PullRequest {
         let content = (&self.head, &self.base, self.obstacle(), rows(&self.plans), rows(&self.applies));
         let mut json = serde_json::to_vec(&content).unwrap_or_default();
         json.extend(self.starts.values().flat_map(|start| serde_json::to_vec(start).unwrap_or_default()));
+        let notes = self.roots.errors.iter().chain(&self.roots.warnings);
+        json.extend(notes.flat_map(|note| serde_json::to_vec(note).unwrap_or_default()));
         Digest::of(&json)
     }
 

@@ -50,6 +50,16 @@ pub fn wanted(
         if summary.state == StatusState::Success && !outcomes.is_empty() && !record.starts.is_empty() {
             summary.description += &format!("; the merge starts runs in {} more", record.starts.len());
         }
+        match (&record.roots.errors[..], record.roots.warnings.len()) {
+            ([], 0) => {}
+            ([], count) => summary.description += &format!("; {}", text::count(count, "warning")),
+            ([first, ..], _) => {
+                summary = Outcome::new(
+                    StatusState::Failure,
+                    format!("Not planned: {:.80}; see the comment", first.directory),
+                )
+            }
+        }
         let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
         statuses.sort_by(|one, other| one.context.cmp(&other.context));
         statuses.truncate(MAX_PER_COMMIT);
@@ -65,8 +75,12 @@ pub fn wanted(
         let is_open = record.closed.is_none();
         for status in statuses {
             let state = status.outcome.as_ref().map_or(StatusState::Pending, |outcome| outcome.state);
-            let rank =
-                (is_open, record.trusted && (!outcomes.is_empty() || record.obstacle().is_some()), state);
+            let rank = (
+                is_open,
+                record.trusted
+                    && (!outcomes.is_empty() || record.obstacle().is_some() || record.roots.has_notes()),
+                state,
+            );
             if ranked.get(&status.name()).is_none_or(|(other, _)| *other < rank) {
                 ranked.insert(status.name(), (rank, status));
             }

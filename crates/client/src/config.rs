@@ -1,6 +1,6 @@
 //! The daemon's config file.
 
-use wire::{ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigStatus, WorkspaceNotice};
+use wire::{ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigStatus, DiscoveryStatus, WorkspaceNotice};
 
 use crate::{Client, ClientError};
 
@@ -11,6 +11,14 @@ impl Client {
     /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_status(&self) -> Result<ConfigStatus, ClientError> {
         self.get_json(self.extension_url(["config"]), &[]).await
+    }
+
+    /// Returns the state of each `workspace` block with `discover`.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner.
+    pub async fn discovery_status(&self) -> Result<Vec<DiscoveryStatus>, ClientError> {
+        self.get_json(self.extension_url(["config", "discovery"]), &[]).await
     }
 
     /// Returns the changes that a reload would make.

@@ -9,6 +9,7 @@ use hcl_functions::Patterns;
 use indexmap::IndexMap;
 
 use crate::diagnostic::{Code, Diagnostics};
+use crate::discover::RootId;
 use crate::findings::Findings;
 use crate::host::Host;
 use crate::secret_scan;
@@ -43,6 +44,15 @@ pub(crate) struct Registry {
     pub(crate) workspaces: Names,
     /// Whether a `for_each` failed, so that an unknown workspace may be one that it would have generated.
     pub(crate) lacks_workspaces: bool,
+    /// The start of the names of each block with `discover`, with the span of its label.
+    pub(crate) prefixes: Names,
+}
+
+/// A discovered workspace to evaluate a block for.
+pub(crate) struct Wanted {
+    pub(crate) label: String,
+    pub(crate) name: String,
+    pub(crate) root: RootId,
 }
 
 /// The workspace that is being read.
@@ -65,6 +75,7 @@ pub(crate) struct Context<'a> {
     /// The local values that have been evaluated.
     pub(crate) locals: IndexMap<String, Rc<Node>>,
     pub(crate) scope: Scope,
+    pub(crate) wanted: Vec<Wanted>,
     /// The files that `include` matched.
     pub(crate) included: Vec<PathBuf>,
     /// The cache of `file` reads, so that all workspaces see the same content.
@@ -97,6 +108,7 @@ impl<'a> Context<'a> {
             names: Registry::default(),
             locals: IndexMap::new(),
             scope: Scope::default(),
+            wanted: Vec::new(),
             included: Vec::new(),
             contents: HashMap::new(),
             patterns: Patterns::default(),

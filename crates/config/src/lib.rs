@@ -59,6 +59,8 @@ mod context;
 mod decode;
 mod diagnostic;
 pub mod diff;
+mod discover;
+mod expand;
 mod expression;
 mod fields;
 mod findings;
@@ -73,6 +75,7 @@ mod locals;
 mod model;
 mod objects;
 mod parse;
+mod recipe;
 #[cfg(test)]
 mod reference;
 mod render;
@@ -92,13 +95,15 @@ mod values;
 
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
+pub use discover::{Discovered, Presence, Root, RootId, Scan, Selector};
+pub use expand::{Derived, Expanded, has_same_source};
 pub use host::{Host, SystemHost};
 pub use identities::{AgentPoolConfig, KubernetesConfig, OWNERS, TeamConfig, UserConfig};
 pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{
-    Config, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig, PolicySource,
-    ServerConfig, Source, TlsConfig, VariableOrigin, WorkspaceConfig,
+    Config, DiscoverBlock, Discovery, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig,
+    PolicySetConfig, PolicySource, ServerConfig, Source, TlsConfig, VariableOrigin, WorkspaceConfig,
 };
 pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 pub use sections::{check_environment_size, check_pass_env, forbidden_environment, reserved_environment};

@@ -1,6 +1,6 @@
 //! The entry points for loading and checking a configuration.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -8,15 +8,16 @@ use files::text::{TextError, check_line_endings, decode as decode_text};
 use hcl_reader::{Block, Body};
 use indexmap::IndexMap;
 
-use crate::context::{Context, Names};
+use crate::context::{Context, Names, Wanted};
 use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Severity};
 use crate::fields::Fields;
 use crate::host::Host;
 use crate::identities::Index;
 use crate::include::{self, Included};
 use crate::locals;
-use crate::model::Config;
+use crate::model::{Config, WorkspaceConfig};
 use crate::parse::parse;
+use crate::recipe::{Answers, Recipe, Recorder};
 use crate::schema::{FILE, INCLUDED_FILE};
 use crate::sections::{self, Identities, Shared, Workspaces};
 use crate::source::SourceFile;
@@ -158,6 +159,27 @@ fn fatal_error(
 }
 
 fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
+    let recorder = Recorder(host, Answers::default().into());
+    let mut checked = evaluate(text, name, path, &recorder, Vec::new());
+    if let Some(config) = checked.config.as_mut().filter(|config| !config.discover.is_empty()) {
+        config.recipe = Recipe(Some(Arc::new((text.to_owned(), recorder.1.into_inner()))));
+    }
+    checked
+}
+
+/// Evaluates a loaded configuration with these discovered workspaces. Returns those that are valid, and the first error.
+pub(crate) fn evaluate_again(
+    file: &Path,
+    (text, answers): &(String, Answers),
+    wanted: Vec<Wanted>,
+) -> (HashMap<String, WorkspaceConfig>, Option<String>) {
+    let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let Checked { findings, config } = evaluate(text, name, file, answers, wanted);
+    let error = findings.iter().find(|finding| finding.severity == Severity::Error).map(ToString::to_string);
+    (config.into_iter().flat_map(|config| config.workspaces).collect(), error)
+}
+
+fn evaluate(text: &str, name: String, path: &Path, host: &dyn Host, wanted: Vec<Wanted>) -> Checked {
     // Some editors prepend a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Paths stay relative if `path` is empty or there is no current directory.
@@ -165,6 +187,7 @@ fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
     let base = file.parent().map(Path::to_path_buf).unwrap_or_default();
     let sources = Sources::new(&file, SourceFile::new(name, text.to_owned()));
     let mut context = Context::new(host, &base, sources);
+    context.wanted = wanted;
     let config = read_all(text, file, &mut context);
     if config.is_none() {
         context.hide_all_strings();
@@ -220,7 +243,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         decoded(variable_sets, |name, block| Some(sections::variable_set(name, block, context)));
     let run_tasks = decoded(run_tasks, |name, block| sections::run_task(name, block, context));
     let shared = Shared { retention: server.retention, connections: &connections, run_tasks: &run_tasks };
-    let workspaces = workspaces.read(&shared, context);
+    let (workspaces, discover) = workspaces.read(&shared, context);
     let index = Index::of(&users, &teams);
     let included_files: BTreeSet<PathBuf> = context.included.iter().cloned().collect();
     let secret_files = &context.secret_files() | &included_files;
@@ -239,6 +262,9 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         variable_sets,
         run_tasks,
         workspaces,
+        discover,
+        retired: IndexMap::new(),
+        recipe: Recipe::default(),
         included_files,
         secret_files,
         index,

@@ -14,9 +14,11 @@ use url::Url;
 use versions::{Constraint, Engine, EngineSettings, Version};
 
 use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
+use crate::discover::Selector;
 use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
+use crate::recipe::Recipe;
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
 use crate::storage::{BucketConfig, ClusterConfig};
@@ -53,13 +55,40 @@ pub struct Config {
     pub variable_sets: IndexMap<String, VariableSetConfig>,
     /// Run tasks by name.
     pub run_tasks: IndexMap<String, RunTaskConfig>,
-    /// Workspaces by name.
+    /// Workspaces by name. Discovered ones are added by [`Config::expand`].
     pub workspaces: IndexMap<String, WorkspaceConfig>,
+    /// The `workspace` blocks with `discover`, by label.
+    pub discover: IndexMap<String, DiscoverBlock>,
+    /// The discovered workspaces whose directories were deleted, by name.
+    pub retired: IndexMap<String, WorkspaceConfig>,
     /// The absolute paths of the files that `include` names.
     pub included_files: BTreeSet<PathBuf>,
     /// Files to hide from runs: included files, and those that sensitive values and keys were read from.
     pub secret_files: BTreeSet<PathBuf>,
     pub(crate) index: Index,
+    pub(crate) recipe: Recipe,
+}
+
+/// A `workspace` block with `discover`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DiscoverBlock {
+    /// The label and patterns.
+    pub selector: Selector,
+    /// The settings for an example directory. Its source is a git repository.
+    pub template: WorkspaceConfig,
+}
+
+/// How a workspace was discovered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Discovery {
+    /// The label of its block.
+    pub label: String,
+    /// See [`RootId::environment`](crate::RootId::environment).
+    pub environment: String,
+    /// Whether only pull requests have its directory.
+    pub is_proposed: bool,
+    /// See [`Discovered::before`](crate::Discovered::before).
+    pub before: Option<vcs::Tip>,
 }
 
 /// The `server` block.
@@ -266,6 +295,12 @@ pub struct WorkspaceConfig {
     pub run_triggers: Vec<String>,
     /// The workspaces that are applied first, in addition to those of `run_triggers`.
     pub depends_on: Vec<String>,
+    /// Further such workspaces, which the repository names. See [`Config::expand`].
+    pub derived_depends_on: Vec<String>,
+    /// Whether a run is queued when an apply changes the outputs of a workspace that this one depends on.
+    pub run_on_changed_outputs: bool,
+    /// Set if a block with `discover` has generated the workspace.
+    pub discovery: Option<Discovery>,
     /// The workspaces whose runs may read the state of this one.
     pub remote_state_consumers: Vec<Pattern>,
     /// The retention policy for runs and state versions.
@@ -294,20 +329,27 @@ pub struct WorkspaceConfig {
     pub defined_at: DefinedAt,
 }
 
+impl WorkspaceConfig {
+    /// The workspaces that are applied first, apart from those of `run_triggers`.
+    pub fn dependencies(&self) -> impl Iterator<Item = &String> {
+        self.depends_on.iter().chain(&self.derived_depends_on)
+    }
+}
+
 /// Ignores where settings are defined, so an inherited variable equals one in the workspace's own block.
 impl PartialEq for WorkspaceConfig {
     fn eq(&self, other: &Self) -> bool {
         // The pattern is exhaustive, so a new field must be added to the list.
         macro_rules! equal {
             ($($field:ident),*) => {{
-                let Self { $($field,)* variable_origins: _, defined_at: _ } = self;
+                let Self { $($field,)* variable_origins: _, defined_at: _, derived_depends_on: _ } = self;
                 $(*$field == other.$field)&&*
             }};
         }
         equal! {
             name, description, source, working_directory, engine, agent_pool, auto_apply, variables,
             sensitive_variables, environment, sensitive_environment, command_options,
-            sensitive_backend_config, access, renamed_from, adopt, run_triggers, depends_on,
+            sensitive_backend_config, access, renamed_from, adopt, run_triggers, depends_on, run_on_changed_outputs, discovery,
             remote_state_consumers, retention, vcs, schedules, drift_detection, project, tags, tag_names,
             variable_sets, notifications, run_tasks, hooks
         }
@@ -370,7 +412,7 @@ pub struct GitSource {
     pub url: String,
     /// A branch, tag, full ref or commit; a legal ref name that never begins with `-`. The attribute is `ref`.
     pub reference: String,
-    /// Set for a watched repository that has a connection.
+    /// Set if the repository is on the forge of a connection.
     pub forge: Option<ForgeLink>,
 }
 
@@ -430,7 +472,7 @@ impl Config {
         workspace: &str,
         last: &BTreeMap<String, AccessLevel>,
     ) -> Option<AccessLevel> {
-        match self.workspaces.get(workspace) {
+        match self.block_of(workspace) {
             Some(workspace) => workspace.access.get(team).copied(),
             None => last.get(team).copied(),
         }

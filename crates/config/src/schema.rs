@@ -482,6 +482,11 @@ const AFTER_OPTIONS: &[Entry] = &[
         "`[]`",
         "Workspaces that are [applied first](../guides/ordered-applies.md)",
     ),
+    entry("run_on_changed_outputs", "true").doc(
+        "bool",
+        "`false`",
+        "Queues a run when the outputs of a [dependency](../guides/terragrunt.md#dependencies) change",
+    ),
     entry("run_triggers", "[\"network\"]").doc(
         "workspace names",
         "`[]`",
@@ -500,7 +505,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("tags", "{ stage = \"prod\" }").doc("map of strings", "none", "Tags with values"),
     entry("tag_names", "[\"network\"]").doc("strings", "none", "Tags without values"),
     entry("variable_sets", "[\"aws\"]").doc("names of `variable_set` blocks", "`[]`", "Attached sets"),
-    // The last four identify a workspace, so they have no defaults.
+    // The last five identify a workspace, so they have no defaults.
     entry("adopt", "true").doc(
         "bool",
         "`false`",
@@ -511,6 +516,11 @@ const AFTER_OPTIONS: &[Entry] = &[
         "map, or set of strings",
         "none",
         "[Generates workspaces](../guides/many-workspaces.md)",
+    ),
+    entry("discover", "[\"live/prod/**\"]").doc(
+        "globs",
+        "none",
+        "[Generates a workspace for each root module](../guides/discovery.md) in these directories",
     ),
     entry("name", "\"${each.key}-network\"").doc("name", "LABEL-KEY", "The name of each generated workspace"),
 ];
@@ -541,7 +551,7 @@ pub(crate) const WORKSPACE: Schema = Schema {
 
 pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
     description: "`workspace_defaults`",
-    attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 4).0,
+    attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 5).0,
     blocks: WORKSPACE.blocks,
 };
 

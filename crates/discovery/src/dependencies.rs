@@ -11,7 +11,7 @@ use crate::module::Modules;
 use crate::notes::{Notes, remark};
 use crate::terramate;
 use crate::tree::Tree;
-use crate::units::Units;
+use crate::units::{Unit, Units};
 use crate::workspace::Workspace;
 
 /// The maximum number of dependencies between two execution order groups.
@@ -33,7 +33,13 @@ pub(crate) fn derive(
 
     let Graph { downstream, consumers, .. } = graph;
     let names: Vec<_> = workspaces.iter().map(|workspace| workspace.name.clone()).collect();
+    let directories: Vec<_> = workspaces.iter().map(|workspace| workspace.directory.clone()).collect();
     for (index, name) in names.iter().enumerate() {
+        for &later in &downstream[index] {
+            let is_named = |unit: &Unit| unit.dependencies.contains(&directories[index]);
+            let is_derived = units.found.get(&directories[later]).is_some_and(is_named);
+            workspaces[later].unit_dependencies.extend(is_derived.then(|| name.clone()));
+        }
         downstream[index].iter().for_each(|&later| workspaces[later].depends_on.push(name.clone()));
         workspaces[index].remote_state_consumers =
             consumers[index].iter().map(|&i| names[i].clone()).collect();

@@ -32,6 +32,9 @@ impl FileKind {
     pub(crate) fn of(path: &Path, content: impl Fn() -> Values) -> Option<Self> {
         let name = file_name(path);
         let (stem, extension) = name.strip_suffix(".json").unwrap_or(name).rsplit_once('.')?;
+        if matches!(extension, "tf" | "tofu") {
+            return Some(Self::Configuration);
+        }
         let hints: Vec<_> = words(stem).chain(words(file_name(parent(path)))).collect();
         let says_backend = hints.iter().any(|word| word.contains("backend"));
         let is_hinted = says_backend || hints.iter().any(|word| is_among(word, "state tfstate"));
@@ -42,7 +45,6 @@ impl FileKind {
             if values.is_empty() { says_backend } else { is_plausible && known * 2 > values.len() }
         };
         match extension {
-            "tf" | "tofu" => Some(Self::Configuration),
             "yaml" | "yml" if stem == "atlantis" => Some(Self::Atlantis),
             "hcl" if stem == "terragrunt" => Some(Self::Terragrunt),
             "hcl" if stem == "terragrunt.stack" => Some(Self::TerragruntStack),

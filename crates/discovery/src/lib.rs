@@ -1,4 +1,5 @@
-//! Proposes workspaces for an existing repository. This is the core of `signalbox init`.
+//! Proposes workspaces for an existing repository. This is the core of `signalbox init`, and [`scan`] applies the
+//! same rules to a commit for the daemon.
 //!
 //! ```text
 //!  tree ─> modules ─> Terragrunt units, Atlantis projects, root modules ─> workspaces ─> HCL
@@ -14,10 +15,13 @@
 //! Only an unreadable `atlantis.yaml` is an error. Other unreadable files become notes.
 
 mod atlantis;
+mod blocks;
 mod cloud;
+mod commit;
 mod dependencies;
 mod environments;
 mod file_kind;
+mod find;
 mod git;
 mod location;
 mod module;
@@ -29,6 +33,7 @@ mod proposal;
 mod render;
 mod roots;
 mod settings_files;
+mod storage;
 mod summary;
 mod terramate;
 mod tree;
@@ -36,6 +41,7 @@ mod units;
 mod workspace;
 
 pub use atlantis::InvalidAtlantis;
+pub use commit::{reads_text_of, scan};
 pub use git::{Forge, Repository};
 pub use names::name_of;
 pub use notes::{Note, Notes};

@@ -79,6 +79,15 @@ impl Location {
         Self::new(&backend, selected, &workspace.directory)
     }
 
+    /// Identifies a state in an external backend, if all of its location is known.
+    pub(crate) fn digest(workspace: &Workspace) -> Option<String> {
+        let backend = workspace.backend.as_ref().filter(|backend| !backend.is_cloud())?;
+        let is_external = backend.kind != "local" || backend.text("path")?.starts_with('/');
+        let location =
+            Self::of(workspace).filter(|found| is_external && found.container.iter().all(Option::is_some))?;
+        Some(config::Root::location_digest(&format!("{} {:?}", location.name, location.container)))
+    }
+
     fn first_container(&self) -> Option<String> {
         self.container.first().cloned().flatten()
     }

@@ -1,14 +1,13 @@
 //! Reads the declarations of a Terraform module.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use module_reader::{Backend, ModuleFile, ModuleSource, Values};
-use source::Dialect;
 
 use crate::file_kind::FileKind;
-use crate::paths::{file_name, parent};
+use crate::paths::parent;
 use crate::tree::Tree;
 
 #[derive(Debug, Default)]
@@ -30,14 +29,13 @@ pub(crate) struct Module {
 }
 
 impl Module {
-    fn read(tree: &Tree, directory: &Path) -> Self {
+    fn read(tree: &Tree, directory: &Path, files: &[&Path]) -> Self {
         let mut module = Self::default();
-        for name in source::terraform_files(&tree.base.join(directory), Dialect::OpenTofu).unwrap_or_default()
-        {
-            let file = directory.join(name.to_string_lossy().as_ref());
-            let text = tree.read_lossy(&file).map_err(|error| error.to_string());
-            match text.and_then(|text| ModuleFile::read(file_name(&file), &text)) {
-                Ok(parsed) => module.add(tree, directory, parsed.into()),
+        let names = files.iter().filter_map(|file| Some(file.file_name()?.to_owned()));
+        for name in source::in_merge_order(names.collect(), source::Dialect::OpenTofu) {
+            let file = directory.join(name);
+            match tree.storage.module_file(&tree.base.join(&file)) {
+                Ok(parsed) => module.add(tree, directory, parsed),
                 Err(reason) => module.broken.push((file, reason)),
             }
         }
@@ -82,8 +80,15 @@ pub(crate) struct Modules(pub(crate) BTreeMap<PathBuf, Module>);
 
 impl Modules {
     pub(crate) fn read(tree: &Tree) -> Self {
-        let directories: BTreeSet<_> = tree.all(FileKind::Configuration).map(parent).collect();
-        Self(directories.into_iter().map(|path| (path.into(), Module::read(tree, path))).collect())
+        let mut directories: HashMap<&Path, Vec<&Path>> = HashMap::new();
+        tree.all(FileKind::Configuration)
+            .for_each(|file| directories.entry(parent(file)).or_default().push(file));
+        Self(
+            directories
+                .into_iter()
+                .map(|(path, files)| (path.into(), Module::read(tree, path, &files)))
+                .collect(),
+        )
     }
 
     pub(crate) fn get(&self, directory: &Path) -> Option<&Module> {

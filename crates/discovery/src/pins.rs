@@ -13,7 +13,7 @@ use crate::workspace::Workspace;
 
 const LOCK_FILE: &str = ".terraform.lock.hcl";
 /// Version pin files, in order of precedence within a directory.
-const FILES: [&str; 9] = [
+pub(crate) const FILES: [&str; 9] = [
     ".terraform-version",
     ".opentofu-version",
     ".tfswitchrc",
@@ -35,7 +35,7 @@ struct Pin {
 
 /// Whether the directory has a lock file or a version pin of its own.
 pub(crate) fn has_own(tree: &Tree, directory: &Path) -> bool {
-    FILES.iter().chain(&[LOCK_FILE]).any(|name| tree.has(&directory.join(name)))
+    !tree.pin_files(&tree.base.join(directory), &FILES).is_empty() || tree.has(&directory.join(LOCK_FILE))
 }
 
 /// Maps a program or version manager tool name to an engine.
@@ -142,7 +142,7 @@ fn pins(tree: &Tree, directory: &Path, notes: &mut Notes) -> Vec<Pin> {
     let levels = directory.components().count() + tree.depth_in_repository() + 1;
     let mut pins = Vec::new();
     for (distance, above) in tree.base.join(directory).ancestors().take(levels).enumerate() {
-        for name in FILES.into_iter().filter(|name| above.join(name).is_file()) {
+        for name in tree.pin_files(above, &FILES) {
             let file = PathBuf::from(relative(&tree.base, &above.join(name)));
             match tree
                 .read_lossy(&file)

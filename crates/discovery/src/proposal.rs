@@ -3,21 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use config::Config;
-use lifecycle::CommandOptions;
+use config::{Config, Selector};
 use versions::{Constraint, Engine, Version};
 
-use crate::atlantis::{Atlantis, InvalidAtlantis};
+use crate::atlantis::InvalidAtlantis;
+use crate::find::{Found, find};
 use crate::git::{self, Forge, Repository};
-use crate::module::Modules;
 use crate::names::{self, Existing, name_of};
 use crate::notes::{Notes, remark};
-use crate::paths::{file_name, normal};
-use crate::settings_files::SettingsFiles;
+use crate::paths::file_name;
 use crate::tree::Tree;
-use crate::units::Units;
 use crate::workspace::Workspace;
-use crate::{cloud, dependencies, environments, location, pins, roots};
+use crate::{blocks, cloud, dependencies, location};
 
 /// The inputs of [`discover`] that are not in the repository.
 #[derive(Debug, Clone, Copy, Default)]
@@ -64,6 +61,9 @@ pub struct Proposal {
     pub(crate) base: PathBuf,
     pub(crate) repository_root: PathBuf,
     pub(crate) source: Source,
+    /// The blocks with `discover` that replace some of the workspaces.
+    pub(crate) selectors: Vec<Selector>,
+    has_existing_names: bool,
     /// The variable and backend files that runs need.
     inputs: BTreeSet<PathBuf>,
 }
@@ -75,36 +75,8 @@ pub struct Proposal {
 pub fn discover(base: &Path, options: Options<'_>) -> Result<Proposal, InvalidAtlantis> {
     let mut notes = Notes::default();
     let tree = Tree::scan(base, &mut notes);
-    let modules = Modules::read(&tree);
-    let units = Units::read(&tree, &modules, &mut notes);
-    let mut atlantis = Atlantis::default();
-    if !options.ignore_atlantis {
-        atlantis = Atlantis::read(&tree, &modules, &units, &mut notes)?;
-    }
-    let mut workspaces = collect(&tree, &modules, &units, &mut atlantis, &mut notes);
-
-    let mut inputs = BTreeSet::new();
-    for workspace in &mut workspaces {
-        let directory = workspace.directory.clone();
-        let code = units.configuration_of(&directory);
-        let mut required =
-            modules.get(code).map(|module| module.required_versions.clone()).unwrap_or_default();
-        if let Some(unit) = units.found.get(&directory) {
-            workspace.engine = workspace.engine.or(unit.engine);
-            required.extend(unit.required_version.clone());
-        }
-        pins::apply(workspace, &tree, code, &Vec::from_iter(required), &mut notes);
-        cloud::report_private_modules(workspace, &modules.reachable(code), &mut notes);
-        if workspace.order.is_none() && atlantis.ignores(&directory) {
-            workspace.is_manual = true;
-            notes.check(
-                &directory,
-                "not an Atlantis project, so pushes start no runs; remove it if it is unused",
-            );
-        }
-        let files = [tree.automatic_files(&directory), workspace.options.files()].concat();
-        inputs.extend(files.iter().filter_map(|file| normal(&directory.join(file))));
-    }
+    let Found { mut workspaces, modules, units, atlantis, inputs } =
+        find(&tree, options.ignore_atlantis, &mut notes)?;
     assume_unit_engines(&mut workspaces, options.has_tofu, &mut notes);
 
     let own_name = name_of(file_name(base), "main");
@@ -120,49 +92,10 @@ pub fn discover(base: &Path, options: Options<'_>) -> Result<Proposal, InvalidAt
         base: base.into(),
         repository_root: tree.repository_root().into(),
         source: Source::Directory,
+        selectors: Vec::new(),
+        has_existing_names: options.existing.is_some_and(|config| !config.workspaces.is_empty()),
         inputs,
     })
-}
-
-/// The workspaces of all root modules and units. Atlantis projects replace the inferred ones.
-fn collect(
-    tree: &Tree,
-    modules: &Modules,
-    units: &Units,
-    atlantis: &mut Atlantis,
-    notes: &mut Notes,
-) -> Vec<Workspace> {
-    let roots = roots::find(tree, modules, units, &atlantis.projects.keys().cloned().collect(), notes);
-    let files = SettingsFiles::new(tree, modules, units, &roots);
-    let mut workspaces = Vec::new();
-    for (path, module) in &modules.0 {
-        let Some(survey) = roots.get(path) else { continue };
-        let found = if let Some(mut projects) = atlantis.projects.remove(path) {
-            environments::assign_states(&mut projects, survey, notes);
-            projects
-        } else {
-            let takes_arguments = module.backend.as_ref().is_some_and(|backend| backend.kind != "cloud");
-            let mut own = files.of(path, module, notes);
-            if module.backend.as_ref().is_some_and(|backend| backend.workspaces("name").is_string()) {
-                own.variables.drop_alternatives();
-            }
-            environments::split(path, survey, own, takes_arguments, notes)
-        };
-        for mut workspace in found {
-            location::resolve(&mut workspace, tree, modules, survey, notes);
-            cloud::apply(&mut workspace, modules, notes);
-            files.report_unset(&workspace, module, notes);
-            workspaces.push(workspace);
-        }
-    }
-    for path in units.found.keys() {
-        let options = CommandOptions { terragrunt: true, ..CommandOptions::default() };
-        let inferred = || vec![Workspace { directory: path.clone(), options, ..Workspace::default() }];
-        workspaces.extend(atlantis.projects.remove(path).unwrap_or_else(inferred));
-    }
-    files.report_unused(&workspaces, notes);
-    workspaces.sort_by(|a, b| a.directory.cmp(&b.directory));
-    workspaces
 }
 
 /// Gives each unit with an unknown engine the one that most other units use, or else Terragrunt's default on this
@@ -178,7 +111,7 @@ fn assume_unit_engines(workspaces: &mut [Workspace], has_tofu: bool, notes: &mut
                 (6..30).any(|minor| (0..30).any(|patch| wanted.allows(&Version::new(1, minor, patch))))
             });
         let engine = if is_tofu && allows_tofu { Engine::Tofu } else { Engine::Terraform };
-        unit.engine = Some(engine);
+        (unit.engine, unit.is_engine_assumed) = (Some(engine), true);
         let text =
             format!("no lock file or pin names its engine, so {} is assumed; check `engine`", engine.title());
         notes.check(&unit.directory, text);
@@ -186,6 +119,11 @@ fn assume_unit_engines(workspaces: &mut [Workspace], has_tofu: bool, notes: &mut
 }
 
 impl Proposal {
+    /// The labels of the blocks with `discover`, with their patterns.
+    pub fn selectors(&self) -> &[Selector] {
+        &self.selectors
+    }
+
     /// Warns that stored workspaces may have other names, because those in `source` could not be read.
     pub fn warn_of_unknown_names(&mut self, source: &Path) {
         let text = "it may hold workspaces under other names, whose states the new ones would not get; compare with \
@@ -235,6 +173,13 @@ impl Proposal {
         }
         for workspace in &mut self.workspaces {
             choose_branch(workspace, source.repository(), notes);
+        }
+        // The daemon searches whole repositories, and would give existing workspaces other names.
+        if matches!(source, Source::Workflow(..))
+            && self.base == self.repository_root
+            && !self.has_existing_names
+        {
+            self.selectors = blocks::choose(&mut self.workspaces, &self.organization);
         }
         self.source = source;
     }

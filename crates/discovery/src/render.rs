@@ -48,19 +48,35 @@ impl Proposal {
         let projects: BTreeSet<_> = self.workspaces.iter().filter_map(|one| one.project.as_deref()).collect();
         blocks.extend(projects.into_iter().map(|name| format!("project {} {{}}", quoted(name))));
 
-        let all: Vec<_> = self.workspaces.iter().map(|workspace| self.settings(workspace)).collect();
+        let explicit = self.workspaces.iter().filter(|workspace| workspace.discovered_by.is_none());
+        let templates = self.selectors.iter().map(|selector| (&selector.label, self.template(selector)));
+        let (names, all): (Vec<_>, Vec<_>) =
+            templates.chain(explicit.map(|one| (&one.name, self.settings(one)))).unzip();
         let defaults = shared(&all);
         if !defaults.is_empty() {
             blocks.push(block("workspace_defaults", &body(&defaults)));
         }
-        for (workspace, settings) in self.workspaces.iter().zip(&all) {
+        for (name, settings) in names.into_iter().zip(&all) {
             let unset = defaults.iter().filter(|default| settings.iter().all(|own| own.name != default.name));
             let unset = unset.map(|default| Setting { text: "null".into(), is_block: false, ..*default });
             let own: Vec<_> =
                 settings.iter().filter(|own| !defaults.contains(own)).cloned().chain(unset).collect();
-            blocks.push(block(&format!("workspace {}", quoted(&workspace.name)), &body(&own)));
+            blocks.push(block(&format!("workspace {}", quoted(name)), &body(&own)));
         }
         blocks.iter().flat_map(|block| ["\n", block, "\n"]).collect()
+    }
+
+    /// The settings of a block with `discover`: those that the repository does not supply.
+    fn template(&self, selector: &config::Selector) -> Vec<Setting> {
+        let members =
+            || self.workspaces.iter().filter(|one| one.discovered_by.as_ref() == Some(&selector.label));
+        let is_tofu = members().any(|one| one.is_engine_assumed && one.engine == Some(Engine::Tofu));
+        let mut example = Workspace { engine: is_tofu.then_some(Engine::Tofu), ..Workspace::default() };
+        example.options.terragrunt = members().any(|one| one.options.terragrunt);
+        let patterns = list(selector.patterns.as_slice()).unwrap_or_default();
+        let discover = Setting { name: "discover", text: patterns, is_block: false, sharing: Sharing::Never };
+        let others = self.settings(&example).into_iter().filter(|setting| setting.name != "terragrunt");
+        [discover].into_iter().chain(others).collect()
     }
 
     fn settings(&self, workspace: &Workspace) -> Vec<Setting> {
@@ -88,7 +104,12 @@ impl Proposal {
             ("parallelism", IfMajority, options.parallelism.map(|number| number.to_string())),
             ("lock_timeout", IfMajority, options.lock_timeout.map(|limit| quoted(&duration_text(limit)))),
             ("confirm_first_plan", IfUnanimous, Some("true".into())),
-            ("depends_on", Never, list(&workspace.depends_on)),
+            ("run_on_changed_outputs", IfUnanimous, options.terragrunt.then(|| "true".into())),
+            (
+                "depends_on",
+                Never,
+                list(workspace.depends_on.iter().filter(|name| !workspace.unit_dependencies.contains(*name))),
+            ),
             ("remote_state_consumers", Never, list(&workspace.remote_state_consumers)),
         ];
         let blocks = [

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use source::{Dialect, Survey};
+use source::Survey;
 
 use crate::file_kind::FileKind;
 use crate::module::{Module, Modules};
@@ -38,7 +38,7 @@ pub(crate) fn find(
         if tree.directly_in(path, FileKind::Terragrunt).next().is_some() {
             continue;
         }
-        let Some(survey) = source::survey(&tree.base.join(path), Dialect::OpenTofu) else {
+        let Some(survey) = tree.storage.survey(&tree.base.join(path), module.backend.as_ref()) else {
             notes.leave_out(path, "its backend cannot be read; check it with `terraform validate`");
             continue;
         };
@@ -122,7 +122,7 @@ impl Context<'_> {
             "tests" => true,
             // A `test` directory next to `prod` is an environment.
             "test" => {
-                let exists = |name: &&str| self.tree.base.join(directory.with_file_name(name)).is_dir();
+                let exists = |name: &&str| self.tree.has_directory(&directory.with_file_name(name));
                 !["dev", "staging", "prod", "production"].iter().any(exists)
             }
             name => is_among(name.trim_matches('_'), LIBRARIES) || words(name).any(|word| word == "modules"),

@@ -1,28 +1,33 @@
 //! The relevant files below the searched directory.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::{fs, io};
 
 use module_reader::Values;
+use terragrunt::Entry;
 
 use crate::file_kind::FileKind;
 use crate::notes::Notes;
 use crate::paths::{file_name, parent};
+use crate::storage::Storage;
 
 const MAX_DEPTH: usize = 16;
-/// Larger files are not read.
-const MAX_BYTES: u64 = 4 << 20;
+const SKIPPED: [&str; 2] = ["node_modules", "vendor"];
 
 /// An index of the relevant files. All paths are relative to `base`.
 #[derive(Default)]
 pub(crate) struct Tree {
     pub(crate) base: PathBuf,
+    pub(crate) storage: Storage,
     pub(crate) files: BTreeMap<PathBuf, FileKind>,
     /// Files that a symbolic link in another directory points to.
     pub(crate) linked: BTreeSet<PathBuf>,
+    /// The result of [`Self::pin_files`] for each directory. Most are shared by many workspaces.
+    pins: RefCell<HashMap<PathBuf, Vec<&'static str>>>,
     parsed: RefCell<BTreeMap<PathBuf, Rc<Values>>>,
 }
 
@@ -31,6 +36,32 @@ impl Tree {
         let mut tree = Self { base: base.into(), ..Self::default() };
         tree.collect(Path::new(""), notes);
         tree
+    }
+
+    /// Indexes a commit by the same rules. Its tree must list all files.
+    pub(crate) fn of_commit(commit: &Arc<vcs::Tree>) -> Self {
+        let mut tree = Self { base: "/".into(), storage: Storage::Commit(commit.clone()), ..Self::default() };
+        let is_visited = |path: &&str| {
+            !is_invalid(path)
+                && path.matches('/').count() <= MAX_DEPTH
+                && !path.split('/').any(|name| name.starts_with('.') || SKIPPED.contains(&name))
+        };
+        let mut found = Vec::new();
+        for path in commit.files_below("").into_iter().filter(is_visited) {
+            let Some(kind) = FileKind::of(path.as_ref(), || tree.parse(path.as_ref())) else { continue };
+            if !commit.is_link(path) || tree.add_link(path.as_ref()) {
+                found.push((path.into(), kind));
+            }
+        }
+        tree.files = found.into_iter().collect();
+        tree
+    }
+
+    /// Notes the target of a link, and returns whether it is a file.
+    fn add_link(&mut self, path: &Path) -> bool {
+        let is_file = self.has(path);
+        self.linked.extend(self.resolve(path).filter(|target| is_file && parent(target) != parent(path)));
+        is_file
     }
 
     fn collect(&mut self, below: &Path, notes: &mut Notes) {
@@ -45,15 +76,15 @@ impl Tree {
             let name = entry.file_name();
             let Some(name) = name.to_str().filter(|name| !name.starts_with('.')) else { continue };
             let path = below.join(name);
-            if name.contains(|c: char| c.is_control() || c == '\\') {
+            if is_invalid(name) {
                 notes.leave_out(&path, "its name contains a control character or a backslash");
             } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                if !["node_modules", "vendor"].contains(&name) {
+                if !SKIPPED.contains(&name) {
                     self.collect(&path, notes);
                 }
             } else if let Some(kind) = FileKind::of(&path, || self.parse(&path)).filter(|_| self.has(&path)) {
                 if entry.file_type().is_ok_and(|kind| kind.is_symlink()) {
-                    self.linked.extend(self.resolve(&path).filter(|target| parent(target) != below));
+                    self.add_link(&path);
                 }
                 self.files.insert(path, kind);
             }
@@ -62,16 +93,31 @@ impl Tree {
 
     /// Follows symbolic links; `None` if the target is missing or outside the tree.
     pub(crate) fn resolve(&self, path: &Path) -> Option<PathBuf> {
-        Some(fs::canonicalize(self.base.join(path)).ok()?.strip_prefix(&self.base).ok()?.into())
+        Some(self.storage.canonical(&self.base.join(path))?.strip_prefix(&self.base).ok()?.into())
     }
 
     pub(crate) fn has(&self, file: &Path) -> bool {
-        self.base.join(file).is_file()
+        self.storage.entry(&self.base.join(file)) == Some(Entry::File)
+    }
+
+    /// Which of the version pin files exist in a directory.
+    pub(crate) fn pin_files(&self, directory: &Path, names: &[&'static str]) -> Vec<&'static str> {
+        let find = || names.iter().copied().filter(|name| self.has(&directory.join(name))).collect();
+        self.pins.borrow_mut().entry(directory.into()).or_insert_with(find).clone()
+    }
+
+    pub(crate) fn has_directory(&self, path: &Path) -> bool {
+        self.storage.entry(&self.base.join(path)) == Some(Entry::Directory)
     }
 
     /// The number of directories between the root of the git repository and `base`.
     pub(crate) fn depth_in_repository(&self) -> usize {
-        self.base.ancestors().position(|directory| directory.join(".git").exists()).unwrap_or(0)
+        match self.storage {
+            Storage::Disk => {
+                self.base.ancestors().position(|directory| directory.join(".git").exists()).unwrap_or(0)
+            }
+            Storage::Commit(_) => 0,
+        }
     }
 
     /// Returns the root of the git repository, or `base` if there is none.
@@ -96,22 +142,12 @@ impl Tree {
 
     /// The text of a regular file.
     pub(crate) fn read(&self, file: &Path) -> io::Result<String> {
-        Ok(files::text::decode(&self.bytes(file)?)?.to_owned())
+        Ok(files::text::decode(&self.storage.bytes(&self.base.join(file))?)?.to_owned())
     }
 
     /// Like `read`, for line-based formats that allow any bytes in comments.
     pub(crate) fn read_lossy(&self, file: &Path) -> io::Result<String> {
-        let bytes = self.bytes(file)?;
-        let bytes = files::text::without_mark(&bytes)?;
-        files::text::check_line_endings(bytes)?;
-        Ok(String::from_utf8_lossy(bytes).into_owned())
-    }
-
-    fn bytes(&self, file: &Path) -> io::Result<Vec<u8>> {
-        if !self.has(file) {
-            return Err(io::Error::other("not a regular file"));
-        }
-        files::text::read_bytes(fs::File::open(self.base.join(file))?, MAX_BYTES)
+        self.storage.lossy_text(&self.base.join(file))
     }
 
     /// The assignments in a variable or backend file. A broken file has none.
@@ -140,4 +176,8 @@ impl Tree {
         let document = hcl_reader::parse(&text, text.len());
         document.map(|document| hcl_eval::constants(&document.body)).unwrap_or_default()
     }
+}
+
+fn is_invalid(name: &str) -> bool {
+    name.contains(|c: char| c.is_control() || c == '\\')
 }

@@ -2,10 +2,9 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use terragrunt::{Backend, Entry, Overrides, ReadKind, Source, Subject};
+use terragrunt::{Backend, Entry, Input, Overrides, ReadKind, Source, Subject};
 use versions::Engine;
 
 use crate::file_kind::FileKind;
@@ -13,6 +12,7 @@ use crate::module::Modules;
 use crate::notes::{Notes, remark};
 use crate::paths::{parent, relative, subdirectory};
 use crate::pins::engine_named;
+use crate::storage::Storage;
 use crate::tree::Tree;
 
 /// A Terragrunt unit. Paths are relative to the searched directory.
@@ -22,6 +22,8 @@ pub(crate) struct Unit {
     pub(crate) dependencies: Vec<PathBuf>,
     pub(crate) engine: Option<Engine>,
     pub(crate) required_version: Option<String>,
+    /// The backend of `remote_state`.
+    pub(crate) backend: Option<module_reader::Backend>,
 }
 
 #[derive(Default)]
@@ -33,27 +35,50 @@ pub(crate) struct Units {
     pub(crate) libraries: BTreeSet<PathBuf>,
     /// The files that units read.
     pub(crate) read: BTreeSet<PathBuf>,
+    /// The stacks whose units may be incomplete.
+    pub(crate) unreadable_stacks: BTreeSet<PathBuf>,
 }
 
 impl Units {
     pub(crate) fn read(tree: &Tree, modules: &Modules, notes: &mut Notes) -> Self {
         let top = tree.repository_root();
         let local = |path: &str| PathBuf::from(relative(&tree.base, &top.join(path)));
-        let read = |directory| {
-            let path = relative(top, &tree.base.join(directory));
-            Some((directory, terragrunt::read_unit(&Checkout(top), &path, Overrides::None)?))
+        let in_repository = |directory: &Path| relative(top, &tree.base.join(directory));
+        let (files, mut units) = (Checkout(&tree.storage, top), Self::default());
+        let takes_values = |file: &Path| {
+            tree.read(file).is_ok_and(|text| text.contains("values."))
+                && !tree.has(&file.with_file_name("terragrunt.values.hcl"))
         };
-        let all: BTreeMap<&Path, _> = tree.all(FileKind::Terragrunt).map(parent).filter_map(read).collect();
-        let included: BTreeSet<_> = all.values().flat_map(|unit| &unit.includes).collect();
-        let stacks: Vec<_> = tree.all(FileKind::TerragruntStack).collect();
-        for file in &stacks {
-            notes.untranslated(
-                file,
-                "Terragrunt stacks are not supported; commit their units as ordinary directories",
-            );
+        let stacks = tree
+            .all(FileKind::TerragruntStack)
+            .map(|file| (file, terragrunt::read_stack(&files, &in_repository(parent(file)))));
+        let stacks: Vec<_> = stacks.collect();
+        let templates: BTreeSet<_> =
+            stacks.iter().flat_map(|(_, stack)| &stack.templates).map(|path| local(path)).collect();
+        let is_template =
+            |file: &Path| templates.contains(parent(file)) || !stacks.is_empty() && takes_values(file);
+        let mut directories: BTreeSet<PathBuf> =
+            tree.all(FileKind::Terragrunt).map(|file| parent(file).into()).collect();
+        for (file, stack) in &stacks {
+            if is_template(file) {
+                notes.leave_out(file, "a template for a Terragrunt stack");
+                continue;
+            }
+            directories.extend(stack.units.iter().map(|path| local(path)));
+            for problem in &stack.unresolved {
+                notes.untranslated(
+                    file,
+                    remark!("{problem}; add a workspace for each generated unit that is missing"),
+                );
+                units.unreadable_stacks.insert(parent(file).into());
+            }
         }
+        let read = |directory| {
+            Some((directory, terragrunt::read_unit(&files, &in_repository(directory), Overrides::None)?))
+        };
+        let all: BTreeMap<&Path, _> = directories.iter().map(PathBuf::as_path).filter_map(read).collect();
+        let included: BTreeSet<_> = all.values().flat_map(|unit| &unit.includes).collect();
 
-        let mut units = Self::default();
         for (&directory, unit) in &all {
             let configuration = match &unit.source {
                 Source::Local { module, .. } => tree.resolve(&local(module)).unwrap_or_else(|| local(module)),
@@ -77,18 +102,35 @@ impl Units {
                 unit.source != Source::InPlace || module.is_some_and(|module| !module.is_fragment());
             let has_children =
                 tree.below(directory, FileKind::Terragrunt).any(|other| parent(other) != directory);
-            let takes_values = || tree.read(&file).is_ok_and(|text| text.contains(" values."));
-            if included.contains(&unit.file) || !has_code && has_children {
+            if unit.stack.is_none() && (included.contains(&unit.file) || !has_code && has_children) {
                 notes.leave_out(&file, "a parent configuration of Terragrunt units");
-            } else if !stacks.is_empty()
-                && takes_values()
-                && !tree.has(&directory.join("terragrunt.values.hcl"))
-            {
+            } else if unit.stack.is_none() && is_template(&file) {
                 notes.leave_out(&file, "a template for a Terragrunt stack");
             } else {
                 let own_backend = module.and_then(|module| module.backend.as_ref());
                 report(directory, unit, own_backend.map(|backend| backend.kind.as_str()), notes);
+                // This takes several more evaluations, and the daemon shows no such notes.
+                if let Storage::Disk = tree.storage {
+                    report_state(
+                        directory,
+                        &terragrunt::state_inputs(&files, &in_repository(directory)),
+                        notes,
+                    );
+                }
+                if matches!(unit.source, Source::Local { .. })
+                    && module.is_none()
+                    && !tree.has_directory(&configuration)
+                {
+                    notes.check(directory, "its source does not exist, so its runs fail");
+                }
+                let backend = match (&unit.backend, &unit.state_config) {
+                    (Backend::RemoteState(Some(kind)), serde_json::Value::Object(arguments)) => {
+                        Some(module_reader::Backend { kind: kind.clone(), arguments: arguments.clone() })
+                    }
+                    _ => None,
+                };
                 let unit = Unit {
+                    backend,
                     configuration,
                     dependencies: unit.dependencies.iter().map(|path| local(path)).collect(),
                     engine: unit.terraform_binary.as_deref().and_then(engine_named),
@@ -117,15 +159,42 @@ fn mentioned_directories(tree: &Tree, file: &Path) -> Vec<PathBuf> {
 }
 
 fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, notes: &mut Notes) {
-    for name in &unit.refused {
-        notes.untranslated(directory, format!("runs refuse Terragrunt's `{name}`"));
+    unit.refused.iter().for_each(|problem| notes.untranslated(directory, problem));
+    if !unit.required_variables.is_empty() {
+        let names = text::listed(&unit.required_variables, "and");
+        notes.check(
+            directory,
+            remark!("`get_env` has no default for {names:.200}; set each in `environment`"),
+        );
+    }
+    if ["plan", "apply"].iter().any(|command| terragrunt::excludes(&unit.excluded_actions, command)) {
+        notes.check(directory, "its `exclude` block is true by default, so pushes apply nothing");
+    }
+    let allows_supported = |wanted: versions::Constraint| {
+        (0..100).any(|patch| (0..20).any(|minor| wanted.allows(&versions::Version::new(1, minor, patch))))
+    };
+    if unit
+        .terragrunt_version_constraint
+        .as_ref()
+        .and_then(|text| text.parse().ok())
+        .is_some_and(|wanted| !allows_supported(wanted))
+    {
+        notes.untranslated(
+            directory,
+            "`terragrunt_version_constraint` excludes Terragrunt 1, which runs need",
+        );
+    }
+    if unit.stack.is_some() && unit.source == Source::Remote(String::new()) {
+        notes.check(directory, "its files are in another repository, so its order follows from the paths in `values`; add any other to `depends_on`");
     }
     if unit.terraform_binary.as_deref().is_some_and(|binary| engine_named(binary).is_none()) {
         notes.untranslated(directory, "`terraform_binary`: set `engine` and `terraform_version`");
     }
     for unresolved in &unit.unresolved {
         let text = match unresolved.subject {
-            Subject::Configuration | Subject::Dependency => remark!("{unresolved}; check `depends_on`"),
+            Subject::Configuration | Subject::Dependency | Subject::Unreadable => {
+                remark!("{unresolved}; check `depends_on`")
+            }
             Subject::Source => "its source is computed or missing; remove any plain workspace for it".into(),
             // These affect only trigger paths, which the daemon derives.
             Subject::Read | Subject::Command => continue,
@@ -142,17 +211,34 @@ fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, 
     }
 }
 
+fn report_state(directory: &Path, inputs: &[Input], notes: &mut Notes) {
+    for input in inputs {
+        notes.check(directory, match input {
+            Input::Variable(_) => remark!("its state's location depends on {input}; set it in `environment` as your team does, or the first plan creates everything"),
+            Input::CloneName => remark!("its state's location depends on {input}, which differs in a run; write the name instead"),
+            Input::Command(_) | Input::Account => remark!("its state's location depends on {input}; check that the first plan has no changes"),
+        });
+    }
+}
+
 /// The files below a repository's root.
-struct Checkout<'a>(&'a Path);
+struct Checkout<'a>(&'a Storage, &'a Path);
 
 impl terragrunt::Files for Checkout<'_> {
     fn entry(&self, path: &str) -> Option<Entry> {
-        let path = fs::canonicalize(self.0.join(path)).ok().filter(|path| path.starts_with(self.0))?;
-        if path.is_dir() { Some(Entry::Directory) } else { path.is_file().then_some(Entry::File) }
+        match self.0 {
+            Storage::Commit(tree) => tree.entry(path),
+            Storage::Disk => {
+                self.0.entry(&self.0.canonical(&self.1.join(path)).filter(|path| path.starts_with(self.1))?)
+            }
+        }
     }
 
     fn read(&self, path: &str) -> Option<Cow<'_, str>> {
+        if let Storage::Commit(tree) = self.0 {
+            return tree.read(path);
+        }
         self.entry(path).filter(|entry| *entry == Entry::File)?;
-        files::text::read(&self.0.join(path), terragrunt::MAX_FILE_BYTES as u64).ok().map(Cow::Owned)
+        files::text::read(&self.1.join(path), terragrunt::MAX_FILE_BYTES as u64).ok().map(Cow::Owned)
     }
 }

@@ -36,6 +36,12 @@ pub struct Workspace {
     pub(crate) environment: BTreeMap<String, Value>,
     pub(crate) hooks: Vec<Hook>,
     pub(crate) depends_on: Vec<String>,
+    /// Those of `depends_on` that the daemon derives from Terragrunt's own blocks.
+    pub(crate) unit_dependencies: BTreeSet<String>,
+    /// Whether nothing in the repository names the engine.
+    pub(crate) is_engine_assumed: bool,
+    /// The label of the block with `discover` that generates the workspace.
+    pub(crate) discovered_by: Option<String>,
     pub(crate) remote_state_consumers: BTreeSet<String>,
     /// Whether pushes and pull requests start no runs.
     pub(crate) is_manual: bool,
@@ -47,6 +53,20 @@ pub struct Workspace {
 }
 
 impl Workspace {
+    /// Its settings that a repository may not choose for a discovered workspace.
+    pub(crate) fn ignored_settings(&self) -> Vec<&'static str> {
+        let options = &self.options;
+        let settings = [
+            ("`run` steps", !self.hooks.is_empty()),
+            ("environment variables", !self.environment.is_empty()),
+            ("`-var` options", !self.variables.is_empty()),
+            ("`-backend-config` values", !options.backend_config.is_empty()),
+            ("command options", options.parallelism.is_some() || options.lock_timeout.is_some()),
+            ("`autoplan` setting", self.is_manual),
+        ];
+        settings.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name).collect()
+    }
+
     /// Returns the effective variable values of a run.
     pub(crate) fn values(&self, tree: &Tree) -> Values {
         let exported = self.environment.iter();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use authz::{Authorizer, AuthorizerCache, Principal};
-use config::Config;
+use config::{Config, Derived};
 use executor::Executor;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
@@ -66,6 +66,8 @@ pub(crate) struct Context {
     pub(crate) authz: AuthorizerCache,
     /// The configuration last synced to the store. Locked during a sync.
     pub(crate) synced: tokio::sync::Mutex<Weak<Config>>,
+    /// What repositories add to the configuration. Changed only while `synced` is locked.
+    pub(crate) derived: watch::Sender<Arc<Derived>>,
     /// The objects that the synced configuration manages.
     pub(crate) file_managed: watch::Sender<Arc<FileManaged>>,
     /// The absolute path of the data directory.
@@ -128,7 +130,7 @@ fn is_on_loopback(address: &Url) -> bool {
 }
 
 impl Context {
-    pub(crate) fn new(parts: Parts, authz: AuthorizerCache) -> Self {
+    pub(crate) fn new(parts: Parts, authz: AuthorizerCache, derived: Derived) -> Self {
         let Parts {
             store,
             executor,
@@ -156,6 +158,7 @@ impl Context {
             data_dir: config.server.data_dir.clone(),
             authz,
             synced: tokio::sync::Mutex::default(),
+            derived: watch::Sender::new(Arc::new(derived)),
             file_managed: watch::Sender::default(),
             runner,
             agents: Board::default(),
@@ -234,6 +237,12 @@ impl Context {
 
     pub(crate) fn config(&self) -> Arc<Config> {
         self.authz.current().config.clone()
+    }
+
+    /// Makes an expanded configuration the running one.
+    pub(crate) fn publish(&self, config: Arc<Config>) {
+        self.runner.reconfigure(machine_settings(&config, &self.hidden));
+        self.authz.set_config(config);
     }
 
     /// Returns the current snapshot of tokens and permissions.

@@ -16,13 +16,12 @@ use store::{Records, Run, Workspace};
 
 use crate::LogTail;
 use crate::context::Context;
-use crate::local::machine_settings;
 use crate::logs::log;
 use crate::logs::secrets;
 use crate::runs::run_variables;
 use crate::upkeep::retention::{Removed, sweep};
 use crate::workspaces::settings::PublicSettings;
-use crate::workspaces::sync;
+use crate::workspaces::{derived, sync};
 
 /// A running engine: a handle that is cheap to clone.
 #[derive(Clone)]
@@ -153,8 +152,9 @@ impl Engine {
     /// Queued runs retain their binary, environment, source and variables. Permissions (and thus auto-apply), policy
     /// sets and the cancel grace period always follow the current configuration.
     pub fn reconfigure(&self, config: Arc<Config>) {
-        self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
-        self.context.authz.set_config(config);
+        // The borrow keeps discovery from publishing a newer result first.
+        let found = self.context.derived.borrow();
+        self.context.publish(derived::expanded(&config, &found));
         prefetch_versions(&self.context);
     }
 
@@ -163,10 +163,15 @@ impl Engine {
     /// # Errors
     /// Returns the conflicts with API-managed objects, and changes nothing.
     pub async fn reload(&self, config: Arc<Config>) -> Result<(), Vec<String>> {
-        sync::reload(&self.context, &config, || self.reconfigure(config.clone())).await
+        sync::reload(&self.context, &config).await?;
+        prefetch_versions(&self.context);
+        if let Err(error) = Box::pin(derived::prune(&self.context)).await {
+            tracing::warn!(%error, "cannot remove the records of deleted `discover` blocks; the next reload tries again");
+        }
+        Ok(())
     }
 
-    /// Previews the workspace changes of [`Self::reload`], without applying them.
+    /// Previews the workspace changes of [`Self::reload`] for an expanded configuration, without applying them.
     ///
     /// # Errors
     /// Returns the conflicts that would reject the reload, or a store error.

@@ -75,6 +75,7 @@ pub use upkeep::restored::{Recovery, cancel_unfinished_runs};
 pub use upkeep::retention::Removed;
 pub use watcher_port::WatcherPort;
 pub use workspaces::declare::{FileManaged, variable_text};
+pub use workspaces::derived::{DerivedChange, Omitted};
 pub use workspaces::layers::{Layers, layers};
 pub use workspaces::settings::PublicSettings;
 pub use workspaces::sync::SyncError;

@@ -13,6 +13,7 @@ use crate::context::{Context, Parts};
 use crate::engine::{Engine, prefetch_versions};
 use crate::runs::{run_variables, shared_files};
 use crate::stage;
+use crate::workspaces::derived;
 use crate::workspaces::source_changes::complete_baselines;
 use crate::workspaces::sync::{SyncError, sync};
 
@@ -44,12 +45,15 @@ impl Engine {
         Box::pin(Self::start_actors(parts))
     }
 
-    async fn start_actors(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
+    async fn start_actors(mut parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
         crate::audit::record_start(&parts.store, &parts.config).await?;
+        let derived = derived::load(&parts.store).await?;
+        parts.config = derived::expanded(&parts.config, &derived);
         let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
-        let context = Arc::new(Context::new(parts, authz));
+        let context = Arc::new(Context::new(parts, authz, derived));
         // The workspaces must exist before the daemon reports that it is ready.
         sync(&context).await?;
+        derived::prune(&context).await?;
         context.store.finish_recovery().await?;
         shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;

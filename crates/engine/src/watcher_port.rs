@@ -7,11 +7,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use authz::Authorizer;
-use config::Config;
+use automation::discovery::Proposal;
+use config::{Config, Derived};
 use futures::future::BoxFuture;
 use jiff::Timestamp;
 use lifecycle::baseline::Fingerprints;
-use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::queue::Entry;
 use lifecycle::readiness::{Blocker, Readiness};
 use ractor::ActorCell;
@@ -24,7 +25,10 @@ use crate::context::Context;
 use crate::repositories::{self, Registry, Repository, Watched};
 use crate::runs::pinning::queue_current;
 use crate::workspaces::fingerprints::Selection;
-use crate::{Engine, PlanVariables, Refusal, RunRequest, Submission, notifications};
+use crate::workspaces::{derived, sync};
+use crate::{
+    DerivedChange, Engine, Omitted, PlanVariables, Refusal, RunRequest, Submission, SyncError, notifications,
+};
 
 /// Boxed, because an async function is compiled again in each crate that awaits it.
 type Reply<'a, T, E = store::Error> = BoxFuture<'a, Result<T, E>>;
@@ -110,6 +114,68 @@ impl WatcherPort {
     /// The settings that a new run would get.
     pub fn settings_to_queue<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Settings, Refusal> {
         Box::pin(self.context.settings_to_queue(workspace))
+    }
+
+    /// The settings for a pull request's plan.
+    pub fn settings_for<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        proposal: Option<&'a Proposal>,
+    ) -> Reply<'a, Settings, Refusal> {
+        Box::pin(self.context.settings_for(workspace, proposal))
+    }
+
+    /// The settings of the last run that could apply, without secrets.
+    pub fn last_settings<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Option<Settings>> {
+        Box::pin(self.context.last_settings(workspace))
+    }
+
+    /// The configuration that was applied last, if these settings still select its directory.
+    pub fn applied_configuration<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        settings: &'a Settings,
+    ) -> Reply<'a, Option<ConfigurationVersionId>> {
+        Box::pin(self.context.applied_configuration(workspace, settings))
+    }
+
+    /// The settings and the request for a destroy run in a removed workspace.
+    pub fn prepare_destroy<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        request: &'a RunRequest,
+    ) -> Reply<'a, (Settings, RunRequest), Refusal> {
+        Box::pin(self.context.prepare_destroy(workspace, request))
+    }
+
+    /// What repositories add to the running configuration.
+    pub fn derived(&self) -> Arc<Derived> {
+        self.context.derived.borrow().clone()
+    }
+
+    /// Stores a change of that, and applies it.
+    pub fn change_derived(&self, change: DerivedChange) -> Reply<'_, Omitted, SyncError> {
+        Box::pin(derived::change(&self.context, change))
+    }
+
+    /// Makes sure that the stored workspaces are those of the running configuration.
+    pub fn sync(&self) -> Reply<'_, (), SyncError> {
+        Box::pin(sync::sync(&self.context))
+    }
+
+    /// Discards a run that waits for confirmation, or cancels one that has not reached that point.
+    pub fn withdraw<'a>(&'a self, entry: &'a Entry, why: &'a str) -> Reply<'a, ()> {
+        Box::pin(async move {
+            let run = self.context.store.run(entry.run).await?;
+            let (by, update) = (store::Actor::System, store::RunUpdate::default());
+            match self.context.record(&run, lifecycle::Event::Discard, by, Some(why.to_owned()), update).await
+            {
+                Ok(_) => Ok(()),
+                Err(store::RecordError::Store(error)) => Err(error),
+                Err(_) if lifecycle::queue::is_in_apply_phase(run.state) => Ok(()),
+                Err(_) => self.context.cancel(run.id, why).await,
+            }
+        })
     }
 
     /// Whether these settings select the source that has these fingerprints.

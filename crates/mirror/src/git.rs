@@ -85,6 +85,8 @@ pub struct Mirror {
     pub(crate) writing: Mutex<()>,
     /// The module calls of recently read files, by object name and whether the file is JSON.
     pub(crate) calls: Mutex<HashMap<([u8; 40], bool), ModuleCalls>>,
+    /// The texts of the other files that were last read, by object name.
+    pub(crate) texts: Mutex<HashMap<String, Option<std::sync::Arc<str>>>>,
 }
 
 impl Mirror {
@@ -96,6 +98,7 @@ impl Mirror {
             is_damaged: AtomicBool::new(false),
             writing: Mutex::default(),
             calls: Mutex::default(),
+            texts: Mutex::default(),
         }
     }
 

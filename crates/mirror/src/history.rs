@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use vcs::{FileChange, FileVersion};
+
 use crate::git::{Error, Mirror};
 
 /// How many commits [`Mirror::log`] returns at most.
@@ -69,6 +71,27 @@ impl Mirror {
             ])
             .await?;
         Ok(listed.split_terminator('\0').map(str::to_owned).collect())
+    }
+
+    /// The files that were added, deleted or renamed between two commits.
+    pub async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, Error> {
+        let options =
+            ["diff-tree", "-r", "-z", "--no-abbrev", "--find-renames", "-l5000", "--diff-filter=ADR"];
+        let listed = self.text(&[&options[..], &[from, to, "--"]].concat()).await?;
+        let (mut fields, mut changes) = (listed.split_terminator('\0'), Vec::new());
+        // Each entry is `:MODE MODE OBJECT OBJECT STATUS`, followed by one path for each side that exists.
+        while let Some([_, _, old, new, status]) =
+            fields.next().and_then(|about| <[&str; 5]>::try_from(Vec::from_iter(about.split(' '))).ok())
+        {
+            let mut side = |object: &str, absent| {
+                (status != absent)
+                    .then(|| fields.next())
+                    .flatten()
+                    .map(|path| FileVersion { path: path.to_owned(), object: object.to_owned() })
+            };
+            changes.push(FileChange { old: side(old, "A"), new: side(new, "D") });
+        }
+        Ok(changes)
     }
 
     /// The newest common ancestor, if git finds one.

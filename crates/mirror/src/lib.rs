@@ -17,3 +17,4 @@ pub use fetch::Access;
 pub use git::{Error, Mirror};
 pub use history::{LoggedCommit, MAX_LOGGED};
 pub use module_files::Unpublishable;
+pub use trees::Wanted;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use vcs::{ModuleCalls, Tree, is_configuration_file, is_unit_file};
+use vcs::{ModuleCalls, Tree, is_configuration_file, is_unit_file, text_of};
 
 use crate::git::{Error, Mirror};
 
@@ -11,6 +11,12 @@ use crate::git::{Error, Mirror};
 const MAX_FILE_BYTES: usize = 4 << 20;
 /// The maximum total size of the files in memory at once.
 const BATCH_BYTES: usize = 16 << 20;
+
+/// The maximum total size of the distinct files that discovery reads as text.
+const MAX_TEXT_BYTES: usize = 256 << 20;
+
+/// Selects the files whose text a [`Tree`] should have.
+pub type Wanted = fn(&str) -> bool;
 
 pub(crate) const LINK: &str = "120000";
 pub(crate) const SUBMODULE: &str = "160000";
@@ -105,34 +111,45 @@ impl Mirror {
         Ok(())
     }
 
-    /// The module calls and symbolic links of a commit. Only files that the previous call did not read are parsed.
-    pub async fn tree(&self, commit: &str) -> Result<Tree, Error> {
+    /// The configuration files and symbolic links of a commit. With `wanted`, the tree also lists every file, and has the text of
+    /// those. Only files that the previous call did not read are read.
+    pub async fn tree(&self, commit: &str, wanted: Option<Wanted>) -> Result<Tree, Error> {
         // Sizes take git three times as long to list, and only Terragrunt needs all of them.
         let mut listed = self.text(&["ls-tree", "-r", "-z", commit]).await?;
         let has_units = entries(&listed).any(|entry| is_unit_file(entry.path));
         if has_units {
             listed = self.list(commit).await?;
         }
-        let mut cache = self.calls.lock().await;
-        let (mut tree, mut used, mut unread) =
-            (Tree::default(), HashMap::with_capacity(cache.len()), Vec::new());
+        let (mut cache, mut old_texts) = (self.calls.lock().await, self.texts.lock().await);
+        let (mut tree, mut unread) = (Tree::default(), Vec::new());
+        let (mut used, mut texts) = (HashMap::with_capacity(cache.len()), HashMap::new());
         let sizes = entries(&listed).filter(|entry| has_units || entry.mode == SUBMODULE);
         let sizes = sizes.map(|entry| (entry.path, (entry.mode != SUBMODULE).then_some(entry.size)));
-        let texts = tree.add_listing(&sizes.collect::<Vec<_>>());
-        let is_needed = |path: &str| is_configuration_file(path) || texts.contains(path);
-        for entry in entries(&listed).filter(|entry| entry.mode == LINK || is_needed(entry.path)) {
-            match cache.get(&entry.cache_key()) {
-                Some(calls) if entry.mode != LINK && !texts.contains(entry.path) => {
-                    tree.add_file(entry.path.to_owned(), calls.clone());
-                    used.insert(entry.cache_key(), calls.clone());
-                }
-                _ => unread.push(entry),
+        let of_units = tree.add_listing(&sizes.collect::<Vec<_>>());
+        let is_text = |path: &str| of_units.contains(path) || wanted.is_some_and(|wanted| wanted(path));
+        for entry in entries(&listed).filter(|entry| entry.mode != SUBMODULE) {
+            let calls = is_configuration_file(entry.path).then(|| cache.get(&entry.cache_key()));
+            let text = is_text(entry.path).then(|| old_texts.get(entry.object));
+            if wanted.is_some() || text.is_some() {
+                tree.add_listed(entry.path, text.flatten().cloned().flatten());
+            }
+            if entry.mode == LINK || calls == Some(None) || text == Some(None) {
+                unread.push(entry);
+                continue;
+            }
+            texts.extend(text.flatten().map(|text| (entry.object.to_owned(), text.clone())));
+            if let Some(calls) = calls.flatten() {
+                tree.add_file(entry.path.to_owned(), calls.clone());
+                used.insert(entry.cache_key(), calls.clone());
             }
         }
         self.add_sizes(&mut unread).await?;
         for entry in unread.extract_if(.., |entry| entry.size > MAX_FILE_BYTES) {
-            tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown);
+            if is_configuration_file(entry.path) {
+                tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown);
+            }
         }
+        let mut text_bytes: usize = texts.values().flatten().map(|text| text.len()).sum();
         let mut unread = unread.into_iter().peekable();
         while unread.peek().is_some() {
             let mut bytes = 0;
@@ -151,13 +168,24 @@ impl Mirror {
                     });
                     tree.add_file(entry.path.to_owned(), calls.clone());
                 }
-                if texts.contains(entry.path) {
-                    tree.add_text(entry.path, content);
+                if is_text(entry.path) {
+                    let text = texts.entry(entry.object.to_owned()).or_insert_with(|| {
+                        text_bytes += content.len();
+                        text_of(content)
+                    });
+                    tree.add_listed(entry.path, text.clone());
                 }
                 tokio::task::coop::consume_budget().await;
             }
+            if text_bytes > MAX_TEXT_BYTES {
+                return Err(Error::TooLarge);
+            }
         }
         *cache = used;
+        // A call that needs fewer texts must not evict those of discovery.
+        if wanted.is_some() || texts.len() >= old_texts.len() / 2 {
+            *old_texts = texts;
+        }
         Ok(tree)
     }
 

@@ -88,7 +88,7 @@ async fn refs_changes_and_module_calls_are_read() {
     assert_eq!(paths.iter().collect::<Vec<_>>(), ["real/new\nline.tf", "real/old.tf"]);
     let root = Root { directory: "app".to_owned(), ..Root::default() };
     for _cached in [false, true] {
-        let tree = mirror.tree(&second).await.unwrap();
+        let tree = mirror.tree(&second, None).await.unwrap();
         let reason = Triggers::of(&root, &tree).affected_by(&Changes::new(paths.clone(), &tree, [&root]));
         assert!(reason.unwrap().contains("real is a module that app/main.tf calls"));
     }

@@ -19,6 +19,7 @@ pub(crate) struct Layout {
     pub(crate) part: &'static str,
     /// Set for owners while the daemon uses an outdated configuration.
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
+    pub(crate) discovery: Vec<wire::DiscoveryStatus>,
 }
 
 impl Layout {
@@ -45,6 +46,7 @@ pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
         organization: None,
         part,
         rejected_reload: visitor.rejected_reload.clone(),
+        discovery: visitor.discovery.clone(),
     }
 }
 

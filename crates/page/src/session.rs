@@ -26,6 +26,8 @@ pub(crate) struct CurrentUser {
     pub(crate) id: String,
     /// The last rejected config reload, which only owners can see.
     pub(crate) rejected_reload: Option<RejectedReload>,
+    /// The blocks with `discover` that have a problem. Only owners get them.
+    pub(crate) discovery: Vec<wire::DiscoveryStatus>,
     session: Session,
 }
 
@@ -72,9 +74,15 @@ impl FromRequestParts<Site> for CurrentUser {
         match client.account().await {
             Ok(account) => {
                 let name = account.attributes.username.clone();
-                let rejected_reload =
-                    client.config_status().await.ok().and_then(|status| status.rejected_reload);
-                Ok(Self { client, name, id: account.id, rejected_reload, session })
+                let status = client.config_status().await.ok();
+                let mut discovery = if status.is_some() {
+                    client.discovery_status().await.unwrap_or_default()
+                } else {
+                    Vec::new()
+                };
+                discovery.retain(|block| block.problem().is_some());
+                let rejected_reload = status.and_then(|status| status.rejected_reload);
+                Ok(Self { client, name, id: account.id, rejected_reload, discovery, session })
             }
             Err(ClientError::Unauthorized { .. }) => Err(sign_in()),
             Err(error) => Err(Problem::from(error).into_response()),

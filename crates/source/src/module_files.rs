@@ -52,13 +52,18 @@ pub fn terraform_files(root: &Path, dialect: Dialect) -> io::Result<Vec<OsString
             files.push(entry.file_name());
         }
     }
+    Ok(in_merge_order(files, dialect))
+}
+
+/// Omits the configuration files that the engine does not read, and sorts the others.
+pub fn in_merge_order(mut files: Vec<OsString>, dialect: Dialect) -> Vec<OsString> {
     let shadowed: HashSet<_> = files.iter().filter_map(|name| shadows(name)).collect();
     files.retain(|name| match dialect {
         Dialect::Terraform => shadows(name).is_none(),
         Dialect::OpenTofu => !shadowed.contains(name.as_encoded_bytes()),
     });
     files.sort_by_cached_key(|name| (is_override(name), name.clone()));
-    Ok(files)
+    files
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ const MAX_ROWS: usize = 100;
 const MAX_LINES: usize = 100;
 /// The maximum number of addresses named for a repeated edit.
 const MAX_ADDRESSES: usize = 2;
+const MAX_NOTES: usize = 20;
 const MAX_STARTS: usize = 20;
 const MAX_ADDRESS_CHARS: usize = 300;
 
@@ -32,6 +33,8 @@ pub struct Comment<'a> {
     pub plans: Vec<Row<'a>>,
     /// The other workspaces in which the merge starts runs, and whether a run trigger does that.
     pub starts: Vec<(&'a str, bool)>,
+    /// Errors and warnings about root modules, each with its directory.
+    pub notes: Vec<(&'a str, &'a str)>,
     /// The runs that followed the merge.
     pub applies: Vec<Row<'a>>,
 }
@@ -117,6 +120,18 @@ impl Comment<'_> {
             None if self.plans.is_empty() => writeln!(text, "No workspace is affected."),
             None => writeln!(text, "Plans show the result of merging into {}.\n", code(self.base)),
         };
+        for (directory, note) in self.notes.iter().take(MAX_NOTES) {
+            let _ = writeln!(
+                text,
+                "\n:warning: {}: {}",
+                code(&format!("{directory:.200}")),
+                code(&format!("{note:.400}"))
+            );
+        }
+        if self.notes.len() > MAX_NOTES {
+            let _ = writeln!(text, "\nThere are {} more.", self.notes.len() - MAX_NOTES);
+        }
+        text += if self.notes.is_empty() { "" } else { "\n" };
         let limit = if self.applies.is_empty() { MAX_BYTES } else { MAX_BYTES * 2 / 3 };
         self.section(&mut text, &self.plans, limit);
         self.further_runs(&mut text);
@@ -365,6 +380,7 @@ mod tests {
             number: 1,
             plans,
             starts: vec![],
+            notes: vec![],
             applies: vec![],
         }
         .render();
@@ -386,6 +402,7 @@ mod tests {
             number: 1,
             plans: vec![row("a", &lines)],
             starts: vec![],
+            notes: vec![],
             applies: vec![],
         }
         .render();
@@ -407,6 +424,7 @@ mod tests {
             number: 1,
             plans: rows(),
             starts: vec![],
+            notes: vec![],
             applies: rows(),
         }
         .render();

@@ -1,6 +1,7 @@
 //! The file listing of a commit with Terragrunt units, and the file contents needed to evaluate them.
 
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 use terragrunt::{Entry, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};
 
@@ -14,7 +15,7 @@ const DATA_EXTENSIONS: [&str; 10] =
 /// A commit's files, by symlink-free path. Content that was not loaded evaluates as unknown.
 #[derive(Debug, Default)]
 pub(crate) struct Listing {
-    files: BTreeMap<String, Option<String>>,
+    files: BTreeMap<String, Option<Arc<str>>>,
     submodules: HashSet<String>,
     units: HashSet<String>,
 }
@@ -27,6 +28,11 @@ fn split(path: &str) -> (&str, &str) {
 pub fn is_unit_file(path: &str) -> bool {
     let (_, name) = split(path);
     UNIT_FILES.contains(&name) || name == STACK_FILE
+}
+
+/// The text of a file, unless it is binary or a Git LFS pointer, whose content a run would see instead.
+pub fn text_of(content: &[u8]) -> Option<Arc<str>> {
+    str::from_utf8(content).ok().filter(|text| !text.starts_with("version https://")).map(Into::into)
 }
 
 impl Listing {
@@ -42,7 +48,7 @@ impl Listing {
         let mut wanted = Vec::new();
         for &(path, size) in entries {
             let Some(size) = size else { continue };
-            self.files.insert(path.to_owned(), None);
+            self.files.entry(path.to_owned()).or_default();
             let name = split(path).1.trim_start_matches('.');
             let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
             if name.trim_end_matches(".json").ends_with(".hcl") && size <= MAX_FILE_BYTES {
@@ -59,10 +65,13 @@ impl Listing {
         fitting.collect()
     }
 
-    pub(crate) fn add_text(&mut self, path: &str, content: &[u8]) {
-        // A run sees the content of a Git LFS pointer instead.
-        let text = str::from_utf8(content).ok().filter(|text| !text.starts_with("version https://"));
-        self.files.insert(path.to_owned(), text.map(str::to_owned));
+    pub(crate) fn add_file(&mut self, path: &str, text: Option<Arc<str>>) {
+        self.files.insert(path.to_owned(), text);
+    }
+
+    pub(crate) fn paths_below<'l>(&'l self, prefix: &str) -> impl Iterator<Item = &'l str> {
+        let paths = self.files.range(prefix.to_owned()..).map(|(path, _)| path.as_str());
+        paths.take_while(move |path| path.starts_with(prefix))
     }
 
     pub(crate) fn has_units(&self) -> bool {

@@ -63,6 +63,12 @@ impl PathPatterns {
         &self.patterns
     }
 
+    /// Whether the last pattern that matches a directory's files includes them. `None` if no pattern matches.
+    pub fn selects_directory(&self, directory: &str) -> Option<bool> {
+        let file = if directory.is_empty() { "\u{1}".to_owned() } else { format!("{directory}/\u{1}") };
+        self.last_match(&file).map(|pattern| !is_exclusion(pattern))
+    }
+
     /// The pattern that includes the path.
     pub(crate) fn including(&self, path: &str) -> Option<&str> {
         self.last_match(path).filter(|pattern| !is_exclusion(pattern))

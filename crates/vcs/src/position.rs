@@ -40,6 +40,11 @@ impl Position {
         Self { tip: crate::tags::current(&tags).cloned(), tags: tags.into_iter().map(tag_key).collect() }
     }
 
+    /// The position of a workspace that has processed this commit, but no tags.
+    pub const fn after(tip: Option<Tip>) -> Self {
+        Self { tip, tags: BTreeSet::new() }
+    }
+
     /// Compares the position with the current refs.
     pub fn movement(&self, refs: &Refs, reference: &str, filter: Option<&TagFilter>) -> Movement {
         let now = Self::at(refs, reference, filter);

@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use module_reader::{MODULE_DIRECTORY, PathKind, PathUse, is_configuration_file};
 use terragrunt::{Entry, Files, Overrides, Unit};
 
-use crate::listing::Listing;
+use crate::listing::{Listing, text_of};
 use crate::module_calls::ModuleCalls;
 use crate::relative_path::RelativePath;
 
@@ -101,7 +101,33 @@ impl Tree {
 
     /// Adds the content of a file that Terragrunt units may read.
     pub fn add_text(&mut self, path: &str, content: &[u8]) {
-        self.listing.add_text(path, content);
+        self.add_listed(path, text_of(content));
+    }
+
+    /// Adds a file to the listing, with its text if that is known.
+    pub fn add_listed(&mut self, path: &str, text: Option<Arc<str>>) {
+        self.listing.add_file(path, text);
+    }
+
+    /// The listed files and links in and below a directory.
+    pub fn files_below(&self, directory: &str) -> Vec<&str> {
+        let prefix = contents_prefix(directory);
+        self.listing.paths_below(&prefix).collect()
+    }
+
+    /// Whether the path itself is a symbolic link.
+    pub fn is_link(&self, path: &str) -> bool {
+        self.links.contains_key(path)
+    }
+
+    /// Follows the symbolic links in a path. `None` if it leaves the repository.
+    pub fn canonical(&self, path: &str) -> Option<String> {
+        self.resolve("", path).path
+    }
+
+    /// The configuration file at a path, through any links.
+    pub fn configuration_file(&self, path: &str) -> Option<&ModuleCalls> {
+        self.calls.get(path).or_else(|| self.calls.get(&self.canonical(path)?))
     }
 
     pub(crate) fn has_unit(&self, directory: &str) -> bool {
@@ -151,10 +177,11 @@ impl Tree {
 
     /// Returns a directory's configuration files, each with its module calls.
     pub(crate) fn module(&self, directory: &str) -> impl Iterator<Item = (&str, &ModuleCalls)> {
-        self.modules.get(directory).into_iter().flat_map(|module| &module.files).map(|path| {
-            let calls = self.calls.get(path).or_else(|| self.calls.get(&self.resolve("", path).path?));
-            (path.as_str(), calls.unwrap_or(&ModuleCalls::Unknown))
-        })
+        self.modules
+            .get(directory)
+            .into_iter()
+            .flat_map(|module| &module.files)
+            .map(|path| (path.as_str(), self.configuration_file(path).unwrap_or(&ModuleCalls::Unknown)))
     }
 
     /// The symbolic links anywhere below a directory.
@@ -178,7 +205,9 @@ impl Tree {
                 ".." => continue,
                 _ => reached.push(name),
             }
-            if let Some((link, target)) = self.links.get_key_value(&reached.join("/")) {
+            if !self.links.is_empty()
+                && let Some((link, target)) = self.links.get_key_value(&reached.join("/"))
+            {
                 links.push(link.clone());
                 if target.starts_with('/') || links.len() > MAX_LINKS {
                     return Resolved { path: None, links };

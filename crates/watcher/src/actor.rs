@@ -47,6 +47,7 @@ impl Actor for Automation {
     ) -> Result<Self::State, ActorProcessingErr> {
         let mut tasks = JoinSet::new();
         tasks.spawn(report_changes(context.clone()));
+        tasks.spawn(follow_directories(context.clone()));
         tasks.spawn(schedules::schedule_loop(context.clone()));
         myself.send_message(AutomationMessage::Tick)?;
         myself.send_interval(TICK, || AutomationMessage::Tick);
@@ -115,6 +116,16 @@ impl AutomationState {
     }
 }
 
+/// Keeps the order of the Terragrunt units in local directories current.
+async fn follow_directories(context: WatcherPort) {
+    loop {
+        if let Err(error) = crate::discover::follow_directories(&context).await {
+            tracing::warn!(%error, "cannot update the order of Terragrunt units; retrying");
+        }
+        tokio::time::sleep(SWEEP_EVERY).await;
+    }
+}
+
 /// Wakes the reporter of each repository whose runs change.
 async fn report_changes(context: WatcherPort) {
     let mut changes = context.store().changes();
@@ -124,7 +135,11 @@ async fn report_changes(context: WatcherPort) {
         match change {
             Ok(Change::Run { workspace, .. }) => {
                 // A triggered run is reported on the push that led to it.
-                for id in registry.triggers.ancestors(workspace).into_iter().chain([workspace]) {
+                for id in [&registry.triggers, &registry.readers]
+                    .into_iter()
+                    .flat_map(|graph| graph.ancestors(workspace))
+                    .chain([workspace])
+                {
                     if let Some((repository, _)) = registry.watch_of(id) {
                         repository.live.report.notify_one();
                     }

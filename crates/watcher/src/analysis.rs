@@ -1,13 +1,17 @@
 //! Determines which workspaces a pull request's merge would affect.
 
+use automation::discovery::Proposal;
 use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 
+use crate::discover;
 use crate::pull_requests::PullRequests;
+use crate::trees::Trees;
 use crate::triggers::Diffs;
 use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
-    /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces.
+    /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces. The merge
+    /// stays unknown while a workspace that it adds is not watched yet.
     pub(crate) async fn analyze(
         &self,
         record: &PullRequest,
@@ -18,7 +22,9 @@ impl PullRequests<'_> {
             |id| observed.reviewers.get(id).is_some_and(|reviewer| reviewer.branch == record.base);
         let watches: Vec<_> =
             self.repository.watches.values().filter(|watch| follows_base(&watch.workspace)).collect();
-        let Some(base) = base.filter(|_| !watches.is_empty()) else { return Ok(Analysis::default()) };
+        let Some(base) = base.filter(|_| !watches.is_empty() || !self.repository.blocks.is_empty()) else {
+            return Ok(Analysis::default());
+        };
         let (merge, from, to) =
             match self.context.merge(self.repository, record.link.number, base, &record.head).await? {
                 Some(commit) => (
@@ -32,11 +38,41 @@ impl PullRequests<'_> {
                     record.head.clone(),
                 ),
             };
-        let (mut analysis, mut diffs) =
-            (Analysis { merge, ..Analysis::default() }, Diffs::new(self.repository));
+        let (mut analysis, mut trees) = (Analysis { merge, ..Analysis::default() }, Trees::default());
+        if analysis.merge == Merge::Conflict {
+            analysis.roots.workspaces.clone_from(&record.roots.workspaces);
+        } else {
+            analysis.roots =
+                Box::pin(discover::propose(self.context, self.repository, record, (base, &to), &mut trees))
+                    .await?;
+            let mut added = analysis
+                .roots
+                .workspaces
+                .iter()
+                .filter(|(_, proposal)| matches!(proposal, Proposal::Added(_)));
+            if added.any(|(name, _)| watches.iter().all(|watch| watch.name != *name)) {
+                return Ok(Analysis { merge: Merge::Unknown, ..analysis });
+            }
+        }
+        let mut diffs = Diffs::new(self.repository, trees);
         for watch in watches {
-            if let Impact::Affected(reason) = diffs.impact(watch, from.as_deref(), &to).await? {
-                analysis.affected.insert(watch.workspace, reason);
+            let proposal = analysis.roots.workspaces.get(&watch.name);
+            if proposal == Some(&Proposal::Dropped) || watch.is_proposed() && proposal.is_none() {
+                continue;
+            }
+            let moved = proposal.and_then(Proposal::root).map(|root| with_root(watch, root));
+            let watch = moved.as_ref().unwrap_or(watch);
+            match (proposal, diffs.impact(watch, from.as_deref(), &to).await?) {
+                (Some(Proposal::Deleted), _) => {
+                    drop(analysis.affected.insert(watch.workspace, "its root module is deleted".to_owned()))
+                }
+                (Some(Proposal::Added(_)), Impact::Unaffected(_)) => {
+                    drop(analysis.affected.insert(watch.workspace, "its root module is new".to_owned()))
+                }
+                (_, Impact::Affected(reason)) if !diffs.excludes(watch, &to, "plan").await? => {
+                    drop(analysis.affected.insert(watch.workspace, reason))
+                }
+                _ => {}
             }
             let entry = record.plans.get(&watch.workspace).filter(|entry| entry.progress.run().is_some());
             let planned = entry.map(|entry| entry.commit.as_deref().unwrap_or(&record.head));
@@ -62,4 +98,14 @@ impl PullRequests<'_> {
         }
         Ok(analysis)
     }
+}
+
+/// How a workspace would follow its repository with this root.
+fn with_root(watch: &Watch, root: &config::Root) -> Watch {
+    let mut watch = watch.clone();
+    if let Some(own) = &mut watch.root {
+        own.directory.clone_from(&root.id.directory);
+        own.files.extend(root.var_files.iter().chain(&root.backend_config_files).cloned());
+    }
+    watch
 }

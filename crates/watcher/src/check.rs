@@ -39,7 +39,7 @@ pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<
             .branches
             .extend::<Option<&str>>(branch);
     };
-    for workspace in config.workspaces.values() {
+    for workspace in config.workspaces_and_templates() {
         if let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) {
             let branch =
                 (vcs.push && vcs.tags.is_none()).then(|| git.reference.trim_start_matches("refs/heads/"));

@@ -46,6 +46,14 @@ pub(crate) fn shown<'a>(repository: &Repository, record: &'a PullRequest) -> (En
     (plans, applies)
 }
 
+/// Whether a pull request without a comment needs one for its notes about root modules.
+pub(crate) fn shows_notes(repository: &Repository, record: &PullRequest) -> bool {
+    let of_blocks =
+        repository.blocks.iter().filter_map(|block| block.template.vcs.as_ref()?.pull_requests.as_ref());
+    record.roots.has_notes()
+        && repository.reviewers().map(|(_, config)| config).chain(of_blocks).any(|config| config.comment)
+}
+
 /// `None` if the workspace does not plan the repository's pull requests.
 fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
     repository.reviewer(id).map(|(_, config)| config.comment)
@@ -130,6 +138,13 @@ impl Comments {
             number: link.number,
             plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
             starts,
+            notes: record
+                .roots
+                .errors
+                .iter()
+                .chain(&record.roots.warnings)
+                .map(|note| (&*note.directory, &*note.text))
+                .collect(),
             applies: rows(applies),
         }
         .render())

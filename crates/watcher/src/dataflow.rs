@@ -1,8 +1,9 @@
 //! Collects what a pull request's plans read from other workspaces, and which runs its merge triggers.
 
 use automation::dataflow::{self, Dataflow};
-use automation::{Dependencies, PullRequest, Start};
+use automation::{PullRequest, Start};
 use engine::WatcherPort;
+use engine::repositories::Registry;
 use lifecycle::{Stage, State};
 use store::{Operation, PageRequest, Run, RunFilter};
 
@@ -49,9 +50,9 @@ async fn of_failure(context: &WatcherPort, run: &Run) -> Result<Dataflow, store:
 pub(crate) async fn note_triggers(
     context: &WatcherPort,
     record: &mut PullRequest,
-    triggers: &Dependencies,
+    registry: &Registry,
 ) -> Result<(), store::Error> {
-    let mut triggered = record.triggered(triggers);
+    let mut triggered = record.triggered(&registry.triggers, &registry.readers);
     record.starts.retain(|id, start| !start.is_triggered || triggered.remove(id));
     if !triggered.is_empty() {
         let workspaces = context.store().workspaces_with(&Vec::from_iter(triggered)).await?;

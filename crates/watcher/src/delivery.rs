@@ -248,7 +248,10 @@ async fn outdated_comments<'a>(
         let known = posted.remove(&record.link.number);
         let is_outdated = match &known {
             Some(known) => known.digest != Some(record.comment_digest()),
-            None => shown(of.repository, record) != (Vec::new(), Vec::new()),
+            None => {
+                shown(of.repository, record) != (Vec::new(), Vec::new())
+                    || crate::comments::shows_notes(of.repository, record)
+            }
         };
         if is_outdated && !record.dormant {
             let name = format!("comment {}", record.link.number);

@@ -62,7 +62,7 @@ impl Watcher {
         let commit = commit.flatten();
         let mut trigger_paths = Vec::new();
         if let (Some(root), Some(commit)) = (&watch.root, &commit)
-            && let Ok(tree) = live.mirror.tree(commit).await
+            && let Ok(tree) = live.mirror.tree(commit, None).await
         {
             trigger_paths.extend(Triggers::of(root, &tree).describe());
         }

@@ -1,7 +1,7 @@
 //! Queues the runs that no user does, and reports on runs to forges and notification receivers.
 //!
 //! ```text
-//!  webhook, poll, user ──> fetch ──> pushes ──> runs
+//!  webhook, poll, user ──> fetch ──> discover ──> pushes ──> runs
 //!                            ├─────> publishing ──> module versions
 //!                            └─────> pull_requests ──> reconcile ──> runs
 //!  changes of runs ──────────────────────────────────> reconcile ──> delivery
@@ -20,6 +20,7 @@ mod check;
 mod comments;
 mod dataflow;
 mod delivery;
+mod discover;
 mod drift;
 mod explain;
 mod follow;
@@ -38,6 +39,7 @@ mod requests;
 mod schedules;
 mod supervisor;
 mod sweep;
+mod trees;
 mod triggers;
 mod unapplied;
 
@@ -45,6 +47,7 @@ use engine::{Engine, StartError, WatcherPort};
 use ractor::Actor as _;
 
 pub use check::{ConnectionCheck, check_repositories};
+pub use discover::BlockStatus;
 pub use explain::{Explanation, PullRequestStatus};
 pub use modules::RegistryModule;
 pub use records::Assessment;
@@ -72,6 +75,7 @@ impl Watcher {
         let Self { context, .. } = Self::new(engine);
         Box::pin(async move {
             Supervisor::spawn_linked(None, Supervisor, context.clone(), context.root()).await?;
+            discover::await_first_search(&context).await?;
             Ok(())
         })
     }

@@ -1,6 +1,7 @@
 //! Queues and cancels the runs that a pull request's record calls for.
 
 use authz::Principal;
+use automation::discovery::Proposal;
 use automation::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 use futures::StreamExt as _;
 use lifecycle::access::DAEMON;
@@ -10,7 +11,8 @@ use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs::{GitName, Tip};
 
 use crate::pull_requests::PullRequests;
-use crate::pushes::{QUEUED_AT_ONCE, SOURCE};
+use crate::pushes::QUEUED_AT_ONCE;
+use crate::records::SOURCE;
 use engine::Submission;
 use engine::{Refusal, RunRequest};
 
@@ -90,11 +92,18 @@ impl PullRequests<'_> {
         &self,
         record: &PullRequest,
         id: WorkspaceId,
-        merge: PlannedMerge,
+        mut merge: PlannedMerge,
         submission: Submission<'_>,
     ) -> Result<Run, Refusal> {
         let workspace = self.context.store().workspace(id).await?;
-        let mut settings = self.context.settings_to_queue(&workspace).await?;
+        let proposal = record.roots.workspaces.get(&workspace.name);
+        let mut settings = self.context.settings_for(&workspace, proposal).await?;
+        let destroy = proposal == Some(&Proposal::Deleted);
+        let configuration_version =
+            if destroy { self.context.applied_configuration(&workspace, &settings).await? } else { None };
+        if destroy && configuration_version.is_none() {
+            merge.commit.clone_from(&merge.base);
+        }
         // A reload may have added credentials together with their restrictions, so these must be at least as new.
         let registry = self.context.registry().await?;
         let reviewer =
@@ -110,8 +119,14 @@ impl PullRequests<'_> {
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
         let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
-        let request =
-            RunRequest { options, source: SOURCE.to_owned(), plan_only: true, ..RunRequest::default() };
+        let request = RunRequest {
+            options,
+            source: SOURCE.to_owned(),
+            plan_only: true,
+            destroy,
+            configuration_version,
+            ..RunRequest::default()
+        };
         self.context.queue_with(&workspace, settings, submission, &request).await
     }
 }

@@ -55,7 +55,7 @@ impl<'a> PullRequests<'a> {
         let (store, key) = (self.context.store(), &self.repository.key);
         let mut known = self.all().await?;
         let is_first = store.tracked::<Listed>(key).await?.is_empty();
-        if self.repository.reviewers().next().is_none() {
+        if !self.repository.plans_pull_requests() {
             let marker = (!is_first).then(|| Listed {}.removed(key));
             return Ok(store
                 .track(known.values().map(|record| record.removed(key)).chain(marker).collect())
@@ -143,6 +143,7 @@ impl<'a> PullRequests<'a> {
             starts: BTreeMap::new(),
             planned_starts: BTreeMap::new(),
             applies: BTreeMap::new(),
+            roots: Default::default(),
             outdated: Vec::new(),
         };
 

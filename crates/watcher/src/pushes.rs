@@ -11,15 +11,15 @@ use lifecycle::{RunCause, State};
 use store::{Cause, Operation, PageRequest, RunFilter, RunOptions, Tracked as _};
 use vcs::{Movement, Position, Refs, Tip};
 
+use crate::discover;
+use crate::records::SOURCE;
+use crate::trees::Trees;
 use crate::triggers::Diffs;
 use engine::Submission;
 use engine::WatcherPort;
 use engine::repositories::Error;
 use engine::repositories::{OnPush, Repository, Watch};
 use engine::{Refusal, RunRequest};
-
-/// The source of runs of pushes and pull requests, as in Terraform Enterprise.
-pub(crate) const SOURCE: &str = "tfe-configuration-version";
 
 /// Runs that are queued concurrently share disk syncs.
 pub(crate) const QUEUED_AT_ONCE: usize = 16;
@@ -43,13 +43,20 @@ pub(crate) async fn follow(
     let _guard = repository.live.cursors.lock().await;
     repository.live.fetched.send_replace(Some((refs.clone(), context.now())));
     let refs = &*refs;
+    let (mut trees, registry) = (Trees::default(), context.registry().await?);
+    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(()) };
+    Box::pin(discover::follow(context, repository, refs, &mut trees)).await?;
+    let registry = context.registry().await?;
+    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(()) };
     let owners: Vec<String> = repository.watches.keys().map(ToString::to_string).collect();
     let mut cursors: HashMap<String, Cursor> =
         context.store().tracked_of(Some(&owners)).await?.into_iter().collect();
     let mut observer =
-        Observer { context, repository, diffs: Diffs::new(repository), rewinds: HashMap::new() };
+        Observer { context, repository, diffs: Diffs::new(repository, trees), rewinds: HashMap::new() };
     let (mut due, mut writes) = (Vec::new(), Vec::new());
-    for (owner, watch) in owners.iter().zip(repository.watches.values()) {
+    for (owner, watch) in
+        owners.iter().zip(repository.watches.values()).filter(|(_, watch)| !watch.is_proposed())
+    {
         let stored = cursors.remove(owner);
         let old = observer.cursor(watch, stored.clone(), refs).await?;
         let run = RunId::generate();
@@ -88,6 +95,12 @@ impl Observer<'_> {
     async fn cursor(&self, watch: &Watch, stored: Option<Cursor>, refs: &Refs) -> Result<Cursor, Error> {
         let target = self.repository.target(watch);
         let reference = refs.resolve(&watch.reference).map(|tip| tip.name);
+        // The push that added a discovered root gets its first run.
+        let before = watch
+            .discovery
+            .as_ref()
+            .and_then(|discovery| discovery.before.clone())
+            .filter(|_| stored.is_none());
         if let Some(mut cursor) = stored.filter(|stored| stored.follows(&target, reference.as_ref())) {
             let is_same = match &cursor.position.tip {
                 _ if cursor.target == target || cursor.url == watch.url => true,
@@ -100,6 +113,7 @@ impl Observer<'_> {
             }
         }
         let position = match watch.push {
+            OnPush::Always if before.is_some() => Position::after(before),
             OnPush::FromCreation if !self.has_runs(watch).await? => Position::default(),
             _ => Position::at(refs, &watch.reference, watch.tags.as_ref()),
         };
@@ -130,6 +144,7 @@ impl Observer<'_> {
             OnPush::AfterFirstRun if !self.has_runs(watch).await? => {
                 Some("queue-all-runs is false, and no run has been queued yet")
             }
+            _ if self.diffs.excludes(watch, &tip.sha, "apply").await? => Some("its `exclude` block is true"),
             _ => None,
         };
         push.supersedes = self.context.store().queue(watch.workspace).await?.iter().any(|entry| {

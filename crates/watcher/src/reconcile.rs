@@ -10,8 +10,8 @@ use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Tracked as _, Waiver};
 use vcs::{Refs, StatusState};
 
-use crate::dataflow;
 use crate::pull_requests::PullRequests;
+use crate::{dataflow, discover};
 use engine::repositories::Error;
 use engine::repositories::Ranges;
 
@@ -50,7 +50,7 @@ impl PullRequests<'_> {
                 None => record.mark_provisional(observed.dependencies),
             }
             if record.closed.is_none() {
-                dataflow::note_triggers(self.context, &mut record, &registry.triggers).await?;
+                dataflow::note_triggers(self.context, &mut record, &registry).await?;
             }
             store.track((record != stored).then(|| record.saved(key)).into_iter().collect()).await?;
             let settled = self.carry_out(&record).await?;
@@ -72,6 +72,7 @@ impl PullRequests<'_> {
             // They may have finished already.
             self.repository.live.report.notify_one();
         }
+        result = result.and(Box::pin(discover::withdraw(self.context, self.repository, &records)).await);
         if analyzes_new {
             result?;
         }
@@ -93,7 +94,7 @@ impl PullRequests<'_> {
                 // If git fails, the previous result must not stay green.
                 (record.merge, record.analyzed) = (Merge::Unknown, None);
                 let analysis = self.analyze(record, base, observed).await?;
-                record.analyzed = Some(key);
+                record.analyzed = Some(key).filter(|_| analysis.merge != Merge::Unknown);
                 Some(analysis)
             }
         };
@@ -104,12 +105,28 @@ impl PullRequests<'_> {
 
     /// Identifies the settings that decide which workspaces a pull request affects.
     fn trigger_settings(&self, observed: &Observed<'_>) -> Digest {
-        let settings = self.repository.watches.iter().filter_map(|(id, watch)| {
-            let root =
-                watch.root.as_ref().map(|root| (&root.directory, &root.files, root.patterns.as_slice()));
-            Some((id, &observed.reviewers.get(id)?.branch, root))
+        let settings = self.repository.watches.iter().filter(|(_, watch)| !watch.is_proposed()).filter_map(
+            |(id, watch)| {
+                let root =
+                    watch.root.as_ref().map(|root| (&root.directory, &root.files, root.patterns.as_slice()));
+                Some((id, &observed.reviewers.get(id)?.branch, root))
+            },
+        );
+        let settings: Vec<_> = settings.collect();
+        let blocks = self.repository.blocks.iter().map(|block| {
+            let plans = block.template.vcs.as_ref().map(|vcs| {
+                format!(
+                    "{:?}",
+                    vcs.pull_requests.as_ref().map(|it| (&it.untrusted_authors, &it.untrusted_branches))
+                )
+            });
+            (&block.selector.label, block.selector.patterns.as_slice(), plans)
         });
-        digest(&settings.collect::<Vec<_>>())
+        if self.repository.blocks.is_empty() {
+            digest(&settings)
+        } else {
+            digest(&(settings, Vec::from_iter(blocks)))
+        }
     }
 
     async fn reviewers(

@@ -1,6 +1,6 @@
 //! Stored records for schedules and drift detection.
 
-use automation::Cursor;
+use automation::{Cursor, discovery};
 use jiff::Timestamp;
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use review::Findings;
@@ -9,8 +9,15 @@ use store::Tracked;
 
 use engine::repositories::Registry;
 
+/// The source of runs of pushes and pull requests, as in Terraform Enterprise.
+pub(crate) const SOURCE: &str = "tfe-configuration-version";
+
 /// Whether the owner of a record still needs records of this kind.
 pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
+    // The engine removes these together with their blocks.
+    if owner == discovery::UNITS || owner.starts_with(&discovery::owner("")) {
+        return true;
+    }
     let Ok(workspace) = owner.parse::<WorkspaceId>() else {
         return registry.repositories.contains_key(owner);
     };

@@ -3,21 +3,43 @@
 use std::collections::HashMap;
 
 use automation::Impact;
-use vcs::{Changes, Tree, Triggers};
+use terragrunt::Overrides;
+use vcs::{Changes, Triggers};
 
+use crate::trees::Trees;
 use engine::repositories::{Repository, Watch};
 
 /// Caches trees and diffs across workspaces.
 pub(crate) struct Diffs<'r> {
     repository: &'r Repository,
-    trees: HashMap<String, Tree>,
+    trees: Trees,
     /// `None` if the two commits cannot be compared.
     changes: HashMap<(String, String), Option<Changes>>,
 }
 
 impl<'r> Diffs<'r> {
-    pub(crate) fn new(repository: &'r Repository) -> Self {
-        Self { repository, trees: HashMap::new(), changes: HashMap::new() }
+    pub(crate) fn new(repository: &'r Repository, trees: Trees) -> Self {
+        Self { repository, trees, changes: HashMap::new() }
+    }
+
+    /// Whether the workspace is a Terragrunt unit whose `exclude` block certainly excludes the command at a commit.
+    pub(crate) async fn excludes(
+        &mut self,
+        watch: &Watch,
+        commit: &str,
+        command: &str,
+    ) -> Result<bool, mirror::Error> {
+        let (Some(overrides_features), Some(root)) = (watch.overrides_features, &watch.root) else {
+            return Ok(false);
+        };
+        let overrides = if overrides_features { Overrides::Possible } else { Overrides::Environment };
+        let unit = match self.trees.of(self.repository, commit).await {
+            Err(mirror::Error::TooLarge) => None,
+            tree => tree?.unit(&root.directory, overrides),
+        };
+        Ok(unit.is_some_and(|unit| {
+            ["plan", command].iter().any(|command| terragrunt::excludes(&unit.excluded_actions, command))
+        }))
     }
 
     pub(crate) async fn impact(
@@ -42,10 +64,11 @@ impl<'r> Diffs<'r> {
             };
             self.changes.insert(range.clone(), changes);
         }
-        let (Some(Some(changes)), Some(tree)) = (self.changes.get(&range), self.trees.get(to)) else {
+        let Some(Some(changes)) = self.changes.get(&range) else {
             return Ok(Impact::Affected(format!("the commit cannot be compared with {from:.10}")));
         };
-        Ok(match Triggers::of(root, tree).affected_by(changes) {
+        let tree = self.trees.of(self.repository, to).await?;
+        Ok(match Triggers::of(root, &tree).affected_by(changes) {
             Some(reason) => Impact::Affected(text::escaped(&reason)),
             None => Impact::Unaffected(format!(
                 "{} changed since {from:.10}, none in its trigger paths",
@@ -59,11 +82,9 @@ impl<'r> Diffs<'r> {
         if !mirror.has_commit(from).await? {
             return Ok(None);
         }
-        if !self.trees.contains_key(to) {
-            self.trees.insert(to.to_owned(), mirror.tree(to).await?);
-        }
+        let tree = self.trees.of(self.repository, to).await?;
         let paths = mirror.changed_paths(from, to).await?;
         let roots = self.repository.watches.values().filter_map(|watch| watch.root.as_ref());
-        Ok(self.trees.get(to).map(|tree| Changes::new(paths, tree, roots)))
+        Ok(Some(Changes::new(paths, &tree, roots)))
     }
 }

@@ -43,7 +43,7 @@ impl Watcher {
             }
         }
         let log = mirror.log(since, &commit.sha).await.map_err(unreadable)?;
-        let tree = mirror.tree(&commit.sha).await.map_err(unreadable)?;
+        let tree = mirror.tree(&commit.sha, None).await.map_err(unreadable)?;
         let triggers = watch.root.as_ref().map(|root| (root, Triggers::of(root, &tree)));
         let is_cut_off = log.len() == mirror::MAX_LOGGED;
         let mut affecting = log.into_iter().filter(|one| {

@@ -16,6 +16,34 @@ pub struct ConfigStatus {
     pub rejected_reload: Option<RejectedReload>,
 }
 
+/// The state of a `workspace` block with `discover`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct DiscoveryStatus {
+    /// The block's label.
+    pub block: String,
+    /// The repository's `owner/name` or URL.
+    pub repository: String,
+    /// The last commit that was searched.
+    pub commit: Option<String>,
+    /// The number of workspaces on the branch.
+    pub workspaces: usize,
+    /// Why the workspaces may be outdated.
+    pub error: Option<String>,
+    /// The root modules that have no workspace, each as `DIRECTORY: REASON`.
+    pub conflicts: Vec<String>,
+    /// The repository's settings that have no effect, in the same form.
+    pub ignored: Vec<String>,
+}
+
+impl DiscoveryStatus {
+    /// The error or the first conflict, if there is one.
+    pub fn problem(&self) -> Option<&str> {
+        self.error.as_ref().or(self.conflicts.first()).map(String::as_str)
+    }
+}
+
 /// A rejected reload, which left the running configuration unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -109,6 +137,8 @@ pub enum WorkspaceEffectKind {
     Hold,
     /// The workspace's next plan with changes needs confirmation.
     Confirm,
+    /// A block with `discover` gives a root module this workspace.
+    Discover,
     /// An action that this release does not know.
     #[serde(other)]
     #[schemars(skip)]

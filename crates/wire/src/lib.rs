@@ -87,7 +87,8 @@ pub use change::{
 };
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigSettingChange,
-    ConfigStatus, FileDefinition, RejectedReload, WorkspaceEffect, WorkspaceEffectKind, WorkspaceNotice,
+    ConfigStatus, DiscoveryStatus, FileDefinition, RejectedReload, WorkspaceEffect, WorkspaceEffectKind,
+    WorkspaceNotice,
 };
 pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,

@@ -29,6 +29,21 @@ pub(super) async fn status(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<C
     Ok(Plain(ConfigStatus { file, rejected_reload: api.rejected_reload().borrow().clone() }))
 }
 
+pub(super) async fn discovery(
+    on: OnDaemon,
+    _: AuthorizedRequest,
+) -> Result<Plain<Vec<wire::DiscoveryStatus>>> {
+    let all = on.reader.api.watcher().discovery_status().into_iter().map(|block| {
+        let mut status = wire::DiscoveryStatus::default();
+        [status.conflicts, status.ignored] = [block.conflicts, block.ignored]
+            .map(|notes| notes.iter().map(|note| format!("{}: {}", note.directory, note.text)).collect());
+        (status.block, status.repository, status.commit) = (block.label, block.repository, block.commit);
+        (status.workspaces, status.error) = (block.workspaces, block.error);
+        status
+    });
+    Ok(Plain(all.collect()))
+}
+
 /// The client evaluates a candidate, because the daemon would give its `file` and `env` calls access to the daemon's secrets.
 pub(super) async fn diff(
     on: OnDaemon,
@@ -40,9 +55,23 @@ pub(super) async fn diff(
         tokio::task::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
     let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
     let new = match loaded {
-        Ok(new) => Arc::new(new),
+        Ok(new) => new,
         Err(errors) => return Ok(Plain(ConfigPreview::rejected(errors))),
     };
+    let (expanded, unsearched) = on
+        .reader
+        .api
+        .watcher()
+        .preview_discovery(&new)
+        .await
+        .map_err(|error| io::Error::other(error.to_string()))?;
+    if let Some(name) = expanded.invalid.iter().find(|name| running.block_of(name).is_some()) {
+        return Ok(Plain(ConfigPreview::rejected(vec![format!(
+            "the block of {name} is invalid: {}",
+            expanded.error
+        )])));
+    }
+    let new = Arc::new(expanded.config);
     let synced = match engine.preview_reload(&new).await {
         Ok(synced) => synced,
         Err(SyncError::Conflicts(conflicts)) => return Ok(Plain(ConfigPreview::rejected(conflicts))),
@@ -50,6 +79,27 @@ pub(super) async fn diff(
     };
     let mut preview = ConfigPreview::default();
     preview.workspaces = effects(&synced);
+    for block in new
+        .workspaces
+        .values()
+        .filter(|block| block.discovery.is_some() && !running.workspaces.contains_key(&block.name))
+    {
+        let message = format!("{} is discovered in {}/", block.name, block.working_directory);
+        preview.workspaces.push(WorkspaceEffect::new(
+            block.name.clone(),
+            WorkspaceEffectKind::Discover,
+            message,
+        ));
+    }
+    for label in unsearched {
+        let message =
+            format!("the workspaces of the block {label} are unknown until its repository can be searched");
+        preview.workspaces.push(WorkspaceEffect::new(
+            format!("{label}-*"),
+            WorkspaceEffectKind::Discover,
+            message,
+        ));
+    }
     for (name, changes) in Box::pin(engine.preview_confirmations(&new, &synced)).await? {
         let message =
             format!("the next plan of {name} will need confirmation if it has changes, because {changes}");

@@ -131,6 +131,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/config", OrganizationPermissionSet::OWN)
             .summary("Reads the status of the last config file reload.")
             .to(config_file::status),
+        get("/api/signalbox/v1/config/discovery", OrganizationPermissionSet::OWN)
+            .summary("Reads the last result of each workspace block with `discover`.")
+            .to(config_file::discovery),
         post("/api/signalbox/v1/config/diff", OrganizationPermissionSet::OWN)
             .summary(
                 "Compares the config files, or a candidate, with the running configuration. Changes nothing.",

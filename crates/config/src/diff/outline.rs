@@ -7,10 +7,13 @@ use indexmap::IndexMap;
 use lifecycle::CommandOptions;
 use lifecycle::integration::{Destination, TaskTerms};
 use serde::de::DeserializeOwned;
+use vcs::PathPatterns;
 
 use super::{Settings, Snapshot};
-use crate::model::{Config, GitSource, Source, WorkspaceConfig};
+use crate::discover::Selector;
+use crate::model::{Config, DiscoverBlock, GitSource, Source, WorkspaceConfig};
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
+use crate::recipe::Recipe;
 use crate::sensitive::Sensitive;
 use crate::source::{DefinedAt, Location};
 
@@ -18,11 +21,21 @@ impl Snapshot {
     /// `running`, with the names, sources, tags and attachments of this snapshot's workspaces and objects. Their other
     /// settings are blank, so the result is only suitable for a dry run of a reload.
     pub fn outline(&self, running: &Config) -> Config {
+        let mut workspaces: IndexMap<_, _> =
+            self.blocks("workspace.", |block| (block.workspace(running), block.value("discover")));
+        let templates = workspaces.extract_if(.., |name, _| name.ends_with("-*"));
+        let discover = templates.map(|(name, (template, patterns))| {
+            let (label, patterns) =
+                (name.trim_end_matches("-*").to_owned(), PathPatterns::new(patterns).unwrap_or_default());
+            (label.clone(), DiscoverBlock { selector: Selector { label, patterns }, template })
+        });
         Config {
+            discover: discover.collect(),
+            recipe: Recipe::default(),
             projects: self.blocks("project.", Block::project),
             variable_sets: self.blocks("variable_set.", Block::variable_set),
             run_tasks: self.blocks("run_task.", Block::run_task),
-            workspaces: self.blocks("workspace.", |block| block.workspace(running)),
+            workspaces: workspaces.into_iter().map(|(name, (workspace, _))| (name, workspace)).collect(),
             ..running.clone()
         }
     }
@@ -125,7 +138,8 @@ impl Block<'_> {
         }
         // A snapshot hides a URL that may have credentials, so assume that it names the same repository.
         let url = self.value::<Option<String>>("source.url").or_else(|| {
-            match &running.workspaces.get(self.name)?.source {
+            let template = || Some(&running.discover.get(self.name.strip_suffix("-*")?)?.template);
+            match &running.workspaces.get(self.name).or_else(template)?.source {
                 Some(Source::Git(git)) => Some(git.url.clone()),
                 _ => None,
             }
@@ -169,6 +183,9 @@ impl Block<'_> {
             sensitive_backend_config: IndexMap::new(),
             access: IndexMap::new(),
             depends_on: Vec::new(),
+            derived_depends_on: Vec::new(),
+            run_on_changed_outputs: false,
+            discovery: None,
             run_triggers: Vec::new(),
             remote_state_consumers: Vec::new(),
             vcs: None,

@@ -213,6 +213,9 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         variable_sets,
         run_tasks,
         workspaces,
+        discover,
+        retired: _,
+        recipe: _,
     } = config;
     visit("server".to_owned(), of_server(server));
     let mut add = |address: String, fill: &dyn Fn(&mut Block)| {
@@ -264,8 +267,14 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
     for (name, one) in run_tasks {
         add(format!("run_task.{name}"), &|block| run_task(one, block));
     }
-    for (name, one) in workspaces {
+    for (name, one) in workspaces.iter().filter(|(_, one)| one.discovery.is_none()) {
         add(format!("workspace.{name}"), &|block| workspace(one, &server.retention, block));
+    }
+    for (label, one) in discover {
+        add(format!("workspace.{label}-*"), &|block| {
+            block.show("discover", one.selector.patterns.as_slice());
+            workspace(&one.template, &server.retention, block);
+        });
     }
 }
 
@@ -530,6 +539,9 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         renamed_from,
         adopt,
         depends_on,
+        derived_depends_on: _,
+        run_on_changed_outputs,
+        discovery: _,
         run_triggers,
         remote_state_consumers,
         retention,
@@ -594,6 +606,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     block.show("renamed_from", renamed_from);
     block.show("adopt", adopt.then_some(true));
     block.show("depends_on", depends_on);
+    block.show("run_on_changed_outputs", run_on_changed_outputs.then_some(true));
     block.show("run_triggers", run_triggers);
     block.patterns("remote_state_consumers", remote_state_consumers);
     if retention != default_retention {

@@ -107,6 +107,15 @@ fn credentials(
     app.map(Credentials::App)
 }
 
+/// The connection of a clone URL, if exactly one matches.
+pub(super) fn only_match(url: &str, connections: &Connections) -> Option<ForgeLink> {
+    let link = |connection: &Connection| {
+        Some(ForgeLink { connection: connection.name.clone(), identifier: connection.site.identifier(url)? })
+    };
+    let mut links = connections.values().filter_map(link);
+    links.next().filter(|_| links.next().is_none())
+}
+
 /// Finds the connection of a clone URL. `fields` may choose it with `connection`, and name the `repository`.
 pub(super) fn forge_link(
     url: &str,

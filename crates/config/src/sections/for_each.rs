@@ -5,6 +5,7 @@ use std::rc::Rc;
 use hcl_functions::{Node, Origin, Value};
 use hcl_reader::{Block, Expression, Kind};
 
+use super::discover::{self, Role};
 use super::labels::{only_label, register, register_name};
 use crate::context::{Context, Issue, Names, Scope, Span};
 use crate::decode::Decode as _;
@@ -24,6 +25,7 @@ pub(super) struct Instance<'a> {
     pub(super) block: &'a Block<'a>,
     /// The evaluation scope. Empty unless `for_each` generated the workspace.
     pub(super) scope: Scope,
+    pub(super) role: Role,
 }
 
 /// The keys and values of a `for_each`.
@@ -39,6 +41,16 @@ pub(super) fn expand<'a>(blocks: &[&'a Block<'a>], context: &mut Context<'_>) ->
     context.names.lacks_workspaces = context.errors() > errors;
     let (mut instances, mut names) = (Vec::new(), Names::new());
     for (&block, elements) in blocks.iter().zip(counted) {
+        if block.body.attribute("discover").is_some() {
+            let found = discover::instances(block, &mut names, context);
+            instances.extend(found.into_iter().map(|(name, scope, role)| Instance {
+                name,
+                block,
+                scope,
+                role,
+            }));
+            continue;
+        }
         if let Some(elements) = elements {
             let errors = context.errors();
             generate(block, elements, &mut names, &mut instances, context);
@@ -50,7 +62,7 @@ pub(super) fn expand<'a>(blocks: &[&'a Block<'a>], context: &mut Context<'_>) ->
             context.report(issue.help("remove it: the block's label is the name of a single workspace"));
         }
         let name = register(block, EXAMPLE, &mut names, context).unwrap_or_default().to_owned();
-        instances.push(Instance { name, block, scope: Scope::default() });
+        instances.push(Instance { name, block, scope: Scope::default(), role: Role::Explicit });
     }
     context.names.workspaces = names;
     instances
@@ -83,7 +95,7 @@ fn count(blocks: &[&Block<'_>], context: &mut Context<'_>) -> Option<Vec<Option<
         }
         counted.push(Some(elements));
     }
-    context.allow_for((generated + blocks.len()).min(MAX_GENERATED));
+    context.allow_for((generated + blocks.len() + context.wanted.len()).min(MAX_GENERATED));
     Some(counted)
 }
 
@@ -160,7 +172,12 @@ fn generate<'a>(
         };
         if let Some((name, span)) = name {
             register_name("workspace", &name, span, names, context);
-            instances.push(Instance { name, block, scope: std::mem::take(&mut context.scope) });
+            instances.push(Instance {
+                name,
+                block,
+                scope: std::mem::take(&mut context.scope),
+                role: Role::Explicit,
+            });
         }
     }
     context.scope = Scope::default();

@@ -5,6 +5,7 @@ mod cluster;
 mod command_options;
 mod connection;
 mod defaults;
+mod discover;
 mod endpoint;
 mod engine;
 mod for_each;

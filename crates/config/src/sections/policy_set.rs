@@ -6,6 +6,7 @@ use std::time::Duration;
 use hcl_reader::Block;
 
 use super::connection::{Connections, forge_link};
+use super::discover::{may_match, warn_of_partial_cover};
 use super::labels::only_label;
 use super::settings::{hide_sensitive_literals, parameters};
 use super::source::repository;
@@ -48,6 +49,7 @@ pub(crate) fn policy_set(
             for (pattern, span) in &patterns {
                 let names = &context.names;
                 if !names.lacks_workspaces
+                    && !names.prefixes.keys().any(|prefix| may_match(pattern, prefix))
                     && !names.workspaces.keys().any(|workspace| pattern.matches(workspace))
                 {
                     let shown = if context.is_external(span) {
@@ -65,7 +67,14 @@ pub(crate) fn policy_set(
                 let help = "leave `workspaces` out to apply it to all";
                 context.report(Issue::warning(Code::NoEffect, &node.span, message).help(help));
             }
-            patterns.into_iter().map(|(pattern, _)| pattern).collect()
+            let patterns: Vec<_> = patterns.into_iter().map(|(pattern, _)| pattern).collect();
+            warn_of_partial_cover(
+                &patterns,
+                &format!("the policy set {}", quoted(name)),
+                &node.span,
+                context,
+            );
+            patterns
         }
     };
     let time_limit = fields.optional::<Duration>("time_limit", context).unwrap_or(TIME_LIMIT);

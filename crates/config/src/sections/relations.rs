@@ -31,7 +31,12 @@ pub(super) fn upstream(
     };
     let mut sources = Vec::with_capacity(listed.len());
     for (source, span) in listed {
-        if context.names.workspaces.contains_key(&source) {
+        let is_discovered = |name: &str| context.names.prefixes.keys().any(|prefix| name.starts_with(prefix));
+        // A block with `discover` can name one of its own workspaces, such as the network that all others need.
+        if source == name && is_discovered(name) {
+            continue;
+        }
+        if context.names.workspaces.contains_key(&source) || is_discovered(&source) {
             all.push(Trigger { attribute, source: source.clone(), target: name.to_owned(), span });
             sources.push(source);
         } else if !context.names.lacks_workspaces {

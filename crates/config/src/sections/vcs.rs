@@ -4,7 +4,8 @@ use std::path::Path;
 
 use ::vcs::{PathPatterns, TagFilter};
 
-use super::connection::{Connections, forge_link};
+use super::connection::{Connections, forge_link, only_match};
+use super::discover::is_commit;
 use super::labels::single_block;
 use super::settings::environment;
 use crate::automation::{PullRequestConfig, VcsConfig};
@@ -23,7 +24,12 @@ pub(super) fn vcs(
     connections: &Connections,
     context: &mut Context<'_>,
 ) -> Option<VcsConfig> {
-    let (block, span) = single_block(workspace, "vcs", context)?;
+    let Some((block, span)) = single_block(workspace, "vcs", context) else {
+        if let Some(Some(Source::Git(git))) = source {
+            git.forge = only_match(&git.url, connections);
+        }
+        return None;
+    };
     let errors = context.errors();
     let fields = Fields::read(&block.body, "`vcs`".into(), &span, &VCS, context);
     let tags = texts(&fields, "tags", context);
@@ -44,11 +50,11 @@ pub(super) fn vcs(
         );
     };
     git.forge = forge_link(&git.url, &fields, &span, connections, context);
-    let is_commit =
-        matches!(git.reference.len(), 40 | 64) && git.reference.bytes().all(|byte| byte.is_ascii_hexdigit());
     let (message, help) = match &config {
         _ if context.errors() > errors || connections.len() < context.names.connections.len() => return None,
-        _ if is_commit => ("`vcs` cannot follow a source whose `ref` is a commit", "set `ref` to a branch"),
+        _ if is_commit(&git.reference) => {
+            ("`vcs` cannot follow a source whose `ref` is a commit", "set `ref` to a branch")
+        }
         VcsConfig { pull_requests: Some(_), .. } if git.forge.is_none() => (
             "`pull_requests` needs a connection to the source's forge",
             "add a top-level block such as `vcs \"github\" { token = env(\"GITHUB_TOKEN\") }`",

@@ -12,6 +12,7 @@ use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
 use super::defaults::{Defaults, VariableOrigins, with_defaults};
+use super::discover::{Role, check_template};
 use super::engine::choice;
 use super::for_each::{Instance, expand};
 use super::hook::hooks;
@@ -32,7 +33,7 @@ use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::OWNERS;
-use crate::model::WorkspaceConfig;
+use crate::model::{DiscoverBlock, WorkspaceConfig};
 use crate::schema::WORKSPACE;
 use crate::suggest::quoted;
 use crate::text::Line;
@@ -65,15 +66,16 @@ impl<'a> Workspaces<'a> {
         Self { defaults: Defaults::new(defaults, blocks, context), instances: expand(blocks, context) }
     }
 
-    /// Reads the settings of every workspace.
+    /// Reads the settings of every workspace, and of every block with `discover`. An invalid discovered workspace is omitted.
     pub(crate) fn read(
         self,
         shared: &Shared<'_>,
         context: &mut Context<'_>,
-    ) -> IndexMap<String, WorkspaceConfig> {
+    ) -> (IndexMap<String, WorkspaceConfig>, IndexMap<String, DiscoverBlock>) {
+        let (mut blocks, mut discovered) = (IndexMap::new(), Vec::new());
         let mut all = IndexMap::with_capacity(self.instances.len());
         let (mut triggers, mut failed) = (Vec::new(), 0);
-        for Instance { name, block, mut scope } in self.instances {
+        for Instance { name, block, mut scope, role } in self.instances {
             let (span, defaults) = (block.header(), self.defaults.of(block, context));
             if !defaults.is_empty() {
                 scope.instance.get_or_insert_with(|| name.clone());
@@ -87,20 +89,32 @@ impl<'a> Workspaces<'a> {
                 Scope { workspace: Some(Rc::new(Node::object([("name", own_name)], &span))), ..scope };
             let errors = context.errors();
             let subject = format!("the workspace {}", quoted(&name));
-            let is_setting = |name: &str| !matches!(name, "for_each" | "name");
+            let is_setting = |name: &str| !matches!(name, "for_each" | "name" | "discover");
             let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
             let (fields, origins) = with_defaults(fields, &span, &defaults, context);
-            if let Some(workspace) = workspace(&name, &span, &fields, origins, shared, &mut triggers, context)
-            {
-                all.entry(name).or_insert(workspace);
+            match (workspace(&name, &span, &fields, origins, shared, &mut triggers, context), role) {
+                (Some(template), Role::Template(selector)) => {
+                    check_template(&template, &span, context);
+                    blocks.insert(selector.label.clone(), DiscoverBlock { selector, template });
+                }
+                (Some(workspace), Role::Discovered) if context.errors() == errors => {
+                    discovered.push(workspace)
+                }
+                (Some(workspace), Role::Explicit) => drop(all.entry(name).or_insert(workspace)),
+                _ => {}
             }
             if is_shared {
                 failed += context.errors() - errors;
             }
         }
         context.scope = Scope::default();
+        let errors = context.errors();
         reject_cycles(&triggers, context);
-        all
+        if context.errors() > errors {
+            discovered.retain(|one| one.run_triggers.is_empty() && one.depends_on.is_empty());
+        }
+        all.extend(discovered.into_iter().map(|workspace| (workspace.name.clone(), workspace)));
+        (all, blocks)
     }
 }
 
@@ -129,6 +143,7 @@ fn workspace(
     let adopt = fields.optional("adopt", context).unwrap_or(false);
     let run_triggers = upstream("run_triggers", name, fields, triggers, context);
     let depends_on = upstream("depends_on", name, fields, triggers, context);
+    let run_on_changed_outputs = fields.optional("run_on_changed_outputs", context).unwrap_or(false);
     let remote_state_consumers = remote_state_consumers(fields, context);
     let retention = retention(fields, shared.retention, context);
     let (project, variable_sets) = (selected_project(fields, context), attached_sets(fields, context));
@@ -149,6 +164,9 @@ fn workspace(
         adopt,
         run_triggers,
         depends_on,
+        derived_depends_on: Vec::new(),
+        run_on_changed_outputs,
+        discovery: None,
         remote_state_consumers,
         source,
         working_directory,

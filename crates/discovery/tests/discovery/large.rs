@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use discovery::Group;
+use discovery::{Group, Source};
 
 use crate::support::{Checkout, PARTIAL, RESOURCE, s3};
 
@@ -18,7 +18,7 @@ fn add_teams(checkout: &Checkout) {
 fn summary_has_one_group_for_each_problem() {
     let checkout = Checkout::new(&[("teams/rare/stack/main.tf", PARTIAL)]);
     add_teams(&checkout);
-    let found = checkout.propose("");
+    let found = checkout.propose_with("", Source::Git);
     assert_eq!(found.names()[..2], ["rare", "t10"]);
     let groups = Group::by_kind(&found.proposal.notes.to_check);
     assert_eq!((groups[0].similar, groups[0].total), (29, 30));
@@ -36,7 +36,7 @@ fn existing_workspaces_keep_their_names() {
         ("teams/web/stack/eu.tfvars", ""),
         ("teams/web/stack/us.tfvars", ""),
     ]);
-    checkout.propose("");
+    checkout.propose_with("", Source::Git);
     fs::remove_dir_all(checkout.path("t10")).unwrap();
     checkout.write("teams/web/stack/asia.tfvars", "");
     add_teams(&checkout);
@@ -47,4 +47,15 @@ fn existing_workspaces_keep_their_names() {
     assert_eq!(found.names()[31..], ["web-asia", "teams-web-stack-eu", "teams-web-stack-us"]);
     found.warns("t10", "t10 is not in the new file");
     assert_eq!(checkout.propose("").names(), found.names());
+}
+
+#[test]
+fn git_workflow_discovers_groups_of_roots() {
+    let checkout = Checkout::new(&[("bootstrap/main.tf", RESOURCE)]);
+    add_teams(&checkout);
+    let found = checkout.propose("");
+    found.sets("teams", r#"discover = ["teams/**"]"#);
+    found.sets("bootstrap", r#"working_directory = "bootstrap""#);
+    assert_eq!(found.names()[..2], ["bootstrap", "teams-t10-stack"]);
+    assert_eq!(found.text.matches("\nworkspace \"").count(), 2, "{}", found.text);
 }

@@ -46,11 +46,15 @@ impl Checkout {
     /// Proposes the Git workflow for a directory, and checks that the result is a valid config file. A second
     /// call finds the file of the first.
     pub(crate) fn propose(&self, directory: &str) -> Found {
+        self.propose_with(directory, |repository| Source::Workflow(repository, None))
+    }
+
+    pub(crate) fn propose_with(&self, directory: &str, source: fn(Repository) -> Source) -> Found {
         let base = self.path(directory);
         let existing = Config::check(&self.path("signalbox.hcl"), &SystemHost).config;
         let options = Options { has_tofu: true, existing: existing.as_ref(), ..Options::default() };
         let mut proposal = discover(&base, options).unwrap();
-        proposal.set_source(Source::Workflow(Repository::find(&base).unwrap(), None));
+        proposal.set_source(source(Repository::find(&base).unwrap()));
         let text = proposal.blocks();
         fs::write(self.path("signalbox.hcl"), format!("organization = \"acme\"\n{text}")).unwrap();
         let checked = Config::check(&self.path("signalbox.hcl"), &SystemHost);

@@ -22,9 +22,10 @@ fn only_units_become_workspaces() {
     let found = live(&[]).propose("");
     assert_eq!(found.names(), ["prod-app", "prod-vpc"]);
     found.sets("", r#"terragrunt = true engine = "tofu""#);
-    found.sets("prod-app", r#"depends_on = ["prod-vpc"]"#);
+    found.sets("", "run_on_changed_outputs = true");
+    found.omits("depends_on");
     found.warns("prod/app", "OpenTofu is assumed");
-    found.lists("prod/app", "iam_role");
+    found.omits("iam_role");
     found.leaves_out("aws/vpc");
     found.leaves_out("terragrunt.hcl");
 }
@@ -32,7 +33,7 @@ fn only_units_become_workspaces() {
 #[test]
 fn subdirectory_resolves_parent_includes() {
     let found = live(&[]).propose("prod");
-    found.sets("app", r#"working_directory = "prod/app" depends_on = ["vpc"]"#);
+    found.sets("app", r#"working_directory = "prod/app""#);
     found.omits("external backend");
 }
 
@@ -69,4 +70,27 @@ workflows:
 fn computed_source_is_not_root_module() {
     let unit = "terraform {\n source = get_env(\"CI\") == \"\" ? \"../../lib//db\" : \"../../v2\"\n}";
     live(&[("prod/db/terragrunt.hcl", unit), ("lib/db/main.tf", RESOURCE)]).propose("").leaves_out("lib/db");
+}
+
+#[test]
+fn whatever_will_fail_is_listed() {
+    let found = live(&[
+        ("prod/old/terragrunt.hcl", &format!("{INCLUDE}skip = true")),
+        ("prod/mac/terragrunt.hcl", &format!("# db\r{}", INCLUDE.replace('\n', "\r"))),
+    ])
+    .propose("");
+    found.lists("prod/old", "rejects `skip`");
+    assert!(format!("{:?}", found.proposal.notes).contains("line endings"), "{:#?}", found.proposal.notes);
+}
+
+#[test]
+fn inputs_of_state_keys_are_named() {
+    let unit = |key: &str| format!("remote_state {{\n backend = \"s3\"\n config = {{ key = {key} }}\n}}");
+    let found = live(&[
+        ("prod/a/terragrunt.hcl", &unit("get_env(\"STAGE\", \"dev\")")),
+        ("prod/b/terragrunt.hcl", &unit("run_cmd(\"git\", \"rev-parse\", \"--show-toplevel\")")),
+    ])
+    .propose("");
+    found.warns("prod/a", "STAGE");
+    found.warns("prod/b", "git");
 }

@@ -59,5 +59,7 @@ pub(super) fn watch(
         supersede: false,
         root: flag("file-triggers-enabled", true).then_some(root),
         pull_requests: flag("speculative-enabled", true).then(PullRequestConfig::default),
+        overrides_features: None,
+        discovery: None,
     })
 }

@@ -20,6 +20,17 @@ impl Repository {
 
     /// Describes a commit for a run. The run covers the commits after `since`.
     pub fn pinned(&self, watch: &Watch, tip: Tip, cause: Cause, since: Option<&str>) -> Box<PinnedCommit> {
+        self.pinned_at(watch.url.clone(), tip, cause, since)
+    }
+
+    /// Like [`Self::pinned`], for a workspace that has this URL but no longer watches the repository.
+    pub(crate) fn pinned_at(
+        &self,
+        url: String,
+        tip: Tip,
+        cause: Cause,
+        since: Option<&str>,
+    ) -> Box<PinnedCommit> {
         let default_branch = self.live.refs().and_then(|refs| refs.default_branch.clone());
         Box::new(PinnedCommit {
             links: self.remote.link.as_ref().map(|link| link.pages(&tip.sha, since)),
@@ -29,7 +40,7 @@ impl Repository {
             sha: tip.sha,
             reference: tip.name,
             repository: self.key.clone(),
-            url: watch.url.clone(),
+            url,
             cause,
             revision: None,
             was_outdated: false,

@@ -18,5 +18,6 @@ pub use error::Error;
 pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
 pub use remote::{Link, Remote, Tenant, mirror_path, mirrors_directory};
 pub use watched::{
-    Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Timetable, Watch, Watched,
+    FollowedUnit, Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Searched, Timetable, Watch,
+    Watched,
 };

@@ -75,7 +75,9 @@ pub trait Git: Send + Sync {
         Ok(Vec::new())
     }
     /// See [`Mirror::tree`].
-    async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error>;
+    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error>;
+    /// See [`Mirror::moved_files`].
+    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<vcs::FileChange>, mirror::Error>;
     /// See [`Mirror::package`].
     async fn package(
         &self,
@@ -137,8 +139,12 @@ impl Git for Mirror {
         Self::log(self, from, to).await
     }
 
-    async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error> {
-        Self::tree(self, commit).await
+    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
+        Self::tree(self, commit, wanted).await
+    }
+
+    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<vcs::FileChange>, mirror::Error> {
+        Self::moved_files(self, from, to).await
     }
 
     async fn package(

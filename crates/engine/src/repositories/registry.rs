@@ -14,7 +14,7 @@ use vcs::{Connection, Credentials, Root, Secret, Site};
 
 use super::api_settings;
 use super::remote::{Link, Remote, Tenant, mirror_path};
-use super::watched::{Live, OnPush, Registry, Repository, Timetable, Watch};
+use super::watched::{FollowedUnit, Live, OnPush, Registry, Repository, Timetable, Watch};
 use crate::context::Context;
 
 impl Context {
@@ -25,7 +25,7 @@ impl Context {
             let config = self.config();
             let is_stale = self.watched.stale.swap(false, Ordering::SeqCst);
             if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
-                *built_from = None;
+                let is_reconfigured = built_from.take().is_none_or(|before| !Arc::ptr_eq(&before, &config));
                 let before = self.watched.latest();
                 let mut builder = Builder {
                     context: self,
@@ -33,6 +33,7 @@ impl Context {
                     registry: Registry::default(),
                     edges: Vec::new(),
                     triggers: Vec::new(),
+                    readers: Vec::new(),
                 };
                 builder.add_config(&config).await?;
                 builder.add_api().await?;
@@ -40,12 +41,15 @@ impl Context {
                 builder.edges.extend(&builder.triggers);
                 builder.registry.dependencies = Dependencies::new(builder.edges);
                 builder.registry.triggers = Dependencies::new(builder.triggers);
+                builder.registry.readers = Dependencies::new(builder.readers);
                 self.watched.current.send_replace(Arc::new(builder.registry));
                 for repository in self.watched.latest().repositories.values() {
                     let is_same = |old: &Repository| {
                         old.remote == repository.remote
                             && old.watches == repository.watches
                             && old.modules == repository.modules
+                            && old.units == repository.units
+                            && (repository.blocks.is_empty() || !is_reconfigured)
                     };
                     if !before.repositories.get(&repository.key).is_some_and(is_same) {
                         repository.live.fetches.request();
@@ -66,6 +70,8 @@ struct Builder<'a> {
     edges: Vec<(WorkspaceId, WorkspaceId)>,
     /// Pairs of a workspace and one that triggers it.
     triggers: Vec<(WorkspaceId, WorkspaceId)>,
+    /// Pairs of a workspace and one whose changed outputs trigger it.
+    readers: Vec<(WorkspaceId, WorkspaceId)>,
 }
 
 impl Builder<'_> {
@@ -80,7 +86,7 @@ impl Builder<'_> {
                 one.vcs.is_some()
                     || one.drift_detection.is_some()
                     || !one.schedules.is_empty()
-                    || !one.depends_on.is_empty()
+                    || one.dependencies().next().is_some()
                     || !one.run_triggers.is_empty()
             })
             .collect();
@@ -103,7 +109,9 @@ impl Builder<'_> {
                 self.registry.incomplete = true;
                 continue;
             };
-            self.edges.extend(workspace.depends_on.iter().filter_map(id_of).map(|upstream| (id, upstream)));
+            let edges = || workspace.dependencies().filter_map(id_of).map(|upstream| (id, upstream));
+            self.edges.extend(edges());
+            self.readers.extend(edges().filter(|_| workspace.run_on_changed_outputs));
             self.triggers
                 .extend(workspace.run_triggers.iter().filter_map(id_of).map(|upstream| (id, upstream)));
             if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
@@ -116,13 +124,14 @@ impl Builder<'_> {
             let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) else {
                 continue;
             };
+            let is_proposed = workspace.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed);
             let watch = Watch {
                 workspace: id,
                 name: workspace.name.clone(),
                 url: source::without_credentials(&git.url),
                 reference: git.reference.clone(),
                 tags: vcs.tags.clone(),
-                push: if vcs.push { OnPush::Always } else { OnPush::Never },
+                push: if vcs.push && !is_proposed { OnPush::Always } else { OnPush::Never },
                 supersede: vcs.supersede,
                 root: Some(Root {
                     directory: workspace.working_directory.clone(),
@@ -130,9 +139,15 @@ impl Builder<'_> {
                     patterns: vcs.paths.clone(),
                 }),
                 pull_requests: vcs.pull_requests.clone(),
+                overrides_features: workspace
+                    .command_options
+                    .terragrunt
+                    .then(|| overrides_features(config, workspace)),
+                discovery: workspace.discovery.clone(),
             };
             self.add_watch(Remote::of_config(config, git, Some(workspace)), watch);
         }
+        self.add_derived(config);
         for set in config.policy_sets.values() {
             if let PolicySource::Git { repository, .. } = &set.source {
                 let key = self
@@ -149,6 +164,37 @@ impl Builder<'_> {
                 .insert(name.clone(), module.clone());
         }
         Ok(())
+    }
+
+    /// Follows the repositories that determine workspaces, or the order of Terragrunt units.
+    fn add_derived(&mut self, config: &Config) {
+        for block in config.discover.values() {
+            if let Some(config::Source::Git(git)) = &block.template.source {
+                let remote = Remote::of_config(config, git, Some(&block.template));
+                self.repository(remote, &git.reference).blocks.push(block.clone());
+            }
+        }
+        let units = config.explicit_workspaces().filter(|workspace| workspace.command_options.terragrunt);
+        let mut by_repository: HashMap<String, Vec<_>> = HashMap::new();
+        for workspace in units {
+            if let Some(config::Source::Git(git)) = &workspace.source {
+                by_repository
+                    .entry(Remote::of_config(config, git, None).key())
+                    .or_default()
+                    .push((workspace, git));
+            }
+        }
+        by_repository.retain(|key, units| units.len() > 1 || self.registry.repositories.contains_key(key));
+        for (workspace, git) in by_repository.into_values().flatten() {
+            self.repository(Remote::of_config(config, git, Some(workspace)), &git.reference).units.push(
+                FollowedUnit {
+                    name: workspace.name.clone(),
+                    directory: workspace.working_directory.clone(),
+                    reference: git.reference.clone(),
+                    tags: workspace.vcs.as_ref().and_then(|vcs| vcs.tags.clone()),
+                },
+            );
+        }
     }
 
     /// A removed workspace is still destroyed before its former dependencies.
@@ -269,9 +315,20 @@ impl Builder<'_> {
             remote,
             watches: [].into(),
             modules: [].into(),
+            blocks: Vec::new(),
+            units: Vec::new(),
             needs_default_branch: false,
         });
         repository.needs_default_branch |= reference == "HEAD";
         repository
     }
+}
+
+fn overrides_features(config: &Config, workspace: &config::WorkspaceConfig) -> bool {
+    let of_sets = config
+        .variable_sets
+        .values()
+        .flat_map(|set| set.environment.keys().chain(set.sensitive_environment.keys()));
+    let mut names = workspace.environment.keys().chain(workspace.sensitive_environment.keys()).chain(of_sets);
+    names.any(|name| name.ends_with("_FEATURE"))
 }

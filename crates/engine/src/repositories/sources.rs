@@ -8,7 +8,7 @@ use store::PinnedCommit;
 use vcs::Credentials;
 
 use super::ports::Git;
-use super::remote::Link;
+use super::remote::{Link, Remote};
 use crate::context::Context;
 
 const POLICY_FETCH_TIME_LIMIT: Duration = Duration::from_secs(60);
@@ -22,7 +22,9 @@ pub(crate) async fn clone_url(
     pinned: Option<&PinnedCommit>,
 ) -> Result<String, StageError> {
     let registry = context.registry().await?;
-    let Some((repository, _)) = registry.watch_of(workspace) else { return Ok(url.to_owned()) };
+    let Some((repository, _)) = registry.watch_of(workspace) else {
+        return Box::pin(unwatched_url(context, workspace, url)).await;
+    };
     // Only a GitHub App has narrow tokens.
     let is_app = |link: &Link| matches!(link.connection.credentials, Credentials::App(_));
     let with_submodules = repository.remote.link.as_ref().is_some_and(is_app)
@@ -32,6 +34,22 @@ pub(crate) async fn clone_url(
         Err(_) if pinned.is_some() => Ok(url.to_owned()),
         with_token => with_token.map_err(|error| StageError::Transient(error.to_string())),
     }
+}
+
+/// The same for a workspace of the config file that has no `vcs` block, or whose root was deleted.
+async fn unwatched_url(context: &Context, workspace: WorkspaceId, url: &str) -> Result<String, StageError> {
+    let (config, workspace) = (context.config(), context.store.workspace(workspace).await?);
+    let block = config.block_of(&workspace.name).filter(|_| workspace.origin == store::Origin::ConfigFile);
+    let Some(config::Source::Git(git)) = block.and_then(|block| block.source.as_ref()) else {
+        return Ok(url.to_owned());
+    };
+    let remote = Remote::of_config(&config, git, None);
+    let forge =
+        remote.link.as_ref().map(|link| context.connector.forge(&link.connection, &link.identifier, None));
+    remote
+        .with_token(url, forge.as_deref(), true)
+        .await
+        .map_err(|error| StageError::Transient(error.to_string()))
 }
 
 /// A pull request must not choose which private repositories its plan reads, so only its target branch's submodules count.

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use automation::Dependencies;
-use config::{Config, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig};
+use config::{
+    Config, DiscoverBlock, Discovery, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig,
+};
 use jiff::Timestamp;
 use lifecycle::id::{ChangeId, WorkspaceId};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
@@ -25,6 +27,8 @@ pub struct Watched {
     pub(super) stale: AtomicBool,
     /// Held while a module version is published in the background, which bounds the memory for archives.
     pub publishing: Mutex<()>,
+    /// Held from reading the discovered workspaces until their changes are stored.
+    pub discovering: Mutex<()>,
 }
 
 impl Watched {
@@ -75,6 +79,8 @@ pub struct Registry {
     pub dependencies: Dependencies,
     /// The graph of run triggers alone.
     pub triggers: Dependencies,
+    /// The graph of `run_on_changed_outputs` alone.
+    pub readers: Dependencies,
     /// Whether some entries could not be loaded, in which case unlisted data must not be swept.
     pub incomplete: bool,
 }
@@ -112,6 +118,10 @@ pub struct Repository {
     pub watches: BTreeMap<WorkspaceId, Watch>,
     /// The registry modules that its tags publish, by name.
     pub modules: BTreeMap<String, ModuleConfig>,
+    /// The blocks that discover workspaces in it.
+    pub blocks: Vec<DiscoverBlock>,
+    /// The explicit Terragrunt workspaces whose order it determines.
+    pub units: Vec<FollowedUnit>,
     /// Whether anything follows `HEAD`.
     pub needs_default_branch: bool,
     /// The mirror, and the progress of its tasks.
@@ -124,6 +134,14 @@ impl Repository {
         self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
     }
 
+    /// Whether any workspace, or any that a pull request may add, plans pull requests.
+    pub fn plans_pull_requests(&self) -> bool {
+        let plans = |block: &DiscoverBlock| {
+            block.template.vcs.as_ref().is_some_and(|vcs| vcs.pull_requests.is_some())
+        };
+        self.reviewers().next().is_some() || self.blocks.iter().any(plans)
+    }
+
     /// `None` if the workspace does not plan this repository's pull requests.
     pub fn reviewer(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
         let watch = self.watches.get(&workspace)?;
@@ -131,8 +149,21 @@ impl Repository {
     }
 }
 
+/// A Terragrunt workspace with a git source.
+#[derive(Clone, PartialEq)]
+pub struct FollowedUnit {
+    /// The workspace's name.
+    pub name: String,
+    /// The working directory.
+    pub directory: String,
+    /// The ref, as configured.
+    pub reference: String,
+    /// Set if the workspace follows tags instead.
+    pub tags: Option<TagFilter>,
+}
+
 /// How one workspace follows its repository.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub struct Watch {
     /// The workspace.
     pub workspace: WorkspaceId,
@@ -152,6 +183,30 @@ pub struct Watch {
     pub root: Option<Root>,
     /// Set if the workspace plans pull requests.
     pub pull_requests: Option<PullRequestConfig>,
+    /// Set if it is a Terragrunt unit: whether its environment may override feature flags.
+    pub overrides_features: Option<bool>,
+    /// Set if a block has discovered it.
+    pub discovery: Option<Discovery>,
+}
+
+impl Watch {
+    /// Whether only pull requests have its directory.
+    pub fn is_proposed(&self) -> bool {
+        self.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed)
+    }
+}
+
+/// The result of a block's last search.
+#[derive(Clone, Default)]
+pub struct Searched {
+    /// The commit.
+    pub commit: String,
+    /// The configuration at that time.
+    pub config: std::sync::Weak<Config>,
+    /// The roots of the commit, or why they are unknown.
+    pub scan: Option<Result<Arc<config::Scan>, String>>,
+    /// The roots that got no workspace.
+    pub conflicts: Vec<automation::discovery::Note>,
 }
 
 /// Whether pushes start runs.
@@ -195,6 +250,10 @@ pub struct Live {
     pub report_error: watch::Sender<Option<String>>,
     /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
     pub cursors: Mutex<()>,
+    /// The last search of each block, by label.
+    pub searched: watch::Sender<HashMap<String, Searched>>,
+    /// The commit at which each unit's dependencies were last read, by its workspace and directory.
+    pub units_read: Mutex<HashMap<(String, String), String>>,
     /// The last command across workspaces that waited for a fetch.
     command_fetch: watch::Sender<Option<CommandFetch>>,
     /// Held while the runs of a push to many workspaces are recorded.
@@ -245,6 +304,8 @@ impl Live {
             report: Notify::new(),
             report_error: watch::Sender::default(),
             cursors: Mutex::default(),
+            searched: watch::Sender::default(),
+            units_read: Mutex::default(),
             command_fetch: watch::Sender::default(),
             wide_push: RwLock::default(),
             pull_requests: Mutex::default(),

@@ -144,8 +144,13 @@ impl Engine {
         if submission.cause.is_ordered() {
             submission.priority = Priority::Automatic;
         }
-        if workspace.orphaned.is_some() {
-            self.workspace_for(caller, workspace.id, Action::Delete).await?;
+        // The block of a deleted root still says who may destroy it.
+        let is_retired =
+            workspace.removed_at.is_some() && self.config().retired.contains_key(&workspace.name);
+        if is_retired || workspace.orphaned.is_some() {
+            if !is_retired {
+                self.workspace_for(caller, workspace.id, Action::Delete).await?;
+            }
             let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;
             return self.context.queue_with(&workspace, settings, submission, &request).await;
         }

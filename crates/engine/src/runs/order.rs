@@ -10,7 +10,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::{Relations, Tracking};
 use lifecycle::rollout::{self, Blocker};
 use lifecycle::{State, inputs};
-use store::{PlanSummary, Run, Standing, Visibility, Waiver};
+use store::{PlanSummary, Run, Visibility, Waiver};
 
 use crate::Engine;
 use crate::context::Context;
@@ -43,11 +43,6 @@ fn preceding(dependencies: &Dependencies, run: &Run) -> Vec<WorkspaceId> {
     } else {
         dependencies.ancestors(run.workspace)
     }
-}
-
-fn has_resources(Standing { baseline, state, .. }: &Standing) -> bool {
-    // No run has read a state that was only uploaded.
-    baseline.state.has_resources || state.is_some() && baseline.rollout.last_apply.is_none()
 }
 
 impl Context {
@@ -96,7 +91,7 @@ impl Context {
             for other in ids.iter().filter_map(|id| standings.get(id)) {
                 let name = || names.of(other.id, &other.name);
                 if run.facts.destroy {
-                    relations.dependents.extend(has_resources(other).then(name));
+                    relations.dependents.extend(other.has_resources().then(name));
                 } else if let Some(code) = code {
                     let suspicions = other.baseline.rollout.doubts.about(run.seq, code, doubts);
                     relations.suspicions.extend(suspicions.map(|suspicion| (name(), suspicion)));

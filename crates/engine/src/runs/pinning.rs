@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use authz::Principal;
-use automation::{Cursor, Provenance, Retried};
+use automation::discovery::Proposal;
+use automation::{Cursor, Provenance, PullRequest, Retried};
 use config::PullRequestConfig;
 use lifecycle::PlanOptions;
 use lifecycle::access::Action;
@@ -187,6 +188,12 @@ impl Draft<'_> {
         let merge = merge.ok_or_else(|| {
             refuse(&format!("and is not known to be trusted; use `signalbox vcs plan {name} {number}`"))
         })?;
+        let record =
+            self.context.store.tracked_named::<PullRequest>(&commit.repository, &number.to_string()).await?;
+        let proposal = record.and_then(|mut record| record.roots.workspaces.remove(name));
+        if proposal.is_some() {
+            self.settings = Box::pin(self.context.settings_for(self.workspace, proposal.as_ref())).await?;
+        }
         restrict_for_pull_request(&mut self.settings, config);
         let plan =
             self.context.store.runs_with(&[original]).await?.remove(&original).and_then(|run| run.plan);
@@ -195,7 +202,7 @@ impl Draft<'_> {
             .terraform_version
             .as_ref()
             .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
-        if self.is_plain() && has_same_engine {
+        if self.is_plain() && has_same_engine && proposal != Some(Proposal::Deleted) {
             let retried = Retried {
                 run: self.asked.id,
                 workspace: self.workspace.id,

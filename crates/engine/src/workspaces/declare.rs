@@ -45,8 +45,12 @@ pub(super) fn variable_names(block: &WorkspaceConfig) -> BTreeSet<String> {
 /// The texts that [`declare`] needs blobs for.
 pub(super) fn secrets(config: &Config) -> HashSet<String> {
     let of_projects = config.projects.values().flat_map(|project| &project.notifications);
-    let notifications =
-        config.workspaces.values().flat_map(|workspace| &workspace.notifications).chain(of_projects);
+    let notifications = config
+        .workspaces
+        .values()
+        .chain(config.retired.values())
+        .flat_map(|workspace| &workspace.notifications)
+        .chain(of_projects);
     let endpoints = notifications.map(|one| (&one.url, &one.token));
     let endpoints = endpoints.chain(config.run_tasks.values().map(|task| (&task.url, &task.hmac_key)));
     let texts = endpoints.flat_map(|(url, key)| key.iter().chain([url])).map(|text| text.expose().clone());
@@ -74,7 +78,7 @@ pub(super) fn declare(
         all.label(&id, Labels { tags: project.tags.clone(), ..Labels::default() }, &project.defined_at);
         all.attach(&id, &project.variable_sets, &project.notifications);
     }
-    for workspace in config.workspaces.values() {
+    for workspace in config.workspaces.values().chain(config.retired.values()) {
         let Some(id) = workspaces.get(workspace.name.as_str()).map(ToString::to_string) else { continue };
         let labels = Labels {
             project: workspace.project.as_deref().map(|name| id_of(ORGANIZATION, name)),

@@ -2,6 +2,8 @@
 
 pub(crate) mod declare;
 mod delete;
+pub(crate) mod derived;
+mod discovered;
 pub(crate) mod fingerprints;
 pub(crate) mod layers;
 mod relations;

@@ -11,7 +11,7 @@ pub(super) async fn store(context: &Context) -> Result<(), store::Error> {
     let config = context.config();
     let mut stored: HashMap<_, StoredRelations> = context.store.tracked_of(None).await?.into_iter().collect();
     let has_relations = |block: &config::WorkspaceConfig| {
-        !(block.depends_on.is_empty()
+        !(block.dependencies().next().is_none()
             && block.run_triggers.is_empty()
             && block.remote_state_consumers.is_empty())
     };
@@ -30,8 +30,7 @@ pub(super) async fn store(context: &Context) -> Result<(), store::Error> {
             Some(block) => StoredRelations {
                 is_removed: false,
                 upstream: block
-                    .depends_on
-                    .iter()
+                    .dependencies()
                     .chain(&block.run_triggers)
                     .filter_map(|name| ids.get(name).copied())
                     .collect(),

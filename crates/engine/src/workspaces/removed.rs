@@ -89,7 +89,7 @@ impl Context {
     }
 
     /// The settings of the last run that could apply, without secrets, in a workspace of the config file.
-    pub(super) async fn last_settings(
+    pub(crate) async fn last_settings(
         &self,
         workspace: &Workspace,
     ) -> Result<Option<Settings>, store::Error> {
@@ -106,8 +106,16 @@ impl Context {
     ) -> Result<(Settings, RunRequest), Refusal> {
         let name = &workspace.name;
         let refuse = |why: &str| Refusal::Conflict(format!("{name} was removed from the config file, {why}"));
+        if !request.destroy && self.config().retired.contains_key(name) {
+            return Err(Refusal::Conflict(format!(
+                "the directory of {name} was deleted, so it accepts only destroy runs"
+            )));
+        }
         if !request.destroy {
             return Err(refuse("so it accepts only destroy runs; restore its block for any other run"));
+        }
+        if let Some(block) = self.config().retired.get(name) {
+            return Box::pin(self.prepare_deleted(workspace, block, request)).await;
         }
         let Some(blob) = self.store.last_settings(workspace.id).await? else {
             return Err(refuse(

@@ -163,7 +163,10 @@ impl Context {
     /// Returns the workspace's current settings, or `None` if it was removed.
     pub(crate) async fn settings(&self, workspace: &Workspace) -> Result<Option<Settings>, store::Error> {
         let own = match workspace.origin {
-            Origin::ConfigFile => from_config(&self.config(), &workspace.name),
+            Origin::ConfigFile => {
+                let config = self.config();
+                config.workspaces.get(&workspace.name).map(|block| from_config(&config, block))
+            }
             Origin::Api => {
                 let settings = self.store.workspace_settings(workspace.id).await?;
                 settings.map(|settings| self.with_server_engine(settings))
@@ -313,8 +316,7 @@ impl Context {
 }
 
 /// Builds the settings of a config file workspace.
-fn from_config(config: &Config, name: &str) -> Option<Settings> {
-    let workspace = config.workspaces.get(name)?;
+pub(super) fn from_config(config: &Config, workspace: &WorkspaceConfig) -> Settings {
     let WorkspaceConfig {
         name: _,
         description: _,
@@ -334,6 +336,9 @@ fn from_config(config: &Config, name: &str) -> Option<Settings> {
         adopt: _,
         run_triggers: _,
         depends_on: _,
+        derived_depends_on: _,
+        run_on_changed_outputs: _,
+        discovery: _,
         remote_state_consumers: _,
         retention: _,
         vcs: _,
@@ -352,7 +357,7 @@ fn from_config(config: &Config, name: &str) -> Option<Settings> {
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
     let exposed_environment =
         sensitive_environment.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
-    Some(Settings {
+    Settings {
         variables: variables.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
         sensitive_variables: exposed.collect(),
         environment: environment.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
@@ -363,7 +368,7 @@ fn from_config(config: &Config, name: &str) -> Option<Settings> {
             .collect(),
         hooks: hooks.clone(),
         ..without_values(config, workspace)
-    })
+    }
 }
 
 /// Builds the settings without variables and environment, which listings do not need.

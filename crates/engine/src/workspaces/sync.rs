@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Weak};
 
-use config::{Config, WorkspaceConfig};
+use config::{Config, Expanded, WorkspaceConfig};
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use runner::RunDir;
@@ -86,26 +86,35 @@ pub(crate) async fn dry_run(context: &Context, config: &Arc<Config>) -> Result<S
     Ok(transact(context, config, blobs, None, SyncMode::DryRun).await?.0)
 }
 
-/// Stores a new configuration, and calls `publish` unless it has conflicts.
-pub(crate) async fn reload(
-    context: &Context,
-    config: &Arc<Config>,
-    publish: impl FnOnce(),
-) -> Result<(), Vec<String>> {
+/// Expands and stores a new configuration, and makes it the running one unless it has conflicts.
+pub(crate) async fn reload(context: &Context, config: &Arc<Config>) -> Result<(), Vec<String>> {
     let mut synced = context.synced.lock().await;
+    let derived = context.derived.borrow().clone();
+    let config = &match config.discover.is_empty() && derived.units.is_empty() {
+        true => config.clone(),
+        false => {
+            let Expanded { config, invalid, error } = config.expand(&derived);
+            if let Some(name) = invalid.first() {
+                return Err(vec![format!(
+                    "the block of the discovered workspace {name} is invalid ({error}); correct it"
+                )]);
+            }
+            Arc::new(config)
+        }
+    };
     match store(context, config, None).await {
         Ok(()) => *synced = Arc::downgrade(config),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
         // A revoked token must not wait for the database. The supervisor retries, and no run is queued until then.
         Err(SyncError::Store(error)) => tracing::error!(%error, "the configuration cannot be stored yet"),
     }
-    publish();
+    context.publish(config.clone());
     Box::pin(refresh(context)).await;
     Ok(())
 }
 
 /// Refreshes the caches derived from projects and workspaces.
-async fn refresh(context: &Context) {
+pub(super) async fn refresh(context: &Context) {
     if let Err(error) = super::relations::store(context).await {
         tracing::error!(%error, "the relations of workspaces cannot be stored; the next reload tries again");
     }
@@ -115,7 +124,7 @@ async fn refresh(context: &Context) {
     }
 }
 
-fn store<'a>(
+pub(super) fn store<'a>(
     context: &'a Context,
     config: &'a Arc<Config>,
     blocked_by: Option<String>,

@@ -10,7 +10,9 @@ use super::args::admin::{
 use super::context::{Context, run_async};
 use super::failure::{Exit, Failure};
 use super::output::Output;
-use super::{agent, backup, check, config_diff, doctor, encryption, init, storage, terraform, token};
+use super::{
+    agent, backup, check, config_diff, discovery, doctor, encryption, init, storage, terraform, token,
+};
 
 pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Result<ExitCode, Failure> {
     match command {
@@ -23,6 +25,9 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         }
         AdminCommand::Config(ConfigCommand::Diff { file }) => {
             run_async(config_diff::run(file.as_deref(), &Context::new(global, output)?)).map(Into::into)
+        }
+        AdminCommand::Config(ConfigCommand::Discovery) => {
+            run_async(discovery::run(&Context::new(global, output)?)).map(Into::into)
         }
         AdminCommand::Token(TokenCommand::New { user, agent_pool }) => {
             token::new(&user, agent_pool, output).map(|()| Exit::Success.into())

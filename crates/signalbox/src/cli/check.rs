@@ -52,6 +52,10 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
                 text::count(config.teams.len(), "team"),
                 text::count(config.policy_sets.len(), "policy set"),
             ];
+            has.extend(
+                (!config.discover.is_empty())
+                    .then(|| format!("{} with `discover`", text::count(config.discover.len(), "block"))),
+            );
             has.extend((!config.modules.is_empty()).then(|| text::count(config.modules.len(), "module")));
             let good = output.paint.with(paint::GOOD, "ok");
             let counts = if counts.is_empty() { counts } else { format!("; {counts}") };
@@ -69,7 +73,7 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
 pub(crate) fn check_local_paths(config: &Config) -> Vec<String> {
     let mut missing = Vec::new();
     let path = std::env::var("PATH").unwrap_or_default();
-    for workspace in config.workspaces.values() {
+    for workspace in config.workspaces_and_templates() {
         let mut is_missing = |what: String| missing.push(format!("workspace {:?}: {what}", workspace.name));
         match &workspace.source {
             Some(Source::Directory { path }) => {

@@ -401,7 +401,10 @@ fn check_git(findings: &mut Findings) {
 }
 
 fn check_terragrunt(config: &Config, findings: &mut Findings) {
-    if config.workspaces.values().any(|workspace| workspace.command_options.terragrunt) {
+    if config
+        .workspaces_and_templates()
+        .any(|workspace| workspace.command_options.terragrunt || workspace.run_on_changed_outputs)
+    {
         match version(Path::new("terragrunt"), &["--version"]) {
             Some(_) => match runner::terragrunt::check_version(Path::new("terragrunt")) {
                 Ok(version) => findings.good("terragrunt", version),

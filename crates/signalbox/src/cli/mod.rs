@@ -22,6 +22,7 @@ mod config_diff;
 pub(crate) mod context;
 pub(crate) mod credentials;
 #[cfg(daemon)]
+mod discovery;
 mod doctor;
 mod drift;
 #[cfg(daemon)]

@@ -5,16 +5,21 @@ use jiff::Timestamp;
 use super::context::Context;
 use super::{paint, terminal, time};
 
-/// Prints a warning if the last reload was rejected. Other users, and older daemons, get an error that is ignored.
+/// Prints a warning if the last reload was rejected, or discovery has a problem. Other users, and older daemons, get an error that is ignored.
 pub(super) async fn warn(context: &Context) {
     let output = context.output;
     if output.json {
         return;
     }
-    let Some(rejected) = context.client.config_status().await.ok().and_then(|status| status.rejected_reload)
-    else {
-        return;
-    };
+    let (status, blocks) = tokio::join!(context.client.config_status(), context.client.discovery_status());
+    for block in blocks.iter().flatten().filter(|block| block.problem().is_some()) {
+        let warning = output.notes.with(paint::ATTENTION, "warning:");
+        output.note(&format!(
+            "{warning} the block {} may lack workspaces; see `signalbox config discovery`",
+            block.block
+        ));
+    }
+    let Some(rejected) = status.ok().and_then(|status| status.rejected_reload) else { return };
     output.note(&format!(
         "{} a config reload was rejected {}, so the daemon still uses the previous configuration",
         output.notes.with(paint::ATTENTION, "warning:"),

@@ -28,6 +28,15 @@ pub struct Standing {
     pub(crate) tracked: Option<String>,
 }
 
+impl Standing {
+    /// Whether the workspace may manage resources.
+    pub const fn has_resources(&self) -> bool {
+        // No run has read a state that was only uploaded.
+        self.baseline.state.has_resources
+            || self.state.is_some() && self.baseline.rollout.last_apply.is_none()
+    }
+}
+
 /// Reads the baselines of these workspaces, each with its progress record of the kind `tracked`.
 pub(crate) async fn rows(
     db: &mut Db,

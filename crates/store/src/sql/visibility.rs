@@ -5,17 +5,19 @@ use jiff::{SignedDuration, Timestamp};
 use super::push_in;
 use super::read::time;
 use crate::db::Statement;
+use lifecycle::access::DAEMON;
+
 use crate::record::Visibility;
 
 /// How long teams retain access to a removed workspace after its last run finishes.
 const ACCESS_GRACE_PERIOD: SignedDuration = SignedDuration::from_hours(24);
 
 /// Appends a condition that [`Workspace::access`](crate::Workspace::access) still applies to the workspace aliased `w`.
-/// A destroy run queued after the removal does not restore access.
+/// A destroy run queued after the removal restores access only if the daemon queued it, for a deleted root.
 pub(super) fn push_access_is_active(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
         "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0 \
-         AND u.created_at <= {w}.removed_at) \
+         AND (u.created_at <= {w}.removed_at OR u.created_by = '{DAEMON}')) \
          OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 AND u.created_at <= {w}.removed_at \
          AND u.state_changed_at >= {w}.removed_at AND u.state_changed_at >= ",
     ));

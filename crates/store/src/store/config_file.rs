@@ -49,7 +49,7 @@ impl Store {
     }
 
     /// Like [`Self::sync_workspaces`], but also renames and adopts workspaces and stores declared objects, in one
-    /// transaction. `declare` receives the workspace IDs by name, and may be called twice.
+    /// transaction. `declare` receives the workspace IDs by name, including those of removed workspaces, and may be called twice.
     ///
     /// # Errors
     /// Nothing is changed on any [`SyncError`].
@@ -122,8 +122,8 @@ fn if_unchanged(plan: Plan<'_>) -> Option<SyncReport> {
 }
 
 fn ids(all: &[Stored]) -> HashMap<&str, WorkspaceId> {
-    let present = all.iter().filter(|workspace| workspace.is_file_managed() && !workspace.is_removed);
-    present.map(|workspace| (workspace.name.as_str(), workspace.id)).collect()
+    let named = sync::by_name(all).into_iter().filter(|(_, workspace)| workspace.is_file_managed());
+    named.map(|(name, workspace)| (name, workspace.id)).collect()
 }
 
 async fn store_workspaces(

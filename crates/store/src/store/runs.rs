@@ -34,7 +34,9 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
-                if workspace.removed_at.is_some() && !(new.facts.destroy && workspace.orphaned.is_some()) {
+                if workspace.removed_at.is_some()
+                    && !(new.facts.destroy && workspace.origin == crate::Origin::ConfigFile)
+                {
                     return Err(Error::WorkspaceRemoved(workspace.name));
                 }
                 if let Some(configuration) = new.configuration_version

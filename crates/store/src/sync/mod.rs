@@ -7,3 +7,4 @@ mod renames;
 pub use model::{FileWorkspaces, SyncReport, WorkspaceBlock};
 pub(crate) use model::{Stored, Survey, Surveys, TeamAccess};
 pub(crate) use plan::{Plan, plan, to_survey};
+pub(crate) use renames::by_name;

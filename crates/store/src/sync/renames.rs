@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use super::model::{FileWorkspaces, Stored, Surveys, WorkspaceBlock};
 
 /// The workspace that has each name: a live one, or else the newest that was removed from the config file.
-pub(super) fn by_name(stored: &[Stored]) -> HashMap<&str, &Stored> {
+pub(crate) fn by_name(stored: &[Stored]) -> HashMap<&str, &Stored> {
     let mut named: Vec<_> = stored.iter().filter(|one| one.is_file_managed() || !one.is_removed).collect();
     named.sort_by_key(|one| (!one.is_removed, one.seq));
     named.into_iter().map(|one| (one.name.as_str(), one)).collect()

@@ -27,7 +27,13 @@ pub(super) async fn fire(
         // Triggered runs would create again what a teardown has just destroyed.
         State::Applied if !run.facts.destroy => {
             let message = format!("Triggered by the apply of {} in {}", run.id, workspace.name);
-            let targets = targets(context, workspace).await?;
+            let mut targets = targets(context, workspace).await?;
+            if run.plan.as_ref().is_some_and(|plan| plan.may_change_outputs()) {
+                let registry = context.registry().await?;
+                let mut readers = registry.readers.descendants(workspace.id);
+                readers.retain(|id| registry.readers.parents(*id).contains(&workspace.id));
+                targets.extend(context.store().workspaces_with(&readers).await?.into_values());
+            }
             let asks = !targets.is_empty() && is_followed_by_destroy(context, run).await?;
             (targets, message, asks.then_some(false))
         }

@@ -107,6 +107,7 @@ pub(super) async fn dependencies(
     ask: AuthorizedRequest,
 ) -> Result<Plain<Vec<Dependency>>> {
     let is_teardown = flag(&ask, "teardown", false)?;
+    reader.api.watcher().refresh_unit_order().await;
     let mut all = reader.api.store().workspaces().await?;
     all.retain(|one| {
         one.organization == id

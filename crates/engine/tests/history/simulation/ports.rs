@@ -125,8 +125,12 @@ impl Git for Shared {
     }
 
     /// No configuration refers to another directory.
-    async fn tree(&self, _: &str) -> Result<Tree, mirror::Error> {
+    async fn tree(&self, _: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
         Ok(Tree::default())
+    }
+
+    async fn moved_files(&self, _: &str, _: &str) -> Result<Vec<vcs::FileChange>, mirror::Error> {
+        Ok(Vec::new())
     }
 
     async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, mirror::Error> {

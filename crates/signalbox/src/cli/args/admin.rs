@@ -213,6 +213,10 @@ pub(crate) enum ConfigCommand {
         #[arg(value_hint = ValueHint::FilePath)]
         file: Option<PathBuf>,
     },
+    /// Show what each workspace block with `discover` has found
+    ///
+    /// Needs an owner's token. Exits with 1 if a repository could not be read, or a root module has no workspace.
+    Discovery,
 }
 
 #[derive(Debug, Subcommand)]

@@ -1,0 +1,17 @@
+//! Decides which workspace each root module of a commit is (docs/guides/discovery.md).
+//!
+//! [`Comparison`] matches roots with names by identity. Only if that leaves some over does it need the [`Facts`].
+
+mod comparison;
+mod facts;
+mod records;
+mod resolution;
+#[cfg(test)]
+mod tests;
+
+pub use comparison::Comparison;
+pub use facts::{Existing, Facts};
+pub use records::{
+    Note, PendingDestroy, Proposal, Proposals, Scanned, StoredRoot, UNITS, UnitDependencies, owner,
+};
+pub use resolution::Resolution;

@@ -1,0 +1,128 @@
+//! Keeps the running configuration expanded with what repositories determine. The `watcher` crate decides on the changes.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+
+use automation::discovery::{PendingDestroy, Scanned, StoredRoot, UNITS, UnitDependencies, owner};
+use config::{Config, Derived, Discovered, Expanded};
+use store::{Store, Tracked as _, TrackedWrite};
+
+use super::sync::{self, SyncError};
+use crate::context::Context;
+
+/// A change to what repositories determine.
+#[derive(Default)]
+pub struct DerivedChange {
+    /// New and changed workspaces, each with the label of its block.
+    pub changed: Vec<(String, Discovered)>,
+    /// Proposed workspaces that no pull request has any longer.
+    pub withdrawn: Vec<(String, Discovered)>,
+    /// The new dependencies of Terragrunt workspaces.
+    pub units: Vec<UnitDependencies>,
+    /// Written in the same transaction.
+    pub progress: Vec<TrackedWrite>,
+}
+
+/// The workspaces of a change that were omitted, because their block is invalid for them.
+#[derive(Debug, Default)]
+pub struct Omitted {
+    /// Their names.
+    pub names: BTreeSet<String>,
+    /// The first error.
+    pub error: String,
+}
+
+pub(crate) async fn load(store: &Store) -> Result<Derived, store::Error> {
+    let mut derived = Derived::default();
+    for (key, StoredRoot(one)) in store.tracked_of(None).await? {
+        let label = key.trim_start_matches(&owner("")).to_owned();
+        derived.workspaces.entry(label).or_default().insert(one.name.clone(), one);
+    }
+    let units = store.tracked::<UnitDependencies>(UNITS).await?;
+    derived.units = units.into_iter().map(|unit| (unit.workspace, unit.directories)).collect();
+    Ok(derived)
+}
+
+/// Expands a configuration, and logs the workspaces that it omits.
+pub(crate) fn expanded(config: &Arc<Config>, derived: &Derived) -> Arc<Config> {
+    if config.discover.is_empty() && derived.units.is_empty() {
+        return config.clone();
+    }
+    let Expanded { config, invalid, error } = config.expand(derived);
+    if let Some(workspace) = invalid.first() {
+        tracing::error!(workspace, count = invalid.len(), error, "discovered workspaces are omitted");
+    }
+    Arc::new(config)
+}
+
+/// Forgets the workspaces of blocks that no longer exist. If such a block returns, it finds them by their directories.
+pub(crate) async fn prune(context: &Context) -> Result<(), store::Error> {
+    let _guard = context.synced.lock().await;
+    let (config, mut derived) = (context.config(), Derived::clone(&context.derived.borrow()));
+    let mut labels: BTreeSet<String> = derived.workspaces.keys().cloned().collect();
+    let scanned = context.store.tracked_of::<Scanned>(None).await?;
+    labels.extend(scanned.iter().map(|(key, _)| key.trim_start_matches(&owner("")).to_owned()));
+    labels.retain(|label| !config.discover.contains_key(label));
+    if labels.is_empty() {
+        return Ok(());
+    }
+    let kinds = [StoredRoot::KIND, Scanned::KIND, PendingDestroy::KIND];
+    context
+        .store
+        .untrack(labels.iter().flat_map(|label| kinds.map(|kind| (kind.to_owned(), owner(label)))).collect())
+        .await?;
+    derived.workspaces.retain(|label, _| !labels.contains(label));
+    context.derived.send_replace(Arc::new(derived));
+    Ok(())
+}
+
+/// Stores a change, and makes it part of the running configuration.
+pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Result<Omitted, SyncError> {
+    let mut omitted = Omitted::default();
+    if change.changed.is_empty() && change.withdrawn.is_empty() && change.units.is_empty() {
+        return Ok(context.store.track(change.progress).await.map(|()| omitted)?);
+    }
+    let mut synced = context.synced.lock().await;
+    let (running, before) = (context.config(), context.derived.borrow().clone());
+    let mut derived = with(&before, &change);
+    let Expanded { mut config, invalid, error } = running.expand(&derived);
+    let refused: Vec<_> = change.changed.extract_if(.., |(_, one)| invalid.contains(&one.name)).collect();
+    if !refused.is_empty() {
+        omitted = Omitted { names: refused.into_iter().map(|(_, one)| one.name).collect(), error };
+        derived = with(&before, &change);
+        config = running.expand(&derived).config;
+    }
+    let mut writes = change.progress;
+    writes.extend(change.changed.into_iter().map(|(label, one)| StoredRoot(one).saved(owner(&label))));
+    writes.extend(change.withdrawn.into_iter().map(|(label, one)| StoredRoot(one).removed(owner(&label))));
+    writes.extend(
+        change
+            .units
+            .iter()
+            .map(|unit| if unit.directories.is_empty() { unit.removed(UNITS) } else { unit.saved(UNITS) }),
+    );
+
+    // If the second write fails or is cut off, the next sync undoes the first, and discovery repeats both.
+    let config = Arc::new(config);
+    *synced = Weak::new();
+    sync::store(context, &config, None).await?;
+    context.store.track(writes).await?;
+    context.derived.send_replace(Arc::new(derived));
+    context.publish(config.clone());
+    *synced = Arc::downgrade(&config);
+    Box::pin(sync::refresh(context)).await;
+    Ok(omitted)
+}
+
+fn with(before: &Derived, change: &DerivedChange) -> Derived {
+    let mut derived = before.clone();
+    for (label, one) in &change.changed {
+        derived.workspaces.entry(label.clone()).or_default().insert(one.name.clone(), one.clone());
+    }
+    for (label, one) in &change.withdrawn {
+        derived.workspaces.entry(label.clone()).or_default().remove(&one.name);
+    }
+    derived.units.extend(change.units.iter().map(|unit| (unit.workspace.clone(), unit.directories.clone())));
+    derived.units.retain(|_, directories| !directories.is_empty());
+    derived
+}

@@ -1,0 +1,95 @@
+//! The settings and requests for runs of discovered workspaces whose roots a commit has changed or deleted.
+
+use automation::discovery::Proposal;
+use config::{Source, WorkspaceConfig};
+use lifecycle::id::ConfigurationVersionId;
+use store::{Cause, PinnedCommit, Settings, Workspace};
+
+use super::fingerprints::Selection;
+use super::settings::from_config;
+use crate::context::Context;
+use crate::repositories::Remote;
+use crate::{Refusal, RunRequest};
+
+impl Context {
+    /// The settings for a pull request's plan, which uses the root as the pull request has it.
+    pub(crate) async fn settings_for(
+        &self,
+        workspace: &Workspace,
+        proposal: Option<&Proposal>,
+    ) -> Result<Settings, Refusal> {
+        let settings = self.settings_to_queue(workspace).await?;
+        let is_current = |root: &&config::Root| {
+            self.derived
+                .borrow()
+                .workspaces
+                .values()
+                .any(|all| all.get(&workspace.name).is_some_and(|one| one.root == **root))
+        };
+        let Some(root) = proposal.and_then(Proposal::root).filter(|root| !is_current(root)) else {
+            return Ok(settings);
+        };
+        let block = self.config().with_root(&workspace.name, root);
+        let block = block.ok_or_else(|| {
+            Refusal::Conflict(format!("the block of {} is invalid for {}", workspace.name, root.id))
+        })?;
+        Ok(self.settings_of_block(workspace, &block).await?)
+    }
+
+    async fn settings_of_block(
+        &self,
+        workspace: &Workspace,
+        block: &WorkspaceConfig,
+    ) -> Result<Settings, store::Error> {
+        let mut settings = from_config(&self.config(), block);
+        self.add_variables(workspace, &mut settings).await?;
+        Ok(settings)
+    }
+
+    /// The configuration that was applied last, unless it belongs to another directory than these settings.
+    pub(crate) async fn applied_configuration(
+        &self,
+        workspace: &Workspace,
+        settings: &Settings,
+    ) -> Result<Option<ConfigurationVersionId>, store::Error> {
+        let refs = self.watched.refs_of(workspace.id);
+        let selection = Selection { settings, refs: refs.as_deref() };
+        let applied = self.store.last_applied_run(workspace.id).await?;
+        Ok(applied
+            .filter(|run| run.basis().is_none_or(|basis| selection.matches(&basis.fingerprints)))
+            .and_then(|run| run.configuration_version))
+    }
+
+    /// The settings and the request for a destroy run of a deleted root. It uses the configuration that was applied last, or else
+    /// the last commit that had the root.
+    pub(super) async fn prepare_deleted(
+        &self,
+        workspace: &Workspace,
+        block: &WorkspaceConfig,
+        request: &RunRequest,
+    ) -> Result<(Settings, RunRequest), Refusal> {
+        let (settings, mut request) = (self.settings_of_block(workspace, block).await?, request.clone());
+        request.configuration_version =
+            request.configuration_version.or(self.applied_configuration(workspace, &settings).await?);
+        if request.configuration_version.is_some() {
+            return Ok((settings, request));
+        }
+        let (Some(Source::Git(git)), Some(tip)) =
+            (&block.source, block.discovery.as_ref().and_then(|it| it.before.clone()))
+        else {
+            return Err(Refusal::Conflict(format!(
+                "no configuration of {} is stored; restore its directory",
+                workspace.name
+            )));
+        };
+        let key = Remote::of_config(&self.config(), git, None).key();
+        let (registry, url) = (self.registry().await?, source::without_credentials(&git.url));
+        let commit: Option<Box<PinnedCommit>> = registry
+            .repositories
+            .get(&key)
+            .map(|repository| repository.pinned_at(url, tip, Cause::Request, None));
+        request.options.commit =
+            Some(commit.ok_or_else(|| Refusal::Conflict("the repository is no longer watched".to_owned()))?);
+        Ok((settings, request))
+    }
+}

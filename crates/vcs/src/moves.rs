@@ -1,0 +1,153 @@
+//! Decides from git's renames where the directories of a commit have moved.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use module_reader::is_configuration_file;
+
+use crate::listing::is_unit_file;
+use crate::tree::parent;
+
+/// A file at one commit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FileVersion {
+    /// The path.
+    pub path: String,
+    /// The name of its content.
+    pub object: String,
+}
+
+/// A file that was added, deleted or renamed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FileChange {
+    /// `None` if it was added.
+    pub old: Option<FileVersion>,
+    /// `None` if it was deleted.
+    pub new: Option<FileVersion>,
+}
+
+/// The relation between the directories that a commit removed and those that it added.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Moves {
+    /// The new directory of each one whose configuration files all went there, and nowhere else.
+    pub certain: BTreeMap<String, String>,
+    /// For each other one, the new directories that have most of its files.
+    pub possible: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Moves {
+    /// Matches the `removed` directories with the `added` ones.
+    pub fn find(changes: &[FileChange], removed: &BTreeSet<&str>, added: &BTreeSet<&str>) -> Self {
+        let is_code = |file: &&FileVersion| is_configuration_file(&file.path) || is_unit_file(&file.path);
+        let new = |change: &'_ FileChange| {
+            change.new.clone().filter(|file| is_code(&file) && added.contains(parent(&file.path)))
+        };
+        // Git pairs identical files arbitrarily, so each copy counts.
+        let mut copies: HashMap<String, BTreeSet<String>> = HashMap::new();
+        for file in changes.iter().filter_map(new) {
+            copies.entry(file.object).or_default().insert(parent(&file.path).to_owned());
+        }
+        let mut scores: BTreeMap<&str, (usize, BTreeMap<String, usize>)> = BTreeMap::new();
+        for change in changes {
+            let Some(old) =
+                change.old.as_ref().filter(is_code).filter(|old| removed.contains(parent(&old.path)))
+            else {
+                continue;
+            };
+            let objects = [Some(old.object.clone()), new(change).map(|file| file.object)];
+            let targets: BTreeSet<_> =
+                objects.iter().flatten().filter_map(|object| copies.get(object)).flatten().collect();
+            let (files, received) = scores.entry(parent(&old.path)).or_default();
+            *files += 1;
+            targets.into_iter().for_each(|target| *received.entry(target.clone()).or_default() += 1);
+        }
+        let with = |test: fn(usize, usize) -> bool| -> BTreeMap<&str, Vec<&str>> {
+            let select = |(files, received): &'_ (usize, BTreeMap<String, usize>)| -> Vec<&str> {
+                received
+                    .iter()
+                    .filter(|(_, count)| test(**count, *files))
+                    .filter_map(|(new, _)| added.get(new.as_str()).copied())
+                    .collect()
+            };
+            scores.iter().map(|(old, score)| (*old, select(score))).collect()
+        };
+        let (complete, mut moves) = (with(|count, files| count == files), Self::default());
+        for (old, targets) in &complete {
+            let rivals = |new: &str| {
+                Vec::from_iter(complete.iter().filter(|(_, all)| all.contains(&new)).map(|(old, _)| *old))
+            };
+            if let Some(new) = closest(old, targets).filter(|new| closest(new, &rivals(new)) == Some(*old)) {
+                moves.certain.insert((*old).to_owned(), new.to_owned());
+            }
+        }
+        let taken: BTreeSet<&str> = moves.certain.values().map(String::as_str).collect();
+        for (old, targets) in with(|count, files| count * 2 > files) {
+            let open: BTreeSet<_> =
+                targets.into_iter().filter(|new| !taken.contains(new)).map(str::to_owned).collect();
+            if !moves.certain.contains_key(old) && !open.is_empty() {
+                moves.possible.insert(old.to_owned(), open);
+            }
+        }
+        moves
+    }
+}
+
+/// The only candidate, or else the one whose path ends most like `directory`.
+fn closest<'c>(directory: &str, candidates: &[&'c str]) -> Option<&'c str> {
+    let shared =
+        |other: &&str| directory.rsplit('/').zip(other.rsplit('/')).take_while(|(a, b)| a == b).count();
+    let most = candidates.iter().map(shared).max()?;
+    let mut best = candidates.iter().filter(|other| shared(other) == most);
+    best.next().filter(|_| best.next().is_none()).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each line is `OLD:OBJECT NEW:OBJECT`, with `-` for a missing side.
+    fn moves(lines: &[&str]) -> Moves {
+        let version = |text: &str| {
+            text.split_once(':')
+                .map(|(path, object)| FileVersion { path: path.into(), object: object.into() })
+        };
+        let changes: Vec<_> = lines
+            .iter()
+            .filter_map(|line| line.split_once(' '))
+            .map(|(old, new)| FileChange { old: version(old), new: version(new) })
+            .collect();
+        let removed = changes.iter().filter_map(|change| Some(parent(&change.old.as_ref()?.path))).collect();
+        let added = changes.iter().filter_map(|change| Some(parent(&change.new.as_ref()?.path))).collect();
+        Moves::find(&changes, &removed, &added)
+    }
+
+    #[test]
+    fn identical_units_follow_their_paths_whatever_git_paired() {
+        let found = moves(&[
+            "dev/vpc/terragrunt.hcl:1 live/prod/vpc/terragrunt.hcl:1",
+            "prod/vpc/terragrunt.hcl:1 live/dev/vpc/terragrunt.hcl:1",
+        ]);
+        assert_eq!(
+            (&*found.certain["dev/vpc"], &*found.certain["prod/vpc"]),
+            ("live/dev/vpc", "live/prod/vpc")
+        );
+    }
+
+    #[test]
+    fn a_copy_or_a_partial_move_is_not_certain() {
+        for lines in [
+            &["a/main.tf:1 b/main.tf:1", "- c/main.tf:1"][..],
+            &["a/x.tf:1 b/x.tf:1", "a/y.tf:2 b/y.tf:3", "a/z.tf:4 -"],
+        ] {
+            let found = moves(lines);
+            assert!(found.certain.is_empty() && found.possible["a"].contains("b"), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn shared_boilerplate_is_no_move() {
+        assert_eq!(
+            moves(&["a/versions.tf:1 b/versions.tf:1", "a/main.tf:2 -", "- b/main.tf:3"]),
+            Moves::default()
+        );
+    }
+}

@@ -1,0 +1,157 @@
+//! Adopts the roots of the commits that blocks follow.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use automation::discovery::{Note, Scanned, owner};
+use config::{Config, DiscoverBlock, Presence, Scan};
+use engine::repositories::{Error, Repository, Searched};
+use engine::{DerivedChange, SyncError, WatcherPort};
+use store::Tracked as _;
+use vcs::{Refs, Tip};
+
+use super::facts::Search;
+use super::{teardown, units};
+use crate::trees::{Trees, tip_of};
+
+/// How long the daemon's start waits for the workspaces of a new block.
+const FIRST_SEARCH_LIMIT: Duration = Duration::from_secs(20);
+
+/// Waits until blocks that were never searched have their workspaces, so that the first command finds them.
+pub(crate) async fn await_first_search(context: &WatcherPort) -> Result<(), store::Error> {
+    let (registry, derived) = (context.registry().await?, context.derived());
+    let is_new = |block: &DiscoverBlock| !derived.workspaces.contains_key(&block.selector.label);
+    let new = registry.repositories.values().filter(|repository| repository.blocks.iter().any(is_new));
+    // The watcher logs a failure, and retries.
+    futures::future::join_all(new.map(|repository| repository.live.fetches.complete(FIRST_SEARCH_LIMIT)))
+        .await;
+    Ok(())
+}
+
+/// Brings the repository's blocks and units up to date. The registry must be read again afterwards.
+pub(crate) async fn follow(
+    context: &WatcherPort,
+    repository: &Repository,
+    refs: &Refs,
+    trees: &mut Trees,
+) -> Result<(), Error> {
+    for block in &repository.blocks {
+        let label = &block.selector.label;
+        let (config, last) =
+            (context.config(), repository.live.searched.borrow().get(label).cloned().unwrap_or_default());
+        let (Some((tip, url)), true) = (tip_of(block, refs), config.discover.get(label) == Some(block))
+        else {
+            continue;
+        };
+        // A conflict can end without a commit, when a workspace is destroyed or deleted.
+        if last.commit == tip.sha && last.config.ptr_eq(&Arc::downgrade(&config)) && last.conflicts.is_empty()
+        {
+            continue;
+        }
+        let is_same = |other: &&Searched| other.commit == tip.sha;
+        let known = repository
+            .blocks
+            .iter()
+            .filter(|other| tip_of(other, refs).is_some_and(|(other, _)| other == tip));
+        let known = known
+            .filter_map(|other| {
+                repository.live.searched.borrow().get(&other.selector.label).filter(is_same)?.scan.clone()
+            })
+            .next();
+        let scan = match known {
+            Some(scan) => scan,
+            None => trees.scan(repository, &tip.sha, tip.name.as_str()).await?,
+        };
+        let mut conflicts = Vec::new();
+        if let Ok(found) = scan.clone() {
+            match Box::pin(adopt(
+                context,
+                repository,
+                &config,
+                block,
+                Scanned { url, tip: tip.clone() },
+                &found,
+            ))
+            .await?
+            {
+                Ok(notes) => conflicts = notes,
+                Err(why) => conflicts.push(Note { directory: ".".to_owned(), text: why }),
+            }
+        }
+        if let Err(error) = &scan
+            && last.commit != tip.sha
+        {
+            tracing::error!(
+                block = label,
+                commit = tip.sha,
+                error,
+                "cannot discover workspaces; the last result stays"
+            );
+        }
+        for Note { directory, text } in conflicts.iter().filter(|note| !last.conflicts.contains(note)) {
+            tracing::warn!(block = label, directory, "a root module gets no workspace: {text}");
+        }
+        let searched =
+            Searched { commit: tip.sha, config: Arc::downgrade(&config), scan: Some(scan), conflicts };
+        repository.live.searched.send_modify(|all| drop(all.insert(label.clone(), searched)));
+    }
+    if !repository.blocks.is_empty() {
+        Box::pin(teardown::queue_destroys(context, repository)).await?;
+    }
+    Box::pin(units::follow(context, repository, refs, trees)).await
+}
+
+/// The commit that a block has last adopted, if it was of the same repository and branch as `now`.
+pub(super) async fn last_adopted(
+    context: &WatcherPort,
+    repository: &Repository,
+    label: &str,
+    now: &Scanned,
+) -> Result<Option<Tip>, Error> {
+    let Some(last) = context.store().tracked::<Scanned>(owner(label)).await?.pop() else { return Ok(None) };
+    let is_same = last.tip.name.branch() == now.tip.name.branch()
+        && (last.url == now.url || repository.live.mirror.has_commit(&last.tip.sha).await?);
+    Ok(is_same.then_some(last.tip))
+}
+
+/// Stores the differences. Returns the conflicts, or why the result as a whole cannot be stored.
+async fn adopt(
+    context: &WatcherPort,
+    repository: &Repository,
+    config: &Config,
+    block: &DiscoverBlock,
+    now: Scanned,
+    scan: &Scan,
+) -> Result<Result<Vec<Note>, String>, Error> {
+    let _guard = context.watched().discovering.lock().await;
+    context.sync().await.map_err(|error| Error::Other(error.to_string()))?;
+    let (label, derived) = (&block.selector.label, context.derived());
+    let before = last_adopted(context, repository, label, &now).await?;
+    let mut progress = Vec::from_iter((before.as_ref() != Some(&now.tip)).then(|| now.saved(owner(label))));
+    let search = Search { context, repository, config, block, scan, before, commit: &now.tip.sha };
+    let resolution = search.resolve(&derived).await?;
+    let mut conflicts: Vec<_> = resolution.conflicts.into_iter().map(|(_, note)| note).collect();
+    for one in &resolution.changed {
+        let was = derived.workspaces.get(label).and_then(|all| all.get(&one.name)).map(|old| &old.presence);
+        if was != Some(&one.presence) {
+            progress.extend(teardown::prepare(context, block, one, was, &now.tip).await?);
+            if one.presence != Presence::Present || one.before.is_some() {
+                tracing::info!(workspace = one.name, root = %one.root.id, presence = ?one.presence, "discovery has changed");
+            }
+        }
+    }
+    let changed = resolution.changed.iter().map(|one| (label.clone(), one.clone())).collect();
+    let omitted =
+        match context.change_derived(DerivedChange { changed, progress, ..DerivedChange::default() }).await {
+            Ok(omitted) => omitted,
+            Err(SyncError::Store(error)) => return Err(error.into()),
+            Err(conflict) => return Ok(Err(conflict.to_string())),
+        };
+    for one in resolution.changed.iter().filter(|one| omitted.names.contains(&one.name)) {
+        conflicts.push(Note {
+            directory: one.root.id.to_string(),
+            text: format!("the block is invalid for it: {}", omitted.error),
+        });
+    }
+    Ok(Ok(conflicts))
+}

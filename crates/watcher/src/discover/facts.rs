@@ -1,0 +1,121 @@
+//! Compares a block with a commit, and collects the facts if roots were added or removed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use automation::discovery::{Comparison, Existing, Facts, Resolution};
+use config::{Config, Derived, DiscoverBlock, Presence, Root, RootId, Scan, Source};
+use engine::WatcherPort;
+use engine::repositories::{Error, Repository};
+use lifecycle::id::OrganizationId;
+use store::{Origin, Settings};
+use vcs::{Moves, Tip};
+
+/// A block, and the commit that it is compared with.
+pub(super) struct Search<'a> {
+    pub(super) context: &'a WatcherPort,
+    pub(super) repository: &'a Repository,
+    /// The expanded configuration that has the block.
+    pub(super) config: &'a Config,
+    pub(super) block: &'a DiscoverBlock,
+    pub(super) scan: &'a Scan,
+    pub(super) before: Option<Tip>,
+    pub(super) commit: &'a str,
+}
+
+impl Search<'_> {
+    pub(super) async fn resolve(&self, derived: &Derived) -> Result<Resolution, Error> {
+        let none = BTreeMap::new();
+        let known = derived.workspaces.get(&self.block.selector.label).unwrap_or(&none);
+        let comparison =
+            Comparison::new(self.block, &self.config.explicit_directories(self.block), known, self.scan);
+        let facts =
+            if comparison.needs_facts() { Box::pin(self.facts(derived)).await? } else { Facts::default() };
+        Ok(comparison.resolve(&facts))
+    }
+
+    async fn facts(&self, derived: &Derived) -> Result<Facts, Error> {
+        let label = &self.block.selector.label;
+        let others = || self.config.discover.values().filter(|other| other.selector.label != *label);
+        let related = others().filter(|other| config::has_same_source(&other.template, &self.block.template));
+        let of = |label: &String| derived.workspaces.get(label).into_iter().flat_map(BTreeMap::values);
+        let mut facts = Facts {
+            before: self.before.clone(),
+            other_labels: others().map(|other| other.selector.label.clone()).collect(),
+            others: related.flat_map(|other| of(&other.selector.label)).cloned().collect(),
+            ..Facts::default()
+        };
+        let present = of(label).chain(&facts.others).filter(|one| one.presence == Presence::Present);
+        let old: BTreeSet<&str> = present.map(|one| one.root.id.directory.as_str()).collect();
+        let new: BTreeSet<&str> = self.scan.roots.iter().map(|root| root.id.directory.as_str()).collect();
+        let (removed, added, mirror) = (&old - &new, &new - &old, &self.repository.live.mirror);
+        if let Some(before) = self.before.as_ref().filter(|_| !removed.is_empty() && !added.is_empty()) {
+            facts.moves = match mirror.has_commit(&before.sha).await? {
+                true => Moves::find(&mirror.moved_files(&before.sha, self.commit).await?, &removed, &added),
+                // Without the old commit, any new root may be any removed one.
+                false => {
+                    let all: BTreeSet<String> = added.iter().map(|&directory| directory.to_owned()).collect();
+                    Moves {
+                        possible: removed.iter().map(|&old| (old.to_owned(), all.clone())).collect(),
+                        ..Moves::default()
+                    }
+                }
+            };
+        }
+        for existing in self.existing().await? {
+            facts.workspaces.insert(existing.name.to_lowercase(), existing);
+        }
+        Ok(facts)
+    }
+
+    /// The workspaces that have a name, with the live ones last.
+    async fn existing(&self) -> Result<Vec<Existing>, store::Error> {
+        let store = self.context.store();
+        let mut all = store.workspaces().await?;
+        all.retain(|one| {
+            one.organization == OrganizationId::CONFIG_FILE
+                && (one.origin == Origin::ConfigFile || one.removed_at.is_none())
+        });
+        all.sort_by_key(|one| one.removed_at.is_none());
+        let standings = store.baselines(&Vec::from_iter(all.iter().map(|one| one.id))).await?;
+        let mut found = Vec::new();
+        for one in &all {
+            let has_resources =
+                one.orphaned.is_some() || standings.get(&one.id).is_some_and(store::Standing::has_resources);
+            let is_removed =
+                one.origin == Origin::ConfigFile && !self.config.workspaces.contains_key(&one.name);
+            let mut existing =
+                Existing { name: one.name.clone(), is_removed, has_resources, ..Existing::default() };
+            if is_removed
+                && has_resources
+                && let Some(settings) = self.context.last_settings(one).await?
+            {
+                existing.is_foreign = !self.is_of_repository(&settings);
+                existing.last_used = Some(Root {
+                    id: RootId { directory: settings.working_directory, environment: String::new() },
+                    var_files: settings.command_options.var_files,
+                    backend_config_files: settings.command_options.backend_config_files,
+                    terraform_workspace: settings.command_options.terraform_workspace,
+                    ..Root::default()
+                });
+            }
+            found.push(existing);
+        }
+        Ok(found)
+    }
+
+    /// Whether settings have the block's repository and ref.
+    fn is_of_repository(&self, settings: &Settings) -> bool {
+        let (Some(store::Source::Git { url, reference }), Some(Source::Git(own))) =
+            (&settings.source, &self.block.template.source)
+        else {
+            return false;
+        };
+        let plain = |url: &str| {
+            source::without_credentials(url).trim_end_matches('/').trim_end_matches(".git").to_owned()
+        };
+        let resolve = |reference| self.repository.live.refs()?.resolve(reference).map(|tip| tip.name);
+        plain(url) == plain(&own.url)
+            && (*reference == own.reference
+                || resolve(reference).is_some_and(|name| Some(name) == resolve(&own.reference)))
+    }
+}

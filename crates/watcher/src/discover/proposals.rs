@@ -1,0 +1,282 @@
+//! What pull requests do to discovered workspaces. A root that only pull requests have gets a proposed workspace.
+
+use std::collections::{BTreeSet, HashSet};
+
+use automation::PullRequest;
+use automation::discovery::{Note, Proposal, Proposals};
+use config::{DiscoverBlock, Discovered, Presence, Scan};
+use engine::repositories::{Error, Repository};
+use engine::{DerivedChange, SyncError, WatcherPort};
+use jiff::SignedDuration;
+use lifecycle::id::OrganizationId;
+use vcs::{GitName, Tip};
+
+use super::facts::Search;
+use super::teardown;
+use crate::trees::{Trees, tip_of};
+
+/// The maximum number of workspaces that one pull request may add.
+const MAX_ADDED: usize = 500;
+/// A forge can report a merge before git shows it.
+const MERGE_AWAITED: SignedDuration = SignedDuration::from_mins(10);
+
+/// Searches the commit `merge`, which merges a pull request into `base`, and creates the workspaces that it adds.
+pub(crate) async fn propose(
+    context: &WatcherPort,
+    repository: &Repository,
+    record: &PullRequest,
+    (base, merge): (&str, &str),
+    trees: &mut Trees,
+) -> Result<Proposals, Error> {
+    let refs = repository.live.refs().unwrap_or_default();
+    let follows_base = |block: &&DiscoverBlock| {
+        tip_of(block, &refs).is_some_and(|(tip, _)| tip.name.branch() == Some(&record.base))
+    };
+    let blocks: Vec<_> = repository.blocks.iter().filter(follows_base).collect();
+    let paths = match repository.live.mirror.changed_paths(base, merge).await {
+        Err(mirror::Error::TooLarge) => BTreeSet::new(),
+        paths => paths?,
+    };
+    let mut found = Proposer::new(context, repository, record, &paths);
+    if record.dormant || blocks.is_empty() && found.unowned().is_empty() {
+        return Ok(found.proposals);
+    }
+    let scan = match trees.scan(repository, merge, &record.base).await? {
+        Ok(scan) => scan,
+        Err(text) => {
+            found
+                .proposals
+                .errors
+                .extend((!blocks.is_empty()).then(|| Note { directory: ".".to_owned(), text }));
+            return Ok(found.proposals);
+        }
+    };
+    let before = Tip { name: GitName::Branch(record.base.clone()), sha: base.to_owned() };
+    for block in &blocks {
+        Box::pin(found.search(block, &scan, before.clone(), merge)).await?;
+    }
+    let is_decided = |directory: &str| {
+        blocks.iter().any(|block| block.selector.patterns.selects_directory(directory).is_some())
+    };
+    let mut uncovered = found.unowned();
+    uncovered.retain(|directory| {
+        !is_decided(directory) && scan.roots.iter().any(|root| root.id.directory == *directory)
+    });
+    if !uncovered.is_empty() {
+        let changes = repository.live.mirror.moved_files(base, merge).await?;
+        let added: HashSet<_> =
+            changes.iter().filter_map(|change| Some(change.new.as_ref()?.path.as_str())).collect();
+        let tree = trees.of(repository, merge).await?;
+        for directory in uncovered {
+            let mut files = tree
+                .files_below(&directory)
+                .into_iter()
+                .filter(|file| is_code(file) && parent(file) == directory);
+            if files.all(|file| added.contains(file)) {
+                let text = "this new root module has no workspace, so nothing plans or applies it".to_owned();
+                found.proposals.warnings.push(Note { directory, text });
+            }
+        }
+    }
+    Ok(found.proposals)
+}
+
+fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(directory, _)| directory)
+}
+
+fn is_code(path: &str) -> bool {
+    vcs::is_configuration_file(path) || vcs::is_unit_file(path)
+}
+
+struct Proposer<'a> {
+    context: &'a WatcherPort,
+    repository: &'a Repository,
+    record: &'a PullRequest,
+    /// The files that the merge changes.
+    paths: &'a BTreeSet<String>,
+    proposals: Proposals,
+}
+
+impl<'a> Proposer<'a> {
+    fn new(
+        context: &'a WatcherPort,
+        repository: &'a Repository,
+        record: &'a PullRequest,
+        paths: &'a BTreeSet<String>,
+    ) -> Self {
+        Self { context, repository, record, paths, proposals: Proposals::default() }
+    }
+
+    /// The directories with changed code that no workspace has.
+    fn unowned(&self) -> BTreeSet<String> {
+        let config = self.context.config();
+        let watched = self
+            .repository
+            .watches
+            .values()
+            .filter_map(|watch| Some(watch.root.as_ref()?.directory.as_str()));
+        let owned: HashSet<_> =
+            config.workspaces.values().map(|one| one.working_directory.as_str()).chain(watched).collect();
+        let changed = self.paths.iter().filter(|path| is_code(path)).map(|path| parent(path));
+        changed.filter(|directory| !owned.contains(directory)).map(str::to_owned).collect()
+    }
+
+    /// Whether the pull request changes a file of the directory, or one that declares it. Other problems are the branch's own.
+    fn touches(&self, directory: &str) -> bool {
+        let start = directory.split("/.terragrunt-stack").next().unwrap_or(directory);
+        let prefix = if start.is_empty() { String::new() } else { format!("{start}/") };
+        self.paths.range(prefix.clone()..).next().is_some_and(|path| path.starts_with(&prefix))
+    }
+
+    async fn search(
+        &mut self,
+        block: &DiscoverBlock,
+        scan: &Scan,
+        before: Tip,
+        merge: &str,
+    ) -> Result<(), Error> {
+        let Self { context, repository, record, .. } = *self;
+        let _guard = context.watched().discovering.lock().await;
+        let (config, derived, label) = (context.config(), context.derived(), &block.selector.label);
+        let search =
+            Search { context, repository, config: &config, block, scan, before: Some(before), commit: merge };
+        let resolution = search.resolve(&derived).await?;
+        let settings = block.template.vcs.as_ref().and_then(|vcs| vcs.pull_requests.as_ref());
+        let known = |name: &str| derived.workspaces.get(label).and_then(|all| all.get(name));
+        let on_branch = repository
+            .live
+            .searched
+            .borrow()
+            .get(label)
+            .map(|last| last.conflicts.clone())
+            .unwrap_or_default();
+        let conflicts = resolution
+            .conflicts
+            .into_iter()
+            .filter(|(directory, note)| self.touches(directory) || !on_branch.contains(note));
+        let mut errors: Vec<_> = conflicts.map(|(_, note)| note).collect();
+        let ignored = scan
+            .ignored
+            .iter()
+            .filter(|(directory, _)| block.selector.covers(directory) && self.touches(directory));
+        let mut warnings: Vec<_> = ignored
+            .map(|(directory, text)| Note { directory: directory.clone(), text: text.clone() })
+            .collect();
+        let mut added = Vec::new();
+        for one in resolution.changed {
+            let note = |text: String| Note { directory: one.root.id.to_string(), text };
+            let (name, was) = (&one.name, known(&one.name).map(|old| &old.presence));
+            let proposal = match (was, &one.presence) {
+                (Some(Presence::Present), Presence::Present) => Proposal::Changed(one.root.clone()),
+                (_, Presence::Deleted) => {
+                    warnings.push(note(format!(
+                        "the merge removes {name}, and queues a destroy run that waits for confirmation"
+                    )));
+                    Proposal::Deleted
+                }
+                (_, Presence::Held(_) | Presence::Left) => {
+                    warnings
+                        .push(note(format!("the merge removes {name}, and leaves its resources in place")));
+                    Proposal::Dropped
+                }
+                (None | Some(Presence::Proposed), _) if one.renamed_from.is_none() && settings.is_some() => {
+                    if settings.is_some_and(|settings| record.provenance().hold(settings, false).is_some()) {
+                        errors.push(note("an untrusted pull request gets no new workspace; push its commits to a trusted branch".to_owned()));
+                    } else {
+                        added.push(Discovered { presence: Presence::Proposed, before: None, ..one });
+                    }
+                    continue;
+                }
+                _ => {
+                    warnings.push(note(format!(
+                        "it becomes the workspace {name} with the merge, and is planned then"
+                    )));
+                    continue;
+                }
+            };
+            self.proposals.workspaces.insert(one.name, proposal);
+        }
+        if added.len() > MAX_ADDED {
+            errors.push(Note {
+                directory: ".".to_owned(),
+                text: format!("a pull request may add at most {MAX_ADDED} workspaces; split it"),
+            });
+            added.clear();
+        }
+        let changed = added
+            .iter()
+            .filter(|one| known(&one.name).is_none())
+            .map(|one| (label.clone(), one.clone()))
+            .collect();
+        let omitted =
+            match context.change_derived(DerivedChange { changed, ..DerivedChange::default() }).await {
+                Ok(omitted) => omitted.names,
+                Err(SyncError::Store(error)) => return Err(error.into()),
+                Err(SyncError::Conflicts(_)) => added.iter().map(|one| one.name.clone()).collect(),
+            };
+        for Discovered { name, root, .. } in added {
+            if omitted.contains(&name) {
+                errors.push(Note {
+                    directory: root.id.to_string(),
+                    text: format!("the block {label} is invalid for this directory"),
+                });
+            } else {
+                self.proposals.workspaces.insert(name, Proposal::Added(root));
+            }
+        }
+        self.proposals.errors.extend(errors);
+        self.proposals.warnings.extend(warnings);
+        Ok(())
+    }
+}
+
+/// Removes the proposed workspaces that none of these pull requests needs. One that has resources counts as deleted.
+pub(crate) async fn withdraw(
+    context: &WatcherPort,
+    repository: &Repository,
+    records: &[PullRequest],
+) -> Result<(), Error> {
+    if repository.blocks.is_empty() {
+        return Ok(());
+    }
+    let is_needed = |record: &&PullRequest| {
+        record.closed.as_ref().is_none_or(|closed| {
+            closed.merged_as.is_some() && context.now().duration_since(closed.at) < MERGE_AWAITED
+        })
+    };
+    let needed: HashSet<_> =
+        records.iter().filter(is_needed).flat_map(|record| record.roots.workspaces.keys()).collect();
+    let _guard = context.watched().discovering.lock().await;
+    let (derived, store, mut change) = (context.derived(), context.store(), DerivedChange::default());
+    for block in &repository.blocks {
+        let label = &block.selector.label;
+        let all = derived.workspaces.get(label).into_iter().flat_map(|all| all.values());
+        for one in Vec::from_iter(
+            all.filter(|one| one.presence == Presence::Proposed && !needed.contains(&one.name)),
+        ) {
+            let ids = Vec::from_iter(
+                store
+                    .workspace_named(OrganizationId::CONFIG_FILE, &one.name)
+                    .await?
+                    .map(|workspace| workspace.id),
+            );
+            let was_applied = |standing: &store::Standing| {
+                standing.state.is_some() || standing.baseline.rollout.last_apply.is_some()
+            };
+            let tip = repository.live.refs().and_then(|refs| tip_of(block, &refs));
+            match (store.baselines(&ids).await?.values().any(was_applied), tip) {
+                (true, Some((tip, _))) => {
+                    let deleted = Discovered { presence: Presence::Deleted, ..one.clone() };
+                    change.progress.extend(
+                        teardown::prepare(context, block, &deleted, Some(&one.presence), &tip).await?,
+                    );
+                    change.changed.push((label.clone(), deleted));
+                }
+                (true, None) => {}
+                (false, _) => change.withdrawn.push((label.clone(), one.clone())),
+            }
+        }
+    }
+    context.change_derived(change).await.map(drop).map_err(|error| Error::Other(error.to_string()))
+}

@@ -1,0 +1,114 @@
+//! The destroy runs of deleted roots.
+
+use automation::Cursor;
+use automation::discovery::{PendingDestroy, owner};
+use config::{DiscoverBlock, Discovered, Presence};
+use engine::repositories::{Error, Repository};
+use engine::{Refusal, RunRequest, Submission, WatcherPort};
+use lifecycle::RunCause;
+use lifecycle::access::DAEMON;
+use lifecycle::id::{OrganizationId, RunId};
+use store::{RunOptions, StateStorage, Tracked as _, TrackedWrite, Workspace};
+use vcs::{Position, Tip};
+
+use crate::records::SOURCE;
+
+async fn named(context: &WatcherPort, name: &str) -> Result<Option<Workspace>, store::Error> {
+    context.store().workspace_named(OrganizationId::CONFIG_FILE, name).await
+}
+
+/// Ends the runs that a change of presence at `tip` outdates, and returns the records to store with it.
+pub(super) async fn prepare(
+    context: &WatcherPort,
+    block: &DiscoverBlock,
+    one: &Discovered,
+    was: Option<&Presence>,
+    tip: &Tip,
+) -> Result<Vec<TrackedWrite>, store::Error> {
+    let is_retired = |presence: &Presence| matches!(presence, Presence::Deleted | Presence::Held(_));
+    let (is_deleted, is_restored) =
+        (is_retired(&one.presence), was.is_some_and(is_retired) && one.presence == Presence::Present);
+    if !is_deleted && !is_restored {
+        return Ok(Vec::new());
+    }
+    let Some(workspace) = named(context, &one.name).await? else { return Ok(Vec::new()) };
+    let queue = context.store().queue(workspace.id).await?;
+    let runs = context.store().runs_with(&Vec::from_iter(queue.iter().map(|entry| entry.run))).await?;
+    let why = if is_deleted { "its directory was deleted" } else { "its directory was restored" };
+    for entry in queue.iter().rev().filter(|entry| !entry.bypasses_queue) {
+        if runs
+            .get(&entry.run)
+            .is_some_and(|run| run.created_by == DAEMON && run.facts.destroy == is_restored)
+        {
+            context.withdraw(entry, why).await?;
+        }
+    }
+    let label = &block.selector.label;
+    let pending = PendingDestroy {
+        workspace: one.name.clone(),
+        run: RunId::generate(),
+        change: store::change_id(&["deleted", &tip.sha]),
+        message: format!(
+            "{} was deleted in {:.10}",
+            text::escaped(&format!("{:.200}", one.root.id.to_string())),
+            tip.sha
+        ),
+    };
+    let starts_runs = block.template.vcs.as_ref().is_some_and(|vcs| vcs.push);
+    let destroy = if one.presence == Presence::Deleted && starts_runs {
+        pending.saved(owner(label))
+    } else {
+        pending.removed(owner(label))
+    };
+    // If the root returns, its first run covers the commit that restores it.
+    let cursor = Cursor::new(String::new(), String::new(), Position::default()).removed(workspace.id);
+    Ok([destroy].into_iter().chain(is_deleted.then_some(cursor)).collect())
+}
+
+/// Queues the pending destroy runs, downstream first. None is applied without confirmation.
+pub(super) async fn queue_destroys(context: &WatcherPort, repository: &Repository) -> Result<(), Error> {
+    let owners: Vec<_> = repository.blocks.iter().map(|block| owner(&block.selector.label)).collect();
+    let mut due = Vec::new();
+    for (owner, pending) in context.store().tracked_of::<PendingDestroy>(Some(&owners)).await? {
+        let is_retired = context.config().retired.contains_key(&pending.workspace);
+        let may_have_resources =
+            |one: &Workspace| one.orphaned.is_some() || one.state_storage != Some(StateStorage::Daemon);
+        match named(context, &pending.workspace)
+            .await?
+            .filter(|one| is_retired && one.removed_at.is_some() && may_have_resources(one))
+        {
+            Some(workspace) => due.push((workspace, pending.removed(&owner), pending)),
+            None => context.store().track(vec![pending.removed(&owner)]).await?,
+        }
+    }
+    if due.is_empty() {
+        return Ok(());
+    }
+    let registry = context.registry().await?;
+    due.sort_by_key(|(workspace, ..)| std::cmp::Reverse(registry.dependencies.depth(workspace.id)));
+    for (workspace, done, PendingDestroy { run, change, message, .. }) in due {
+        let options = RunOptions { message, change: Some(change), ..RunOptions::default() };
+        let request = RunRequest {
+            options,
+            source: SOURCE.to_owned(),
+            destroy: true,
+            auto_apply: Some(false),
+            ..RunRequest::default()
+        };
+        let queued = async {
+            let (settings, request) = context.prepare_destroy(&workspace, &request).await?;
+            let submission =
+                Submission { progress: vec![done.clone()], ..Submission::by_daemon(run, RunCause::Command) };
+            context.queue_with(&workspace, settings, submission, &request).await
+        };
+        match queued.await {
+            Ok(_) => {}
+            Err(Refusal::Failed(error)) if error.is_transient() => return Err(error.into()),
+            Err(why) => {
+                tracing::error!(workspace = workspace.name, %why, "cannot queue the destroy run of a deleted root");
+                context.store().track(vec![done]).await?;
+            }
+        }
+    }
+    Ok(())
+}

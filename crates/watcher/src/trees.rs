@@ -1,0 +1,64 @@
+//! The commits that one pass has read.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use config::{DiscoverBlock, Scan, Source};
+use engine::repositories::{Error, Repository};
+use vcs::{Position, Refs, Tip, Tree};
+
+/// Trees by commit, with whether they have all that discovery reads.
+#[derive(Default)]
+pub(crate) struct Trees(HashMap<String, (Arc<Tree>, bool)>);
+
+impl Trees {
+    /// A commit's tree, for trigger paths and units.
+    pub(crate) async fn of(
+        &mut self,
+        repository: &Repository,
+        commit: &str,
+    ) -> Result<Arc<Tree>, mirror::Error> {
+        self.read(repository, commit, false).await
+    }
+
+    async fn read(
+        &mut self,
+        repository: &Repository,
+        commit: &str,
+        is_full: bool,
+    ) -> Result<Arc<Tree>, mirror::Error> {
+        if let Some((tree, _)) = self.0.get(commit).filter(|(_, has_all)| *has_all || !is_full) {
+            return Ok(tree.clone());
+        }
+        let wanted = is_full.then_some(discovery::reads_text_of as mirror::Wanted);
+        let tree = Arc::new(repository.live.mirror.tree(commit, wanted).await?);
+        self.0.insert(commit.to_owned(), (tree.clone(), is_full));
+        Ok(tree)
+    }
+
+    /// The roots of a commit, or why the commit itself does not allow finding them.
+    pub(crate) async fn scan(
+        &mut self,
+        repository: &Repository,
+        commit: &str,
+        branch: &str,
+    ) -> Result<Result<Arc<Scan>, String>, Error> {
+        let tree = match self.read(repository, commit, true).await {
+            Err(error @ mirror::Error::TooLarge) => return Ok(Err(error.to_string())),
+            tree => tree?,
+        };
+        let branch = branch.to_owned();
+        let scan = tokio::task::spawn_blocking(move || discovery::scan(&tree, &branch)).await;
+        Ok(scan
+            .map_err(|error| Error::Other(error.to_string()))?
+            .map(Arc::new)
+            .map_err(|error| text::escaped(&error.to_string())))
+    }
+}
+
+/// The commit that a block follows, and its repository's URL without credentials.
+pub(crate) fn tip_of(block: &DiscoverBlock, refs: &Refs) -> Option<(Tip, String)> {
+    let Some(Source::Git(git)) = &block.template.source else { return None };
+    let tags = block.template.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
+    Some((Position::at(refs, &git.reference, tags).tip?, source::without_credentials(&git.url)))
+}

@@ -1,0 +1,170 @@
+"""Workspaces that follow a repository on a real Gitea, without an edit of the config file."""
+
+import itertools
+from contextlib import closing
+
+import pytest
+
+from harness.daemon import Run
+from harness.gitea import Gitea, Repository
+from harness.hcp import Reply, Server
+from harness.terragrunt import INCLUDE
+from harness.util import wait_for
+from harness.workflow import await_comment, await_status, connect, run_of, runs
+
+_names = (f"infra-{number}" for number in itertools.count(1))
+
+
+@pytest.fixture(scope="module")
+def gitea(tmp_path_factory):
+    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
+        yield server
+
+
+@pytest.fixture
+def repository(gitea, tmp_path):
+    return Repository(gitea, next(_names), tmp_path / "clone")
+
+
+def start(daemon, repository, pull_requests="", **settings):
+    gitea = repository.gitea
+    connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+    vcs = f"vcs {{\npush = true\npull_requests {{\n{pull_requests}\n}}\n}}\n"
+    blocks = f'source "git" {{ url = "{repository.url}" }}\n{vcs}'
+    daemon.workspace("prod", blocks=blocks, discover=["live/**"], engine="terraform", **settings)
+    daemon.start()
+    daemon.cli("vcs", "sync")
+
+
+def names(daemon):
+    listed = (one["attributes"] for one in daemon.api("organizations/acme/workspaces")["data"])
+    return sorted(one["name"] for one in listed if not one["signalbox"]["removed-at"])
+
+
+def resource(marker):
+    """A resource that exists as a file."""
+    return f"""resource "terraform_data" "file" {{
+      input = "{marker}"
+      provisioner "local-exec" {{ command = "echo created >> ${{self.input}}" }}
+      provisioner "local-exec" {{
+        when    = destroy
+        command = "rm ${{self.input}}"
+      }}
+    }}
+    """
+
+
+def propose(repository, branch, files, *command):
+    repository.clone.reset()
+    if command:
+        repository.clone.git(*command)
+    return repository.clone.push(files, branch), repository.open(branch)
+
+
+def await_confirmation(run):
+    wait_for("the plan", lambda: run.attributes()["actions"]["is-confirmable"] or run.show()["is_final"])
+    assert run.attributes()["actions"]["is-confirmable"], run.log()
+    return run
+
+
+@pytest.mark.parametrize("kind", ["root", "unit"])
+def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
+    state = f'remote_state {{\nbackend = "local"\nconfig = {{ path = "{scratch}/dns.tfstate" }}\n}}\n'
+    repository.clone.push({"live/base/main.tf": 'resource "terraform_data" "x" {}', "live/root.hcl": state})
+    start(daemon, repository, auto_apply=True)
+    config, marker = daemon.config.read_text(), scratch / "dns"
+    assert names(daemon) == ["prod-base"]
+
+    files = {"live/dns/main.tf": resource(marker)}
+    if kind == "unit":
+        files["live/dns/terragrunt.hcl"] = INCLUDE
+        files["live/dns/backend.tf"] = 'terraform {\nbackend "local" {}\n}\n'
+    broken, number = propose(repository, "add", files | {"live/dns/typo.tf": 'output "x" { value = var.no }'})
+    await_status(repository, broken, "failure", "signalbox/prod-dns")
+    daemon.kill()
+    head = repository.clone.push({"live/dns/typo.tf": ""}, "add")
+    daemon.serve()
+    await_status(repository, head, "success")
+    await_comment(repository.comments, number, "+ create   terraform_data.file")
+    run = await_confirmation(run_of(daemon, "prod-dns", repository.merge(number)))
+    assert not marker.exists()
+    run.confirm().expect("Applied")
+
+    head, number = propose(repository, "move", {}, "mv", "live/dns", "live/zones")
+    await_status(repository, head, "success")
+    run_of(daemon, "prod-dns", head).expect("No Changes")
+    daemon.kill()
+    merged = repository.merge(number)
+    daemon.serve()
+    run_of(daemon, "prod-dns", merged).expect("No Changes")
+    assert names(daemon) == ["prod-base", "prod-dns"]
+
+    head, number = propose(repository, "delete", {}, "rm", "-r", "live/zones")
+    await_status(repository, head, "success")
+    comment = await_comment(repository.comments, number, "1 to destroy")
+    assert "queues a destroy run that waits for confirmation" in comment
+    repository.api("collaborators/signalbox", method="DELETE")
+    repository.merge(number)
+    daemon.restart()
+    wait_for("the outage", lambda: "error:" in daemon.cli("config", "discovery", status=None).stdout)
+    assert names(daemon) == ["prod-base", "prod-dns"]
+
+    repository.api("collaborators/signalbox", {"permission": "write"}, "PUT")
+    daemon.cli("vcs", "sync")
+    wait_for("the removal", lambda: names(daemon) == ["prod-base"])
+    [destroy] = wait_for(
+        "the destroy run",
+        lambda: [run for run in runs(daemon, "prod-dns") if run["is-destroy"] and not run["plan-only"]],
+    )
+    run = await_confirmation(Run(daemon, destroy["id"]))
+    daemon.kill()
+    daemon.serve()
+    assert marker.read_text() == "created\n"
+    run.confirm().expect("Applied")
+    assert not marker.exists()
+    assert daemon.config.read_text() == config
+
+
+def test_the_repository_chooses_no_commands_and_leaves_nothing_behind(daemon, repository, scratch):
+    repository.clone.push({"live/base/main.tf": 'resource "terraform_data" "x" {}'})
+    start(daemon, repository)
+    atlantis = f"""
+version: 3
+projects: [{{ dir: live/base }}, {{ dir: live/new, workflow: own }}, {{ dir: elsewhere }}]
+workflows:
+  own: {{ plan: {{ steps: [run: touch {scratch}/ran, init, plan] }} }}
+"""
+    files = {f"{directory}/main.tf": resource(scratch / "x") for directory in ("live/new", "elsewhere")}
+    head, number = propose(repository, "add", files | {"atlantis.yaml": atlantis})
+    await_status(repository, head, "success", "signalbox/prod-new")
+    comment = await_comment(repository.comments, number, "1 to add")
+    assert "`run` steps" in comment
+    assert "this new root module has no workspace" in comment
+    assert "pull request" in daemon.cli("run", "start", "prod-new", status=1).stderr
+    repository.api(f"pulls/{number}", {"state": "closed"}, "PATCH")
+    wait_for("the workspace to disappear", lambda: names(daemon) == ["prod-base"])
+    assert not any(scratch.iterdir())
+
+
+def test_a_weaker_plan_assumes_roles_with_its_own_credentials(daemon, repository, scratch):
+    denied = b"<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>"
+    unit = f'remote_state {{\nbackend = "local"\nconfig = {{ path = "{scratch}/state" }}\n}}\n'
+    backend = 'terraform {\nbackend "local" {}\n}\n'
+    repository.clone.push({"live/app/terragrunt.hcl": unit, "live/app/main.tf": backend})
+    with closing(Server(lambda _: Reply(403, denied))) as sts:
+
+        def environment(key):
+            values = {
+                "AWS_ENDPOINT_URL": sts.url,
+                "AWS_EC2_METADATA_DISABLED": "true",
+                "AWS_REGION": "eu-west-1",
+            }
+            return values | {"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": "secret"}
+
+        weaker = "".join(f'{name} = "{value}"\n' for name, value in environment("reader").items())
+        start(daemon, repository, f"environment = {{\n{weaker}}}", environment=environment("writer"))
+        role = 'iam_role = "arn:aws:iam::123456789012:role/admin"\n'
+        head, _ = propose(repository, "role", {"live/app/terragrunt.hcl": unit + role})
+        run_of(daemon, "prod-app", head).expect("Plan Errored")
+        keys = {str(request.headers).split("Credential=")[1].split("/")[0] for request in sts.requests}
+        assert keys == {"reader"}
