@@ -78,9 +78,13 @@ def state_of(applied: str, name: str, serial: int = 7) -> bytes:
     return json.dumps(state | {"lineage": f"lineage-{name}", "serial": serial}).encode()
 
 
-def configuration(name: str, path: str = "main.tf") -> bytes:
+def with_cloud_block(name: str) -> str:
     cloud = f'cloud {{\norganization = "acme"\nworkspaces {{ name = "{name}" }}\n}}'
-    content = f"terraform {{\n{cloud}\n}}\n{MAIN}".encode()
+    return f"terraform {{\n{cloud}\n}}\n{MAIN}"
+
+
+def configuration(name: str, path: str = "main.tf") -> bytes:
+    content = with_cloud_block(name).encode()
     entry, buffer = tarfile.TarInfo(path), io.BytesIO()
     entry.size = len(content)
     with tarfile.open(fileobj=buffer, mode="w:gz") as archive:
@@ -404,6 +408,78 @@ def test_batches(daemon, hcp):
     }
 
 
+def test_settings_keep_their_meaning(daemon, hcp):
+    def env(key, value):
+        return variable(key, value, category="env")
+
+    options = (
+        env("TF_CLI_ARGS_plan", "-var-file='env/a b.tfvars' -parallelism=3"),
+        env("TF_CLI_ARGS_import", "-var-file x"),
+    )
+    hcp.workspace("files", *options, terraform_version="1.1.0")
+    hcp.workspace("old", terraform_version="~> 1.0.0")
+    hcp.workspace("tagged", env("TFC_AWS_PROVIDER_AUTH_DNS", "true"))
+    hcp.workspace("refused", env("TF_CLI_ARGS", "-lock=false"))
+    hcp.workspace("checked", related={"project": "prj-2"})
+    hcp.add("projects", resource("prj-2", name="Payments"))
+    hcp.data |= {f"projects/prj-2/{name}": [] for name in ("tag-bindings", "notification-configurations")}
+    hcp.data["team-projects/prj-2"] = []
+    hcp.variable_set("shared", env("TF_CLI_ARGS", "-var-file=all.tfvars"), workspaces=["ws-files", "ws-old"])
+    hcp.add("tasks", resource("task-1", name="scan", enabled=True))
+    targets = {"task": "task-1", "projects": ["prj-2"]}
+    hcp.add("task-configs", resource("taskcfg-1", targets, enforcement_level="mandatory"))
+    access = {"manage-policies": True, "manage-unknown": True}
+    hcp.add("teams", resource("team-1", name="ops", organization_access=access))
+    hcp.product = "Terraform Enterprise"
+    expected = {
+        "organization/terraform.tfvars": [],
+        "run-tasks/scan": ["checked"],
+        "teams/ops/permissions/manage-unknown": [],
+        "workspaces/refused/env/TF_CLI_ARGS": ["refused"],
+        "workspaces/tagged/dynamic-credentials": ["tagged"],
+    }
+    assert holds(run_import(daemon, hcp)) == expected
+    assert holds(run_import(daemon, hcp, *MOVE, status=1)) == expected
+    assert sorted(path.split("/")[4] for path in hcp.writes()) == ["ws-files", "ws-old"]
+    found = [workspace(daemon, name)["attributes"] for name in ("files", "old")]
+    assert [(one["terraform-workspace"], one["var-files"]) for one in found] == [
+        ("files", ["env/a b.tfvars", "all.tfvars"]),
+        ("default", ["all.tfvars"]),
+    ]
+    assert [one["attributes"]["value"] for one in listed(daemon, "files", "vars")] == ["-parallelism=3"]
+    teams = {
+        team["attributes"]["name"]: team["attributes"]
+        for team in daemon.api("organizations/acme/teams")["data"]
+    }
+    assert teams["ops"]["organization-access"]["manage-policies"]
+
+
+def test_workspaces_of_init_are_filled(daemon, hcp, applied, tmp_path):
+    add_applied(hcp, applied, "app", None)
+    add_applied(hcp, applied, "used", "hunter2")
+    root = write_files(
+        tmp_path / "acme", {f"{name}/main.tf": with_cloud_block(name) for name in ("app", "used")}
+    )
+    assert "signalbox import tfe" in execute("signalbox", "init", cwd=root, env=daemon.env).stdout
+    daemon.extra_config = (
+        "workspace_defaults" + (root / "signalbox.hcl").read_text().split("workspace_defaults")[1]
+    )
+    daemon.restart()
+    daemon.cli("state", "push", "used", "-", stdin=empty_state("other").decode())
+
+    secret = "variable-sets/app-variables/variables/password"
+    assert holds(run_import(daemon, hcp)) == {secret: ["app"], "workspaces/used": ["used"]}
+    assert not daemon.is_locked("app")
+    [finding] = run_import(daemon, hcp, "--apply", "-w", "app")["findings"]
+    assert daemon.is_locked("app")
+    daemon.cli(*finding["message"].split()[1:], stdin="hunter2")
+    for _ in range(2):
+        report = run_import(daemon, hcp, *MOVE, "-w", "app")
+        assert (report["workspaces"][0]["status"], report["findings"]) == ("moved", [])
+    assert stored_state(daemon, "app") == hcp.blobs["sv-app"]
+    daemon.run("app").expect("No Changes")
+
+
 def prepare_repository(daemon: Daemon, hcp: Hcp, forge: str, token: str) -> None:
     repository = {"identifier": "acme/infra", "branch": "", "github-app-installation-id": "ghain-1"}
     repository["repository-http-url"] = f"{forge}/acme/infra"
@@ -423,7 +499,10 @@ def test_repository(daemon, hcp):
     assert workspace(daemon, "app")["attributes"]["vcs-repo"] is None
     run_import(daemon, hcp, *MOVE)
     found = workspace(daemon, "app")["attributes"]
-    assert (found["vcs-repo"]["identifier"], found["trigger-patterns"]) == ("acme/infra", ["/lib/**/*"])
+    assert (found["vcs-repo"]["identifier"], found["trigger-patterns"]) == (
+        "acme/infra",
+        ["!**", "/lib/**/*"],
+    )
     assert not found["queue-all-runs"]
 
 
@@ -432,13 +511,16 @@ def test_pushes(daemon, hcp, tmp_path):
     with closing(Gitea(tmp_path / "gitea")) as gitea:
         clone = Repository(gitea, "infra", tmp_path / "clone").clone
         prepare_repository(daemon, hcp, gitea.url, gitea.token)
-        hcp.blobs["sv-app"] = empty_state("app", size="small")
-        clone.push({"main.tf": 'output "size" { value = "small" }'})
+        hcp.blobs["sv-app"] = empty_state("app", size="app")
+        clone.push({"main.tf": 'output "size" { value = terraform.workspace }'})
         run_import(daemon, hcp, *MOVE)
         daemon.cli("vcs", "sync")
         assert listed(daemon, "app", "runs") == []
         daemon.run("app", "--auto-apply=false").expect("No Changes")
         clone.push({"main.tf": 'output "size" { value = "large" }'})
+        daemon.cli("vcs", "sync")
+        assert len(listed(daemon, "app", "runs")) == 1
+        clone.push({"lib/release": "promoted"})
         daemon.cli("vcs", "sync")
         wait_for("the push to apply", lambda: daemon.outputs("app") == {"size": "large"})
 

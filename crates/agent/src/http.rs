@@ -188,7 +188,8 @@ async fn send_throttled(mut request: RequestBuilder) -> reqwest::Result<Response
         if response.status() != StatusCode::TOO_MANY_REQUESTS {
             return Ok(response);
         }
-        tokio::time::sleep(RATE_LIMIT_WINDOW).await;
+        let pause = http_client::requested_pause(response.headers(), RATE_LIMIT_WINDOW);
+        tokio::time::sleep(pause.unwrap_or(RATE_LIMIT_WINDOW)).await;
         request = again;
     }
     request.send().await

@@ -1,5 +1,8 @@
 //! Builds every outgoing HTTP client, with the same TLS provider and user agent.
 
+use std::time::Duration;
+
+use reqwest::header::HeaderMap;
 use reqwest::{Client, ClientBuilder};
 use url::Url;
 
@@ -27,6 +30,15 @@ pub fn is_loopback(address: &Url) -> bool {
         Some(url::Host::Ipv6(address)) => address.is_loopback(),
         None => false,
     }
+}
+
+/// How long a response asks its client to wait, up to `limit`. HCP Terraform and Signalbox send fractional seconds in
+/// `X-RateLimit-Reset`; other servers send `Retry-After`.
+pub fn requested_pause(headers: &HeaderMap, limit: Duration) -> Option<Duration> {
+    let number =
+        |name: &str| headers.get(name)?.to_str().ok()?.parse().ok().filter(|one: &f64| one.is_finite());
+    let seconds = number("retry-after").or_else(|| number("x-ratelimit-reset"))?;
+    Some(Duration::from_secs_f64(seconds.max(0.02).min(limit.as_secs_f64())))
 }
 
 fn builder() -> ClientBuilder {

@@ -47,6 +47,7 @@ pub mod gate;
 pub mod history;
 pub mod hook;
 pub mod id;
+pub mod identity;
 pub mod inputs;
 pub mod integration;
 pub mod job;

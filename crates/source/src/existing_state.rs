@@ -133,7 +133,8 @@ impl fmt::Display for MigrationAdvice {
                 f,
                 "signalbox has stored the state of this workspace until now, and the configuration names the backend \
                  \"{}\": a run would create everything again unless the state was moved (`signalbox state pull {w} > \
-                 {file}`, then `terraform state push {file}` in a directory that is initialized with the backend)",
+                 {file}`, then `terraform state push {file}` in a directory that is initialized with the backend); if the \
+                 block is unused, as in remote runs of HCP Terraform, delete it",
                 escaped(backend)
             )?,
         }

@@ -3,16 +3,19 @@
 use text::shell_word;
 
 use crate::document::Resource;
-use crate::marker;
 use crate::options::Mode;
 use crate::pairing::Pairing;
 use crate::report::{Finding, Kind};
 use crate::settings::{self, readable_value, same_key, scope};
 use crate::snapshot::{List, Object, is_owner};
+use crate::{declared, environment, marker};
 
 /// The lists without which a run could differ from one in the source, or skip a check.
 const ESSENTIAL: [List; 6] =
     [List::VARIABLES, List::SETS, List::SET_VARIABLES, List::POLICY_SETS, List::TASKS, List::ATTACHED_TASKS];
+
+/// The source still needs its own form of the setting.
+const WORK_AROUND: &str = "do that in Signalbox only, then --ignore this";
 
 struct Assessment<'a> {
     pairing: &'a Pairing<'a>,
@@ -56,7 +59,15 @@ impl Assessment<'_> {
                 format!("is {} in Signalbox; update `cloud` blocks and remote state readers", copy.id);
             self.add(Kind::Different, "organization/name", &message, &[]);
         }
+        if self.pairing.source.is_enterprise && !all.is_empty() {
+            let message = "Terraform Enterprise ignores a terraform.tfvars file, and Signalbox loads it; delete any with local values";
+            self.add(Kind::Different, "organization/terraform.tfvars", message, &[]);
+        }
         for team in original.items(List::TEAMS).iter().filter(|team| team.name() != "owners") {
+            for permission in settings::organization_access(team).1 {
+                let id = format!("teams/{}/permissions/{permission}", team.name());
+                self.add(Kind::NotCopied, &id, "Signalbox has no such permission", &[]);
+            }
             let Some(existing) = self.pairing.counterpart(List::TEAMS, Some(&team.id)) else { continue };
             let [one, other] = [team, existing].map(|team| &team.attributes["organization-access"]);
             if !settings::agree(one, other) {
@@ -144,12 +155,9 @@ impl Assessment<'_> {
             return;
         }
         if pairing.is_name_taken(original) {
-            return self.add(
-                Kind::Error,
-                &id,
-                "Signalbox has another workspace of this name; rename one",
-                &holds,
-            );
+            let message =
+                "Signalbox has another workspace of this name, from the API or with a state; rename one";
+            return self.add(Kind::Error, &id, message, &holds);
         }
         // The cutover checks the lock itself, because a run may end before then.
         let is_ours = copy.is_some_and(|copy| marker::has_lock(original, &marker::source_lock(copy)));
@@ -158,7 +166,19 @@ impl Assessment<'_> {
         }
         self.unreadable(original, &id, &holds);
         self.variables(List::VARIABLES, original, copy, &id, &holds);
+        if let Some(problem) = environment::credentials_problem(&pairing.source.sets, original) {
+            let message = format!("{problem}; {WORK_AROUND}");
+            self.add(Kind::NotCopied, &format!("{id}/dynamic-credentials"), &message, &holds);
+        }
+        let has_values = !environment::effective(&pairing.source.sets, original, "terraform").is_empty();
+        if has_values && original.attributes["var-files"].get(0).is_some() {
+            let message = "variables override these files in Signalbox, unlike in the source; check that none sets the same key";
+            self.add(Kind::Different, &format!("{id}/var-files/precedence"), message, &[]);
+        }
         let Some(copy) = copy else { return };
+        if declared::is_declared(copy) {
+            self.findings.extend(declared::findings(&pairing.source.sets, original, copy));
+        }
         self.grants(List::ACCESS, original, copy, &id, &holds);
         for set in pairing.destination.sets.iter().filter(|set| scope(set, copy).is_some()) {
             if !pairing.source.sets.iter().filter_map(|one| pairing.set(one)).any(|one| one.id == set.id) {
@@ -179,6 +199,10 @@ impl Assessment<'_> {
         let existing = copy.map(|copy| copy.items(list)).unwrap_or_default();
         for variable in original.items(list) {
             let id = settings::variable_id(owner, variable);
+            if let Some(why) = environment::refusal(variable) {
+                self.add(Kind::NotCopied, &id, &format!("{why}; {WORK_AROUND}"), holds);
+                continue;
+            }
             let other = existing.iter().find(|other| same_key(variable, other));
             match (readable_value(variable), other.map(readable_value)) {
                 // A readable value is a placeholder, or dates from before the variable became sensitive.

@@ -4,6 +4,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::api::Api;
+use crate::declared::is_declared;
 use crate::document::{Resource, body};
 use crate::error::{Error, Result, ensure};
 use crate::pairing::Pairing;
@@ -62,6 +63,10 @@ impl Cutover<'_> {
             outcome.is_source_locked = true;
             self.check_idle(&locked).await?;
             outcome.state = self.copy_state(&locked).await?;
+            if is_declared(self.copy) {
+                self.check_unchanged(&locked).await?;
+                return self.unlock().await;
+            }
             match self.copy_configuration(&locked).await {
                 Err(error) if !error.is_fatal() => {
                     let id = format!("workspaces/{}/configuration", self.original.name());

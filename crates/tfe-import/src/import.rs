@@ -8,13 +8,14 @@ use reqwest::Method;
 use crate::api::Api;
 use crate::copy::Writer;
 use crate::cutover::{Cutover, Outcome};
+use crate::declared::{self, is_declared};
 use crate::document::{Resource, elements};
 use crate::error::{Error, Result, ensure};
 use crate::options::{Mode, Options, Progress, matches_any, run_phase};
 use crate::pairing::Pairing;
 use crate::report::{Finding, Kind, Report, Status, WorkspaceReport};
 use crate::snapshot::{List, Object, Snapshot, is_owner};
-use crate::{assess, marker, unsupported};
+use crate::{assess, environment, marker, unsupported};
 
 /// Previews or performs an import. Calling it again continues where it stopped.
 ///
@@ -45,11 +46,15 @@ impl Import<'_> {
         }
         let into = self.destination_organization().await?;
         let mut destination = self.read_destination(&into, "Reading Signalbox").await?;
-        let source = self.read_source(&destination).await?;
+        let mut source = self.read_source(&destination).await?;
+        environment::extract_var_files(&mut source);
+        declared::mark(&source, &mut destination, self.options);
+        declared::move_variables(&mut source, &destination);
         let mut findings = Vec::new();
         if self.options.mode != Mode::Preview {
             findings = self.copy_settings(&source, destination).await?;
             destination = self.read_destination(&into, "Checking the copies").await?;
+            declared::mark(&source, &mut destination, self.options);
         }
         let pairing = Pairing::new(&source, &destination, self.options);
         let policies = format!("../signalbox/v1/organizations/{into}/policy-sets");
@@ -92,6 +97,9 @@ impl Import<'_> {
         let lists_of = |workspace: &Resource| -> &'static [List] {
             match workspace.text("source-name") {
                 marker::UNFINISHED => &[List::VARIABLES, List::ACCESS, List::ATTACHED_TASKS],
+                _ if is_declared(workspace) && self.options.selects(workspace.name()) => {
+                    &[List::ATTACHED_TASKS]
+                }
                 _ => &[],
             }
         };
@@ -145,6 +153,7 @@ impl Import<'_> {
 
         let workspaces = self.destination.list(&List::WORKSPACES.of(&destination.organization)).await?;
         destination.workspaces = workspaces.into_iter().map(Object::from).collect();
+        declared::mark(source, &mut destination, self.options);
         let pairing = Pairing::new(source, &destination, self.options);
         writer.shared_settings(&pairing).await?;
         let steps = source.workspaces.iter().map(|original| writer.links(&pairing, original));
@@ -172,6 +181,13 @@ impl Import<'_> {
 fn status(copy: Option<&Object>) -> Status {
     match copy {
         None => Status::New,
+        Some(copy)
+            if is_declared(copy)
+                && !marker::is_finished(copy)
+                && !marker::has_lock(copy, marker::DESTINATION_LOCK) =>
+        {
+            Status::New
+        }
         Some(copy) if marker::is_finished(copy) && !marker::has_lock(copy, marker::DESTINATION_LOCK) => {
             Status::Moved
         }

@@ -8,6 +8,7 @@
 //! Invariants:
 //! - Progress is stored only in the two servers (`marker`), so an interrupted import can be repeated from any machine.
 //! - A workspace is locked, and has no repository, trigger or auto-apply, until its state is verified and no finding holds it.
+//! - A workspace of the config file keeps its settings, and is filled only while it has no state (`declared`).
 //! - The only change to the source is a lock, and only `cutover` takes it.
 //! - A token goes only to its own origin. Errors contain no token and no download or upload URL.
 
@@ -15,7 +16,9 @@ mod api;
 mod assess;
 mod copy;
 mod cutover;
+mod declared;
 mod document;
+mod environment;
 mod error;
 mod import;
 mod marker;
@@ -25,6 +28,7 @@ mod report;
 mod settings;
 mod snapshot;
 mod state;
+mod trigger_paths;
 mod unsupported;
 
 pub use api::Api;

@@ -1,9 +1,10 @@
 //! Translates the source's objects into attributes for Signalbox, without I/O.
 
+use lifecycle::access::ORGANIZATION_ACCESS;
 use serde_json::{Value, json};
 
 use crate::document::Resource;
-use crate::marker;
+use crate::{marker, trigger_paths};
 
 /// Returns the workspace settings that are safe before cutover, because they cannot start or apply a run.
 pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
@@ -20,7 +21,15 @@ pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
         "trigger-patterns",
         "speculative-enabled",
         "structured-run-output-enabled",
+        "var-files",
     ]);
+    attributes["terraform-workspace"] = json!(terraform_workspace(workspace));
+    if has_repository(workspace) && workspace.attributes["file-triggers-enabled"] != false {
+        let patterns = trigger_paths::patterns(workspace);
+        attributes["file-triggers-enabled"] = json!(patterns.is_some());
+        attributes["trigger-prefixes"] = json!([]);
+        attributes["trigger-patterns"] = json!(patterns.unwrap_or_default());
+    }
     // A variable or a state that did not arrive would otherwise be applied unattended.
     attributes["confirm-first-plan"] = json!(true);
     let is_local = workspace.text("execution-mode") == "local" || workspace.attributes["operations"] == false;
@@ -30,6 +39,27 @@ pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
         attributes["agent-pool-id"] = json!(pool.id);
     }
     attributes
+}
+
+/// The value of `terraform.workspace` in the source's runs. It is the workspace's name from Terraform 1.1, with or without a `cloud`
+/// block.
+pub(crate) fn terraform_workspace(workspace: &Resource) -> &str {
+    let version = workspace.text("terraform-version").trim_start_matches(['~', '>', '=', ' ']);
+    let is_pinned = !workspace.text("terraform-version").starts_with('>');
+    match workspace.text("terraform-workspace") {
+        "" if is_pinned && (version.starts_with("0.") || version.starts_with("1.0.")) => "default",
+        "" => workspace.name(),
+        configured => configured,
+    }
+}
+
+/// Splits a team's enabled organization permissions into those that Signalbox has, and the names of the others.
+pub(crate) fn organization_access(team: &Resource) -> (Value, Vec<&str>) {
+    let all = team.attributes["organization-access"].as_object().into_iter().flatten();
+    let (known, unknown): (Vec<_>, Vec<_>) =
+        all.partition(|(name, _)| ORGANIZATION_ACCESS.iter().any(|(known, _)| known == name));
+    let unknown = unknown.into_iter().filter(|(_, value)| **value == true).map(|(name, _)| name.as_str());
+    (known.into_iter().map(|(name, value)| (name.clone(), value.clone())).collect(), unknown.collect())
 }
 
 /// Returns the settings to apply once the state is copied. `queue-all-runs` stays off: it would start a run of the

@@ -1,7 +1,7 @@
 //! Reads an organization. Both servers have the same API, so one reader serves both.
 
 use std::collections::BTreeMap;
-use std::ops::Deref;
+use std::ops::{Deref, DerefMut};
 
 use crate::api::Api;
 use crate::document::Resource;
@@ -39,6 +39,8 @@ impl List {
     pub(crate) const POLICY_SETS: Self =
         list("policy-sets", "organizations/*/policy-sets").needs(&["sentinel", "policy-enforcement"]);
     pub(crate) const TASKS: Self = list("run-tasks", "organizations/*/tasks").needs(&["run-tasks"]);
+    /// Older servers lack this list.
+    pub(crate) const TASK_CONFIGS: Self = list("run-task-configs", "organizations/*/task-configs");
     pub(crate) const POOLS: Self = list("agent-pools", "organizations/*/agent-pools").needs(&["agents"]);
     pub(crate) const CONNECTIONS: Self = list("vcs-connections", "organizations/*/oauth-clients");
     pub(crate) const SSH_KEYS: Self = list("ssh-keys", "organizations/*/ssh-keys");
@@ -88,6 +90,12 @@ impl Deref for Object {
     }
 }
 
+impl DerefMut for Object {
+    fn deref_mut(&mut self) -> &mut Resource {
+        &mut self.resource
+    }
+}
+
 impl From<Resource> for Object {
     fn from(resource: Resource) -> Self {
         Self { resource, lists: BTreeMap::new() }
@@ -116,8 +124,16 @@ impl Object {
         self.lists.entry(list).or_default().get_or_insert_default().push(item);
     }
 
+    /// `None` if the list is unreadable, or was not requested.
+    pub(crate) fn items_mut(&mut self, list: List) -> Option<&mut Vec<Resource>> {
+        self.lists.get_mut(&list)?.as_mut()
+    }
+
     pub(crate) fn unreadable(&self) -> impl Iterator<Item = List> {
-        self.lists.iter().filter(|(_, items)| items.is_none()).map(|(list, _)| *list)
+        self.lists
+            .iter()
+            .filter(|(list, items)| items.is_none() && **list != List::TASK_CONFIGS)
+            .map(|(list, _)| *list)
     }
 }
 
@@ -128,6 +144,8 @@ pub(crate) struct Snapshot {
     pub(crate) projects: Vec<Object>,
     pub(crate) sets: Vec<Object>,
     pub(crate) workspaces: Vec<Object>,
+    /// Whether the server is Terraform Enterprise, not HCP Terraform.
+    pub(crate) is_enterprise: bool,
 }
 
 /// Returns whether the token belongs to an owner. Only owners see every workspace and team.
@@ -154,6 +172,7 @@ impl Snapshot {
             List::TEAMS,
             List::POLICY_SETS,
             List::TASKS,
+            List::TASK_CONFIGS,
             List::POOLS,
             List::CONNECTIONS,
             List::SSH_KEYS,
@@ -180,7 +199,14 @@ impl Snapshot {
         });
         let mut workspaces = run_phase(progress, phase, steps).await?;
         workspaces.sort_by(|one, other| one.name().cmp(other.name()));
-        Ok(Self { organization, entitlements, projects, sets, workspaces })
+        Ok(Self {
+            organization,
+            entitlements,
+            projects,
+            sets,
+            workspaces,
+            is_enterprise: api.is_enterprise(),
+        })
     }
 
     pub(crate) fn lacks_feature(&self, list: List) -> bool {

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::declared::is_declared;
 use crate::document::{Resource, elements};
 use crate::pairing::Pairing;
 use crate::report::{Finding, Kind};
@@ -75,21 +76,25 @@ fn policy_set(pairing: &Pairing<'_>, set: &Resource, configured: &[Value]) -> Op
         .then(|| not_copied(format!("policy-sets/{}", set.name()), advice).holding(&holds))
 }
 
-fn is_mandatory(task: &Resource, workspace: &Object) -> bool {
+fn is_mandatory(organization: &Object, task: &Resource, workspace: &Object) -> bool {
     let global = &task.attributes["global-configuration"];
     let attaches = |one: &Resource| {
         one.related("task") == Some(&task.id) && one.text("enforcement-level") == "mandatory"
     };
+    let targets = |config: &Resource| attaches(config) && scope(config, workspace).is_some();
     task.attributes["enabled"] != false
         && ((global["enabled"] == true && global["enforcement-level"] == "mandatory")
-            || workspace.items(List::ATTACHED_TASKS).iter().any(attaches))
+            || workspace.items(List::ATTACHED_TASKS).iter().any(attaches)
+            || organization.items(List::TASK_CONFIGS).iter().any(targets))
 }
 
 fn run_task(pairing: &Pairing<'_>, task: &Resource) -> Option<Finding> {
     let namesake = pairing.counterpart(List::TASKS, Some(&task.id));
     let holds = pairing.pending_where(&|workspace| {
-        is_mandatory(task, workspace)
-            && !namesake.zip(pairing.copy(&workspace.id)).is_some_and(|(task, copy)| is_mandatory(task, copy))
+        is_mandatory(&pairing.source.organization, task, workspace)
+            && !namesake
+                .zip(pairing.copy(&workspace.id))
+                .is_some_and(|(task, copy)| is_mandatory(&pairing.destination.organization, task, copy))
     });
     let advice = "add a run task of this name, with the same workspaces and enforcement";
     (!holds.is_empty() || namesake.is_none())
@@ -123,6 +128,10 @@ fn workspace(pairing: &Pairing<'_>, original: &Object) -> Vec<Finding> {
         |part: &str, message: &str| not_copied(format!("workspaces/{}/{part}", original.name()), message);
     let (copy, holds) = (pairing.copy(&original.id), [original.name()]);
     let mut found = Vec::new();
+    // `declared` compares these with the block.
+    if copy.is_some_and(|copy| is_declared(copy)) {
+        return found;
+    }
     let is_connected =
         pairing.oauth_token(original).is_some() || copy.is_some_and(|copy| has_repository(copy));
     if has_repository(original) && !is_connected {

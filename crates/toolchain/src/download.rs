@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::header::{CONTENT_RANGE, RANGE};
-use reqwest::{Client, ClientBuilder, StatusCode};
+use reqwest::{Client, ClientBuilder, Response, StatusCode};
 use url::Url;
 
 use crate::Error;
@@ -19,6 +19,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of consecutive attempts without progress.
 const MAX_ATTEMPTS: u32 = 5;
+/// The longest pause that a server can ask for.
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 pub(crate) fn client(url: &Url) -> Result<Client, Error> {
     download_client(|builder| builder)
@@ -37,21 +39,35 @@ pub fn download_client(configure: impl Fn(ClientBuilder) -> ClientBuilder) -> re
 
 /// Downloads a small file into memory. Returns `None` if it does not exist.
 pub(crate) async fn get(client: &Client, url: &Url) -> Result<Option<Vec<u8>>, Error> {
-    let unreachable = |why| Error::Unreachable { url: url.clone(), why };
-    let mut answer =
-        client.get(url.clone()).send().await.map_err(|error| unreachable(text::innermost(&error)))?;
+    let mut attempt = 1;
+    loop {
+        match try_get(client, url).await {
+            Ok(content) => return Ok(content),
+            Err(error) => {
+                attempt += 1;
+                error.wait_before(attempt, url).await?;
+            }
+        }
+    }
+}
+
+async fn try_get(client: &Client, url: &Url) -> Result<Option<Vec<u8>>, AttemptError> {
+    let mut answer = client.get(url.clone()).send().await.map_err(|error| match error.is_connect() {
+        // A machine without a network should say so at once.
+        true => AttemptError::refused(url, text::innermost(&error)),
+        false => error.into(),
+    })?;
     match answer.status() {
         // S3 returns 403 for missing objects.
         StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::FORBIDDEN => return Ok(None),
-        status if !status.is_success() => {
-            return Err(unreachable(format!("the server responded with {status}")));
-        }
+        status if !status.is_success() => return Err(AttemptError::of_status(url, &answer)),
         _ => {}
     }
     let mut content = Vec::new();
-    while let Some(piece) = answer.chunk().await.map_err(|error| unreachable(text::innermost(&error)))? {
+    while let Some(piece) = answer.chunk().await? {
         if content.len() + piece.len() > MAX_LIST {
-            return Err(unreachable(format!("it is longer than {}", text::bytes(MAX_LIST as u64))));
+            let why = format!("it is longer than {}", text::bytes(MAX_LIST as u64));
+            return Err(AttemptError::refused(url, why));
         }
         content.extend_from_slice(&piece);
     }
@@ -77,23 +93,55 @@ pub async fn fill(
         let before = size(&file, path)?;
         match try_download(client, url, path, &mut file, progress).await {
             Ok(()) => return Ok(went_on),
-            Err(AttemptError::Permanent(error)) => return Err(error),
-            Err(AttemptError::Transient(why)) => {
+            Err(error) => {
                 // Any progress resets the attempt counter.
                 attempt = if size(&file, path)? > before { 1 } else { attempt + 1 };
-                if attempt > MAX_ATTEMPTS {
-                    return Err(Error::Unreachable { url: url.clone(), why });
-                }
-                tokio::time::sleep(Duration::from_millis(100) * 4u32.pow(attempt - 1)).await;
+                error.wait_before(attempt, url).await?;
             }
         }
     }
 }
 
 enum AttemptError {
-    /// The download can be retried.
-    Transient(String),
+    /// The download can be retried, after the pause that the server asked for.
+    Transient(String, Option<Duration>),
     Permanent(Error),
+}
+
+impl AttemptError {
+    fn refused(url: &Url, why: String) -> Self {
+        Self::Permanent(Error::Unreachable { url: url.clone(), why })
+    }
+
+    fn of_status(url: &Url, answer: &Response) -> Self {
+        let why = format!("the server responded with {}", answer.status());
+        match answer.status().as_u16() {
+            408 | 429 | 500.. => {
+                Self::Transient(why, http_client::requested_pause(answer.headers(), MAX_PAUSE))
+            }
+            _ => Self::refused(url, why),
+        }
+    }
+
+    /// Waits until the given attempt is due, or fails if there must be none.
+    async fn wait_before(self, attempt: u32, url: &Url) -> Result<(), Error> {
+        match self {
+            Self::Permanent(error) => Err(error),
+            Self::Transient(why, _) if attempt > MAX_ATTEMPTS => {
+                Err(Error::Unreachable { url: url.clone(), why })
+            }
+            Self::Transient(_, pause) => {
+                tokio::time::sleep(pause.unwrap_or(Duration::from_millis(100) * 4u32.pow(attempt - 1))).await;
+                Ok(())
+            }
+        }
+    }
+}
+
+impl From<reqwest::Error> for AttemptError {
+    fn from(error: reqwest::Error) -> Self {
+        Self::Transient(text::innermost(&error), None)
+    }
 }
 
 impl From<Error> for AttemptError {
@@ -109,14 +157,12 @@ async fn try_download(
     file: &mut File,
     progress: &(dyn Fn(u64, Option<u64>) + Sync),
 ) -> Result<(), AttemptError> {
-    let early = |error: reqwest::Error| AttemptError::Transient(text::innermost(&error));
-    let refused = |why: String| AttemptError::Permanent(Error::Unreachable { url: url.clone(), why });
     let mut there = size(file, path)?;
     let mut request = client.get(url.clone());
     if there > 0 {
         request = request.header(RANGE, format!("bytes={there}-"));
     }
-    let mut answer = request.send().await.map_err(early)?;
+    let mut answer = request.send().await?;
     let goes_on = format!("bytes {there}-");
     let range = answer.headers().get(CONTENT_RANGE).and_then(|range| range.to_str().ok());
     match answer.status() {
@@ -129,17 +175,17 @@ async fn try_download(
                 .map_err(Error::file("write", path))?;
             there = 0;
         }
-        status if status.is_server_error() => {
-            return Err(AttemptError::Transient(format!("the server responded with {status}")));
-        }
-        status => return Err(refused(format!("the server responded with {status}"))),
+        _ => return Err(AttemptError::of_status(url, &answer)),
     }
     let whole = answer.content_length().map(|left| there + left);
     progress(there, whole);
-    while let Some(piece) = answer.chunk().await.map_err(early)? {
+    while let Some(piece) = answer.chunk().await? {
         there += piece.len() as u64;
         if there > MAX_ARCHIVE {
-            return Err(refused(format!("it is longer than {}", text::bytes(MAX_ARCHIVE))));
+            return Err(AttemptError::refused(
+                url,
+                format!("it is longer than {}", text::bytes(MAX_ARCHIVE)),
+            ));
         }
         file.write_all(&piece).map_err(Error::file("write", path))?;
         progress(there, whole);

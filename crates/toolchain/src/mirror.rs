@@ -36,6 +36,8 @@ pub struct Faults {
     pub cut_after: Option<usize>,
     /// Ignores `Range` headers for archives.
     pub no_ranges: bool,
+    /// Responds with 429 to the first request for each file.
+    pub throttles: bool,
 }
 
 /// A mock release server, which stops on drop.
@@ -166,13 +168,20 @@ fn handle_request(connection: &TcpStream, shared: &Shared) -> io::Result<()> {
             begin.or_else(|| line.strip_prefix("range: bytes=")?.strip_suffix('-')?.parse::<usize>().ok());
     }
     let range = begin.map(|begin| format!(" {begin}-")).unwrap_or_default();
-    shared.requests.lock().unwrap_or_else(PoisonError::into_inner).push(format!("{path}{range}"));
+    let mut requests = shared.requests.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_first = !requests.contains(&path);
+    requests.push(format!("{path}{range}"));
+    drop(requests);
+    let mut out = connection;
+    if is_first && shared.faults.lock().unwrap_or_else(PoisonError::into_inner).throttles {
+        let reply = "HTTP/1.1 429 Too Many Requests\r\nRetry-After: 0\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+        return out.write_all(reply.as_bytes());
+    }
     let (mut cut, mut no_ranges) = (None, false);
     if path.ends_with(".zip") {
         let mut faults = shared.faults.lock().unwrap_or_else(PoisonError::into_inner);
         (cut, no_ranges) = (faults.cut_after.take(), faults.no_ranges);
     }
-    let mut out = connection;
     let Some(file) = shared.files.get(&path) else {
         return out.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
     };

@@ -118,14 +118,22 @@ async fn unverified_releases_are_rejected() {
 #[tokio::test]
 async fn interrupted_download_resumes() {
     let (place, mirror) = (Fixture::new(), Mirror::start(release(Engine::Terraform)).unwrap());
-    mirror.fail(Faults { cut_after: Some(100), no_ranges: false });
+    mirror.fail(Faults { cut_after: Some(100), ..Faults::default() });
     place.install(Engine::Terraform, &mirror).await.unwrap();
     let archives: Vec<_> = mirror.requests().into_iter().filter(|path| path.contains(".zip")).collect();
     assert!(archives.len() == 2 && archives[1].ends_with(".zip 100-"), "{archives:?}");
     // Without range support, the download restarts.
     let place = Fixture::new();
-    mirror.fail(Faults { cut_after: Some(100), no_ranges: true });
+    mirror.fail(Faults { cut_after: Some(100), no_ranges: true, ..Faults::default() });
     place.install(Engine::Terraform, &mirror).await.unwrap();
+}
+
+#[tokio::test]
+async fn throttled_requests_are_repeated() {
+    let (place, mirror) = (Fixture::new(), Mirror::start(release(Engine::Terraform)).unwrap());
+    mirror.fail(Faults { throttles: true, ..Faults::default() });
+    place.install(Engine::Terraform, &mirror).await.unwrap();
+    assert_eq!(mirror.requests().iter().filter(|path| path.ends_with("SHA256SUMS")).count(), 2);
 }
 
 #[tokio::test]

@@ -135,6 +135,7 @@ class Hcp(Server):
 
     def __init__(self) -> None:
         self.rate_limit = 10000
+        self.product = "HCP Terraform"
         self.blobs: dict[str, bytes] = {}
         self.archivist = Server(self._blob)
         # By path below /api/v2. Anything else is a 404.
@@ -183,7 +184,8 @@ class Hcp(Server):
         return Reply(200, content) if content else self._json(403, errors=[{"detail": request.path}])
 
     def _json(self, status: int, **document: object) -> Reply:
-        return Reply(status, json.dumps(document).encode(), {"x-ratelimit-limit": str(self.rate_limit)})
+        headers = {"x-ratelimit-limit": str(self.rate_limit), "TFP-AppName": self.product}
+        return Reply(status, json.dumps(document).encode(), headers)
 
     def _api(self, request: Request) -> Reply:
         if request.headers.get("authorization") != f"Bearer {TOKEN}":

@@ -107,11 +107,11 @@ pub(crate) fn token(token: &Object<Token>, secret: Option<String>) -> wire::Toke
         .link("self", format!("/api/v2/authentication-tokens/{}", token.id))
 }
 
-/// Applies the `given` changes to the enabled `organization-access` keys.
+/// Applies the `given` changes to the enabled `organization-access` keys. Fails with the first unknown key.
 pub(crate) fn organization_access(
     before: &[String],
     given: BTreeMap<String, Option<bool>>,
-) -> Result<Vec<String>, (String, &'static str)> {
+) -> Result<Vec<String>, String> {
     let mut on: Vec<String> = before.to_vec();
     for (key, value) in given {
         let Some(value) = value else { continue };
@@ -120,7 +120,7 @@ pub(crate) fn organization_access(
             continue;
         }
         if !ORGANIZATION_ACCESS.iter().any(|(known, _)| *known == key) {
-            return Err((key, "there is no such permission"));
+            return Err(key);
         }
         on.push(key);
     }

@@ -196,8 +196,10 @@ fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<b
         Patch::Keep => {}
         Patch::Clear => data.organization_access.clear(),
         Patch::Set(given) => {
-            data.organization_access = team::organization_access(&before, given)
-                .map_err(|(key, why)| invalid_attribute(&format!("organization-access/{key}"), why))?;
+            data.organization_access = team::organization_access(&before, given).map_err(|key| {
+                let why = format!("there is no permission {:?}", format!("{key:.60}"));
+                invalid_attribute(&format!("organization-access/{key}"), &why)
+            })?;
         }
     }
     let mut now = data.organization_access.clone();

@@ -40,8 +40,35 @@ pub(super) fn translate(script: &str, when: &'static str, variables: &Variables)
             _ => continue,
         });
     }
+    let is_portable = is_portable(script);
     // Atlantis continues after a failed command, and a hook does not.
-    lines.extend(script.contains(['\n', ';']).then(|| "set +e".into()));
+    lines.extend((is_portable && script.contains(['\n', ';'])).then(|| "set +e".into()));
     lines.push(script.into());
-    Ok(Hook { when, command: lines.join("\n") })
+    let command = lines.join("\n");
+    Ok(Hook { when, command: if is_portable { command } else { in_bash(&command) } })
+}
+
+/// Whether every shell runs the script alike. Atlantis's `sh` is BusyBox, which accepts some Bash syntax. In dash, a guard such as
+/// `if [[ … ]]` prints an error and is skipped.
+fn is_portable(script: &str) -> bool {
+    const BUILTINS: &str = "source function set test let local read type trap ulimit printf RANDOM HOSTNAME";
+    let mut parts = script.split("${");
+    let plain = parts.next().unwrap_or_default().to_owned();
+    let without_braces = parts.fold(plain, |text, part| match part.split_once('}') {
+        Some((name, rest)) if shell::is_name(name) => format!("{text}${name} {rest}"),
+        _ => text + "{",
+    });
+    !without_braces.replace("&&", "").contains(['[', '{', '(', '&', '<', '\\'])
+        && !["$'", "echo -"].iter().any(|text| script.contains(text))
+        && !without_braces
+            .split(|c: char| c.is_whitespace() || ";|&$\"".contains(c))
+            .any(|word| is_among(word, BUILTINS))
+}
+
+fn in_bash(script: &str) -> String {
+    let mut end = "END".to_owned();
+    while script.contains(&end) {
+        end.push('_');
+    }
+    format!("exec bash -c \"$(cat <<'{end}'\n{script}\n{end}\n)\"")
 }

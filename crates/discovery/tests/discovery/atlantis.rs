@@ -165,3 +165,23 @@ fn invalid_files_are_refused() {
         );
     }
 }
+
+#[test]
+fn steps_with_bash_syntax_run_in_bash() {
+    let yaml = r#"
+projects: [{ dir: app, workflow: guarded }]
+workflows:
+  guarded:
+    plan:
+      steps:
+      - run: 'if [[ "$WORKSPACE" == "default" ]]; then exit 7; fi # END'
+      - init
+      - plan
+"#;
+    let checkout = crate::support::Checkout::new(&[("atlantis.yaml", yaml), ("app/main.tf", RESOURCE)]);
+    checkout.propose("");
+    let config = config::Config::check(&checkout.path("signalbox.hcl"), &config::SystemHost).config.unwrap();
+    let command = &config.workspaces["app"].hooks[0].command;
+    let status = std::process::Command::new("/bin/sh").args(["-ec", command]).status().unwrap();
+    assert_eq!(status.code(), Some(7), "{command}");
+}

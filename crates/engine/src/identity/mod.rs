@@ -18,7 +18,8 @@ use std::time::Duration;
 use config::ServerConfig;
 use lifecycle::StageError;
 use lifecycle::id::{OrganizationId, TokenId};
-use runner::identity::{IssuedToken, Phase, TokenRequest, wanted};
+use lifecycle::identity::{Phase, TokenRequest, wanted};
+use runner::identity::IssuedToken;
 use serde_json::{Value, json};
 use store::{Object, Project, Run, SigningKey, Workspace};
 

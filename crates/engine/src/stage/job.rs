@@ -2,8 +2,9 @@
 
 use authz::new_token;
 use lifecycle::StageError;
+use lifecycle::identity::Phase;
 use lifecycle::queue::Fetch;
-use runner::identity::{IssuedToken, Phase};
+use runner::identity::IssuedToken;
 use runner::job::{
     self, Apply, Configuration, Installation, JobSpec, Plan, Releases, Restore, Setup, TimeLimits, Work,
 };

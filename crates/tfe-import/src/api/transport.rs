@@ -27,6 +27,7 @@ pub struct Api {
     http: reqwest::Client,
     rate: Cell<f64>,
     next_turn: Cell<Instant>,
+    is_enterprise: Cell<bool>,
 }
 
 /// Why one attempt failed.
@@ -83,11 +84,16 @@ impl Api {
         });
         let http = http.map_err(|error| invalid(&text::innermost(&error)))?;
         let (rate, next_turn) = (Cell::new(DEFAULT_RATE), Cell::new(Instant::now()));
-        Ok(Self { name, base, token, authorization, http, rate, next_turn })
+        Ok(Self { name, base, token, authorization, http, rate, next_turn, is_enterprise: Cell::new(false) })
     }
 
     pub(crate) const fn name(&self) -> &'static str {
         self.name
+    }
+
+    /// Whether a response has identified the server as Terraform Enterprise.
+    pub(crate) fn is_enterprise(&self) -> bool {
+        self.is_enterprise.get()
     }
 
     /// Resolves a path below `/api/v2`, or a URL from a response.
@@ -142,6 +148,9 @@ impl Api {
         if let Some(rate) = number(response.headers(), "x-ratelimit-limit").filter(|rate| *rate >= 1.0) {
             self.rate.set(rate);
         }
+        if response.headers().get("tfp-appname").is_some_and(|name| name == "Terraform Enterprise") {
+            self.is_enterprise.set(true);
+        }
         match response.status().as_u16() {
             429 => Err(AttemptError::Throttled(requested_pause(response.headers()))),
             408 | 500 | 502..=504 => Err(AttemptError::Transient(response.status().to_string())),
@@ -194,10 +203,8 @@ fn number(headers: &HeaderMap, name: &str) -> Option<f64> {
     headers.get(name)?.to_str().ok()?.parse().ok().filter(|number: &f64| number.is_finite())
 }
 
-/// HCP Terraform sends fractional seconds in `X-RateLimit-Reset`; proxies send `Retry-After`.
 fn requested_pause(headers: &HeaderMap) -> Duration {
-    let seconds = number(headers, "retry-after").or_else(|| number(headers, "x-ratelimit-reset"));
-    Duration::from_secs_f64(seconds.unwrap_or(1.0).clamp(0.02, MAX_THROTTLING.as_secs_f64()))
+    http_client::requested_pause(headers, MAX_THROTTLING).unwrap_or(Duration::from_secs(1))
 }
 
 #[cfg(test)]

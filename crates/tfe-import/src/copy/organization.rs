@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::marker;
 use crate::pairing::Pairing;
 use crate::report::Kind;
-use crate::settings::scope;
+use crate::settings::{organization_access, scope};
 use crate::snapshot::{List, Object, Snapshot};
 
 const TEAM: &[&str] =
@@ -28,6 +28,9 @@ impl Writer<'_> {
                     continue;
                 }
                 let mut attributes = original.pick(attributes);
+                if attributes["organization-access"].is_object() {
+                    attributes["organization-access"] = organization_access(original).0;
+                }
                 if original.text("default-execution-mode") == "local" {
                     attributes["default-execution-mode"] = json!("local");
                 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::writer::Writer;
 use crate::api::Api;
+use crate::declared::is_declared;
 use crate::document::{Resource, body, elements, related_body, to_many, to_one};
 use crate::error::{Result, ensure};
 use crate::pairing::Pairing;
@@ -27,6 +28,9 @@ impl Writer<'_> {
     }
 
     async fn prepare(&self, source: &Api, pairing: &Pairing<'_>, original: &Object, id: &str) -> Result<()> {
+        if let Some(copy) = pairing.copy(&original.id).filter(|copy| is_declared(copy)) {
+            return marker::lock(self.api, copy, marker::DESTINATION_LOCK).await.map(drop);
+        }
         let mut related = json!({});
         let project = original.related("project");
         match pairing.counterpart(List::PROJECTS, project) {
@@ -70,7 +74,7 @@ impl Writer<'_> {
 
     /// Copies remote state consumers and run triggers. A migrated workspace only gains links to unmigrated ones.
     pub(crate) async fn links(&self, pairing: &Pairing<'_>, original: &Object) -> Result<()> {
-        let Some(copy) = pairing.copy(&original.id) else { return Ok(()) };
+        let Some(copy) = pairing.copy(&original.id).filter(|copy| !is_declared(copy)) else { return Ok(()) };
         let consumers = original.items(List::CONSUMERS).iter().filter_map(|one| pairing.copy(&one.id));
         let ids: Vec<&str> =
             consumers.filter(|other| may_link(copy, other)).map(|one| one.id.as_str()).collect();

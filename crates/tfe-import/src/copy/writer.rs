@@ -9,8 +9,8 @@ use crate::document::{Resource, body, related_body, to_one};
 use crate::error::Result;
 use crate::pairing::Pairing;
 use crate::report::{Finding, Kind};
-use crate::settings;
 use crate::snapshot::{List, Object};
+use crate::{environment, settings};
 
 pub(crate) struct Writer<'a> {
     pub(super) api: &'a Api,
@@ -54,7 +54,7 @@ impl<'a> Writer<'a> {
         for variable in original.items(list) {
             let is_it = |other: &Resource| settings::same_key(variable, other);
             let Some(value) = settings::readable_value(variable) else { continue };
-            if copy.items(list).iter().any(is_it) {
+            if copy.items(list).iter().any(is_it) || environment::refusal(variable).is_some() {
                 continue;
             }
             let mut attributes = variable.pick(&["key", "category", "description"]);
