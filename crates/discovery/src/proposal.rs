@@ -131,6 +131,13 @@ impl Proposal {
         self.notes.check(source, text);
     }
 
+    /// Warns that runs lack the cloud credentials of the user's shell until the `server` block has `setting`.
+    pub fn warn_of_withheld_credentials(&mut self, setting: &str) {
+        let text =
+            remark!("runs do not get your shell's cloud credentials; to allow that, uncomment `{setting}`");
+        self.notes.check(Path::new(""), text);
+    }
+
     /// Chooses the source, and adds the notes that depend on it.
     pub fn set_source(&mut self, source: Source) {
         let (notes, here) = (&mut self.notes, Path::new(""));

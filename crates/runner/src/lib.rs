@@ -48,7 +48,7 @@ pub use log::{Log, StoredLog};
 pub use machine::{MachineSettings, Runner};
 pub use mask::Mask;
 pub use owner::Owner;
-pub use prepare::TERRAFORM_WORKSPACE;
+pub use prepare::{TERRAFORM_WORKSPACE, withheld_credentials};
 pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
 pub use stage_settings::StageSettings;

@@ -13,6 +13,14 @@ use crate::logs::log;
 const ERROR: &str = "Error: ";
 const LOCKED: &str = "Error acquiring the state lock";
 const UNLOCK_HINT: &str = "If the lock is stale, release it with `signalbox state force-unlock WORKSPACE LOCK_ID`; the log shows the ID.";
+/// What providers and backends say when they find no credentials, and the variables that they would read.
+const NO_CREDENTIALS: [(&str, &str); 5] = [
+    ("no valid credential sources", "AWS_*"),
+    ("could not find default credentials", "GOOGLE_*"),
+    ("attempted to load application default credentials", "GOOGLE_*"),
+    ("unable to build authorizer", "ARM_*"),
+    ("error building arm config", "ARM_*"),
+];
 /// The generic error that `terraform init` prints before the specific ones.
 const PREAMBLE: &str = "Terraform encountered problems during initialisation";
 /// The maximum length of an error's detail, in characters.
@@ -34,10 +42,10 @@ pub(super) struct Diagnostic {
 /// Appends Terraform's first error, if any, to a stage's failure message.
 pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage, why: String) -> String {
     match of_log(context, run, stage).await {
-        Some(diagnostic) if diagnostic.summary == LOCKED => {
-            format!("{}\n{UNLOCK_HINT}", diagnostic.append_to(&why))
-        }
-        Some(diagnostic) => diagnostic.append_to(&why),
+        Some(diagnostic) => match diagnostic.hint() {
+            Some(hint) => format!("{}\n{hint}", diagnostic.append_to(&why)),
+            None => diagnostic.append_to(&why),
+        },
         None => why,
     }
 }
@@ -48,6 +56,19 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
 }
 
 impl Diagnostic {
+    /// How to fix an error whose own advice does not apply to runs.
+    fn hint(&self) -> Option<String> {
+        if self.summary == LOCKED {
+            return Some(UNLOCK_HINT.to_owned());
+        }
+        let text = format!("{} {}", self.summary, self.detail.as_deref().unwrap_or_default()).to_lowercase();
+        let (_, pattern) = NO_CREDENTIALS.iter().find(|(phrase, _)| text.contains(phrase))?;
+        Some(format!(
+            "Runs do not inherit the machine's environment. Allow its credentials with `pass_env = [\"{pattern}\"]` in the \
+             server block, or `--pass-env` on an agent (docs/guides/cloud-credentials.md)."
+        ))
+    }
+
     /// Appends the summary and location to `why`, with the detail on the next line.
     fn append_to(&self, why: &str) -> String {
         let Self { summary, location: place, detail, others } = self;
@@ -158,6 +179,15 @@ mod tests {
              resource \"terraform_data\" \"second\" (and 1 more error in the log)\n\
              Error running command 'exit 3': exit status 3. Output: about to fail"
         );
+    }
+
+    #[test]
+    fn missing_credentials_point_to_pass_env() {
+        let hint = |log| first(log).unwrap().hint().unwrap_or_default();
+        assert!(hint("Error: No valid credential sources found\n").contains("pass_env = [\"AWS_*\"]"));
+        let google = "Error: Failed to get workspaces\n\ngoogle: could not find default\ncredentials.\n";
+        assert!(hint(google).contains("GOOGLE_*"));
+        assert_eq!(hint(MISSING), "");
     }
 
     #[test]

@@ -15,6 +15,8 @@ mod restore;
 mod setup;
 mod unit;
 
+pub use passed::withheld_credentials;
+
 use executor::{Confinement, Spec};
 use lifecycle::StageError;
 use std::collections::BTreeMap;

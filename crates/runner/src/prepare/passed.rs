@@ -1,5 +1,6 @@
 //! The variables that a machine's operator passes to runs, and the files that they name (docs/guides/cloud-credentials.md).
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use lifecycle::StageError;
@@ -28,6 +29,16 @@ const IDENTITIES: [&[&str]; 3] = [
 
 fn matches_any(patterns: &[impl AsRef<str>], name: &str) -> bool {
     patterns.iter().any(|pattern| text::matches_wildcard(pattern.as_ref(), name))
+}
+
+/// Patterns for the clouds whose credentials are among these variables, and which `pass_env` does not give to runs.
+pub fn withheld_credentials(
+    pass_env: &[String],
+    variables: impl Iterator<Item = String>,
+) -> BTreeSet<String> {
+    let withheld =
+        variables.filter(|name| !competing_identities(name).is_empty() && !matches_any(pass_env, name));
+    withheld.filter_map(|name| Some(format!("{}_*", name.split_once('_')?.0))).collect()
 }
 
 fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {

@@ -15,7 +15,7 @@ use serde_json::json;
 use super::check::{check_local_paths, check_policy_sets};
 use super::failure::{Exit, Failure};
 use super::output::Output;
-use super::{paint, terminal, terraform};
+use super::{paint, pass_env, terminal, terraform};
 use crate::storage_settings;
 
 /// The minimum file descriptor limit for a busy daemon.
@@ -68,6 +68,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
     let config = check_config(file, &mut findings);
     if let Some(config) = &config {
         check_secrets(config, &mut findings);
+        check_credentials(config, &mut findings);
         check_sources(config, &mut findings);
         check_engines(config, &mut findings).await;
         check_terragrunt(config, &mut findings);
@@ -140,6 +141,16 @@ fn check_secrets(config: &Config, findings: &mut Findings) {
             "secrets",
             format!("{shown} can be read by every user on this machine"),
             format!("chmod o-r {shown}"),
+        );
+    }
+}
+
+fn check_credentials(config: &Config, findings: &mut Findings) {
+    if let Some(setting) = pass_env::suggestion(&config.server.pass_env) {
+        findings.warn(
+            "credentials",
+            "this environment has cloud credentials, which runs do not get",
+            format!("if they should, set `{setting}` in the server block (docs/guides/cloud-credentials.md)"),
         );
     }
 }

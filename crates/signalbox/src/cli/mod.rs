@@ -23,6 +23,7 @@ pub(crate) mod context;
 pub(crate) mod credentials;
 #[cfg(daemon)]
 mod discovery;
+#[cfg(daemon)]
 mod doctor;
 mod drift;
 #[cfg(daemon)]
@@ -45,6 +46,8 @@ mod one_dash;
 pub(crate) mod output;
 mod outputs;
 pub(crate) mod paint;
+#[cfg(daemon)]
+mod pass_env;
 mod progress;
 mod rejected_reload;
 pub(crate) mod review;

@@ -19,7 +19,7 @@ use super::args::admin::InitArgs;
 use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;
-use super::{paint, terminal, token};
+use super::{paint, pass_env, terminal, token};
 
 /// The ports to try, starting with the default.
 const PORTS: std::ops::Range<u16> = 8080..8100;
@@ -65,10 +65,15 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
         None if has_entries(&data_dir) => proposal.warn_of_unknown_names(&data_dir),
         _ => {}
     }
+    let pass_env = pass_env::suggestion(&[]);
+    if let Some(setting) = &pass_env {
+        proposal.warn_of_withheld_credentials(setting);
+    }
     let own_token = token::generate()?;
     let header = format!(
         include_str!("header.hcl.in"),
         listen = quoted(&listen),
+        pass_env = pass_env.as_deref().unwrap_or("pass_env = [\"AWS_*\"]"),
         data_dir = quoted(&data_dir.to_string_lossy()),
         organization = quoted(&proposal.organization),
         user = quoted(&user),
