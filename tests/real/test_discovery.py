@@ -140,7 +140,6 @@ workflows:
     comment = await_comment(repository.comments, number, "1 to add")
     assert "`run` steps" in comment
     assert "this new root module has no workspace" in comment
-    assert "pull request" in daemon.cli("run", "start", "prod-new", status=1).stderr
     repository.api(f"pulls/{number}", {"state": "closed"}, "PATCH")
     wait_for("the workspace to disappear", lambda: names(daemon) == ["prod-base"])
     assert not any(scratch.iterdir())

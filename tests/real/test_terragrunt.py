@@ -58,8 +58,8 @@ def test_migration_guide_and_ordered_applies(daemon, terraform, moto, tmp_path):
         generated = daemon.config.read_text() + daemon.extra_config
         for zone, pool in (("local", ""), ("remote", 'agent_pool = "private"')):
             daemon.stop()
-            defaults = f"workspace_defaults {{\nauto_apply = true\n{pool}"
-            daemon.config.write_text(generated.replace("workspace_defaults {", defaults))
+            defaults = f"workspace_defaults {{\nauto_apply = true\n{pool}\n}}\n"
+            daemon.config.write_text(generated + defaults)
             daemon.serve()
             if pool:
                 machine.start("agent", "--pass-env=AWS_*")

@@ -86,10 +86,11 @@ def test_hooks_run_in_terragrunts_order(daemon, terraform, files, scratch, tmp_p
     (scratch / "fail").touch()
     with pytest.raises(AssertionError):
         terragrunt(terraform, unit, "apply", saved)
-    of_failure = take(trace)
+    # Terragrunt initializes again, and a run does not.
+    of_failure = take(trace)[1:]
     (scratch / "fail").unlink()
     terragrunt(terraform, unit, "apply", "-auto-approve")
-    of_apply = take(trace)
+    of_apply = take(trace)[1:]
     assert [len(lines) for lines in (of_plan, of_failure, of_apply)] == [3, 4, 4]
     execute("rm", "-r", scratch / "network", unit / ".terragrunt-cache")
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use authz::Principal;
 use automation::{Entry, Hold, Merge, Progress, PullRequest};
-use lifecycle::access::Action;
+use lifecycle::access::{Action, OrganizationPermissionSet};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Tracked as _, Workspace};
 use vcs::Connection;
@@ -86,8 +86,12 @@ impl Watcher {
             }
         }
         if organization == OrganizationId::CONFIG_FILE {
-            let with_modules = registry.repositories.values().filter(|one| !one.modules.is_empty());
-            repositories.extend(with_modules.map(|one| (one.key.as_str(), one)));
+            // A block may have no workspaces yet.
+            let permissions = self.engine.authorizer().organization_permissions(caller, organization);
+            let is_owner = permissions.contains(OrganizationPermissionSet::OWN);
+            let is_wanted = |one: &&Repository| !one.modules.is_empty() || is_owner && !one.blocks.is_empty();
+            repositories
+                .extend(registry.repositories.values().filter(is_wanted).map(|one| (one.key.as_str(), one)));
         }
         let syncs: Vec<_> = repositories
             .into_values()

@@ -37,11 +37,13 @@ impl<'a> Comparison<'a> {
         let was_moved = |old: &Discovered, new: &Root| {
             is_vanished(old) && facts.moves.certain.get(&old.root.id.directory) == Some(&new.id.directory)
         };
+        // A root can move to where a deleted one was.
+        let is_moved_here = |new: &Root| facts.moves.certain.values().any(|to| *to == new.id.directory);
         let uses_locations = self.uses_locations();
         // Each rule pairs a root and a workspace only if neither has another match.
         type Rule<'r> = &'r dyn Fn(&Discovered, &Root) -> bool;
-        let rules: [Rule; 6] = [
-            &|old, new| old.root.id == new.id,
+        let rules: [Rule; 7] = [
+            &|old, new| old.root.id == new.id && !is_moved_here(new),
             &|old, new| same_directory(old, new) && old.root.has_options_of(new),
             &|old, new| {
                 uses_locations
@@ -52,6 +54,7 @@ impl<'a> Comparison<'a> {
             &same_directory,
             &|old, new| was_moved(old, new) && old.root.id.environment == new.id.environment,
             &was_moved,
+            &|old, new| old.root.id == new.id,
         ];
         for rule in rules {
             for (old, new) in pair(&mut former, &mut self.newcomers, rule) {

@@ -8,6 +8,7 @@ mod segments;
 mod shorten;
 
 use std::collections::{HashMap, HashSet};
+use std::path::PathBuf;
 
 use crate::notes::{Notes, remark};
 use crate::workspace::Workspace;
@@ -27,6 +28,11 @@ pub fn name_of(text: &str, otherwise: &str) -> String {
 /// Replaces the characters that a name cannot contain. The result is ASCII, and can be empty or too long.
 fn sanitized(text: &str) -> String {
     text.replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-").trim_matches('-').to_owned()
+}
+
+/// The directory, without those that Terragrunt generates for stacks.
+fn visible_path(workspace: &Workspace) -> PathBuf {
+    workspace.directory.iter().filter(|name| *name != ".terragrunt-stack").collect()
 }
 
 /// The ways to name a workspace, in order of preference.
@@ -61,7 +67,8 @@ struct Namer<'a> {
 pub(crate) fn assign(workspaces: &mut [Workspace], existing: &Existing, own_name: &str, notes: &mut Notes) {
     let names = existing.names_of(workspaces);
     let taken = names.iter().flatten().map(|name| name.to_lowercase()).collect();
-    let shared = Shared::among(workspaces.iter().map(|workspace| workspace.directory.as_path()));
+    let paths = Vec::from_iter(workspaces.iter().map(visible_path));
+    let shared = Shared::among(paths.iter().map(PathBuf::as_path));
     let mut namer = Namer { workspaces, existing, own_name, shared, names, taken };
     namer.take_fixed_names();
     for form in [Form::Declared, Form::Plain, Form::Short, Form::ShortWithLast, Form::Full, Form::Separated] {
@@ -115,7 +122,7 @@ impl Namer<'_> {
 
     /// Returns a workspace's name in one form and at any length, or an empty string if the form does not apply.
     fn spell(&self, workspace: &Workspace, form: Form) -> String {
-        let (declared, directory) = (sanitized(&workspace.name), workspace.directory.as_path());
+        let (declared, directory) = (sanitized(&workspace.name), &visible_path(workspace));
         let whole = |slash| {
             let path = sanitized(&directory.to_string_lossy().replace('/', slash));
             if path.is_empty() { self.own_name.to_owned() } else { path }

@@ -92,5 +92,5 @@ fn inputs_of_state_keys_are_named() {
     ])
     .propose("");
     found.warns("prod/a", "STAGE");
-    found.warns("prod/b", "git");
+    found.warns("prod/b", "the name of the clone");
 }

@@ -23,6 +23,7 @@ impl World {
         }
         self.converge().count_reports();
         self.finish_runs();
+        self.finish_discovered_runs();
         self.verify_states();
         // An unattended run must be safe whatever came before.
         for workspace in blocks.into_keys() {

@@ -7,6 +7,7 @@ use std::sync::Once;
 
 use crate::generate::{self, History};
 use crate::oracle::facts::Counts;
+use crate::settings::Feature;
 use crate::world::World;
 
 /// How many smaller histories are tried for one violation.
@@ -22,7 +23,10 @@ pub fn run(default_count: u64) {
     let seed = setting("PROPTEST_RNG_SEED").unwrap_or(1);
     let only = std::env::var("SIGNALBOX_HISTORY_FOCUS").unwrap_or_default();
     let histories = (first..).map(|number| (number, generate::history(seed, number)));
-    assert!(["", "machine", "git", "rollout", "mixed"].contains(&only.as_str()), "{only} is not a focus");
+    assert!(
+        ["", "machine", "git", "rollout", "mixed", "discovery"].contains(&only.as_str()),
+        "{only} is not a focus"
+    );
     let histories =
         histories.filter(|(_, (focus, _))| format!("{focus:?}").to_lowercase().starts_with(&only));
     let (mut totals, mut failures) = (Counts::new(), BTreeMap::<String, Vec<u64>>::new());
@@ -104,7 +108,7 @@ fn shrink(history: History, report: String) -> (History, String) {
             end -= length;
         }
     }
-    for feature in best.0.setup.features.clone() {
+    for feature in best.0.setup.features.clone().into_iter().filter(|one| *one != Feature::Discovery) {
         adopt(&mut best, &|history| history.setup.features.retain(|other| *other != feature));
     }
     best

@@ -29,7 +29,15 @@ impl Workspace {
     pub const fn name(self) -> &'static str {
         ["net", "db", "app", "web", "prod", "local"][self as usize]
     }
+
+    /// The workspace or directory that a discovered name or path ends with.
+    pub fn discovered_as(text: &str) -> Self {
+        DISCOVERED.into_iter().find(|one| text.ends_with(one.name())).unwrap()
+    }
 }
+
+/// The directories that discovery can find.
+pub const DISCOVERED: [Workspace; 4] = [Workspace::Net, Workspace::Db, Workspace::App, Workspace::Web];
 
 /// Which auto-apply settings are on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,6 +77,8 @@ pub enum Feature {
     LocalBackend,
     /// An apply changes one resource per tick, instead of all at once.
     GradualApplies,
+    /// One block discovers the directories below `live`, and there are no other workspaces.
+    Discovery,
 }
 
 /// The options of a run.
@@ -90,6 +100,17 @@ pub struct Setup {
     pub features: Vec<Feature>,
     /// With any, all workspaces start in their pool.
     pub agents: usize,
+}
+
+impl Setup {
+    pub fn discovery() -> Self {
+        Self {
+            workspaces: Vec::new(),
+            link: Link::Independent,
+            features: vec![Feature::Discovery],
+            agents: 0,
+        }
+    }
 }
 
 /// Where a workspace's configuration comes from. All of its directories have the same files, but name their resources differently.
@@ -173,6 +194,10 @@ impl Settings {
         self.workspaces.keys().copied().filter(|workspace| *workspace != Workspace::Local)
     }
 
+    pub fn watches_git(&self) -> bool {
+        self.has(Feature::Discovery) || self.in_git().next().is_some()
+    }
+
     pub fn parents(&self, workspace: Workspace) -> Vec<Workspace> {
         let mut parents = match workspace {
             Workspace::Net | Workspace::Prod | Workspace::Local => vec![],
@@ -229,7 +254,10 @@ impl Settings {
         if self.agents > 0 {
             text += &format!("agent_pool \"pool\" {{ token_sha256 = \"{pool}\" }}\n");
         }
-        if !self.has(Feature::NoConnection) && self.in_git().next().is_some() {
+        if self.has(Feature::Discovery) {
+            text += &discover_block();
+        }
+        if !self.has(Feature::NoConnection) && self.watches_git() {
             text += &format!(
                 "vcs \"gitea\" {{\nurl = \"https://forge.invalid\"\ntoken = \"{SECRET}-token\"\n}}\n"
             );
@@ -323,4 +351,21 @@ impl Settings {
         }
         vcs
     }
+}
+
+fn discover_block() -> String {
+    format!(
+        r#"
+        workspace "site" {{
+          discover              = ["live/**"]
+          auto_apply            = true
+          sensitive_environment = {{ CREDENTIALS = "{FULL_CREDENTIALS}" }}
+          source "git" {{ url = "https://forge.invalid/acme/infra.git" }}
+          vcs {{
+            push = true
+            pull_requests {{ sensitive_environment = {{ CREDENTIALS = "{WEAK_CREDENTIALS}" }} }}
+          }}
+        }}
+        "#
+    )
 }

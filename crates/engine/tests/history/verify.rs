@@ -24,6 +24,9 @@ impl World {
 
     fn check_step(&mut self) -> Verdict {
         require(!self.outside.has_panicked(), "the simulation panicked")?;
+        if self.has(Feature::Discovery) {
+            return self.check_discovered_runs();
+        }
         let journal =
             if self.is_up() { self.read_journal().and_then(|()| self.check_slots()) } else { Ok(()) };
         let applying = self.applying();
@@ -79,6 +82,9 @@ impl World {
 
     /// Checks that all remaining runs need a user, and that every report is accurate.
     pub fn check_rest(&self) -> Verdict {
+        if self.has(Feature::Discovery) {
+            return self.check_discovered_workspaces();
+        }
         for (stored, readiness) in self.readiness() {
             let run = self.oracle.run(stored.id);
             let newer = stored.options.commit.as_ref().map(|_| readiness.newer_commit.as_deref());

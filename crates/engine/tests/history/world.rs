@@ -99,7 +99,7 @@ impl World {
     }
 
     pub fn watches_git(&self) -> bool {
-        self.outside.lock().settings.in_git().next().is_some()
+        self.outside.lock().settings.watches_git()
     }
 
     /// Notes that states may no longer match the infrastructure.

@@ -4,9 +4,34 @@ use crate::process::now;
 use crate::settings::Workspace;
 use crate::simulation::forge::{Author, PullRequest};
 use crate::simulation::outside::Outside;
-use crate::simulation::repository::File;
+use crate::simulation::repository::{Commit, File, Files, Repository};
 
 pub type Edits = &'static [(Workspace, File)];
+
+/// A change of which directories exist.
+#[derive(Debug, Clone, Copy)]
+pub enum Layout {
+    /// Adds the directory, or edits it.
+    Write(Workspace),
+    Move(Workspace, Workspace),
+    Delete(Workspace),
+}
+
+impl Layout {
+    fn apply(self, repository: &Repository) -> Option<Files> {
+        let mut files = repository.get(repository.main).files.clone();
+        match self {
+            Self::Write(directory) => files = repository.edited(repository.main, &[(directory, File::A)]),
+            Self::Move(_, to) if files.contains_key(&(to, File::A)) => return None,
+            Self::Move(from, to) => {
+                let content = files.remove(&(from, File::A))?;
+                files.insert((to, File::A), content);
+            }
+            Self::Delete(directory) => drop(files.remove(&(directory, File::A))?),
+        }
+        Some(files)
+    }
+}
 
 /// A change on the forge. A `usize` chooses among the open pull requests, oldest first.
 #[derive(Debug, Clone, Copy)]
@@ -23,6 +48,8 @@ pub enum Change {
     DeleteHighestTag,
     /// Opens a pull request the given number of commits behind `main`.
     Open(Author, u8, Edits),
+    PushLayout(Layout),
+    OpenLayout(Author, Layout),
     Update(usize, Edits),
     Merge(usize),
     Squash(usize),
@@ -62,19 +89,18 @@ impl Change {
                 "tag deletions"
             }
             // Pull requests from before the first listing are deliberately not planned.
-            Self::Open(..) if !forge.was_listed => return None,
+            Self::Open(..) | Self::OpenLayout(..) if !forge.was_listed => return None,
+            Self::PushLayout(layout) => {
+                repository.push(layout.apply(repository)?, None);
+                "pushes of layouts"
+            }
+            Self::OpenLayout(author, layout) => {
+                add(pulls, author, repository.propose(repository.main, layout.apply(repository)?));
+                "pull requests of layouts"
+            }
             Self::Open(author, behind, edits) => {
                 let parent = repository.before_main(behind);
-                let heads = vec![repository.propose(parent, repository.edited(parent, edits))];
-                let number = pulls.len() as u64 + 1;
-                pulls.push(PullRequest {
-                    number,
-                    author,
-                    heads,
-                    is_open: true,
-                    merged: None,
-                    comments: Vec::new(),
-                });
+                add(pulls, author, repository.propose(parent, repository.edited(parent, edits)));
                 if author == Author::Member {
                     "pull requests of members"
                 } else {
@@ -104,6 +130,11 @@ impl Change {
             }
         })
     }
+}
+
+fn add(pulls: &mut Vec<PullRequest>, author: Author, head: Commit) {
+    let (number, heads) = (pulls.len() as u64 + 1, vec![head]);
+    pulls.push(PullRequest { number, author, heads, is_open: true, merged: None, comments: Vec::new() });
 }
 
 fn open(pulls: &mut [PullRequest], index: usize) -> Option<&mut PullRequest> {

@@ -76,6 +76,10 @@ pub enum Action {
     Drift(Workspace),
 
     User(Workspace, Operation),
+    /// Confirms the waiting plans of discovered workspaces, or only those that are not destroys.
+    ConfirmDiscovered {
+        with_destroys: bool,
+    },
     StartChange,
     /// Destroys every workspace with one command.
     Teardown {

@@ -8,5 +8,5 @@ mod kinds;
 mod perform;
 mod users;
 
-pub use git::{Change, Edits};
+pub use git::{Change, Edits, Layout};
 pub use kinds::{Action, Edit, Operation, Target};

@@ -20,6 +20,7 @@ impl Action {
         matches!(
             self,
             User(..)
+                | ConfirmDiscovered { .. }
                 | StartChange
                 | Teardown { .. }
                 | Review
@@ -74,6 +75,7 @@ impl World {
                 self.disturb();
             }
             Action::User(workspace, operation) => self.operate(workspace, operation)?,
+            Action::ConfirmDiscovered { with_destroys } => self.confirm_discovered(with_destroys)?,
             Action::StartChange => self.start_change(Request::default()),
             Action::Teardown { is_confirmed: confirms_destroy } => {
                 self.start_change(Request { kind: Kind::Destroy, confirms_destroy, ..Request::default() });
@@ -146,6 +148,7 @@ impl World {
 
     fn is_quiet(&self) -> bool {
         self.oracle.runs.iter().all(|run| run.state.is_final() || run.state.waits_for_person())
+            && !self.has(Feature::Discovery)
             && !self.has_claims()
             && self.applying().is_empty()
     }

@@ -1,6 +1,7 @@
 //! Generates histories. Each has a focus, which weights its setup and its rounds, because uniformly random actions rarely get far.
 
 mod dice;
+mod layouts;
 mod rollouts;
 mod rounds;
 
@@ -8,7 +9,7 @@ use self::dice::Dice;
 use self::rounds::{Round, Rounds};
 use crate::actions::Action;
 use crate::settings::Workspace::{self, App, Db, Local, Net, Prod, Web};
-use crate::settings::{Feature, Link, Setup};
+use crate::settings::{DISCOVERED, Feature, Link, Setup};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Focus {
@@ -20,6 +21,8 @@ pub enum Focus {
     Rollout,
     /// The rounds of `Machine` and `Git`, and upkeep, with every kind of fault.
     Mixed,
+    /// Directories that come and go under a block with `discover`.
+    Discovery,
 }
 
 #[derive(Debug, Clone)]
@@ -31,18 +34,29 @@ pub struct History {
 /// The history with this number. It does not depend on the ones before it.
 pub fn history(seed: u64, number: u64) -> (Focus, History) {
     let mut dice = Dice::new(seed, number);
-    let focus =
-        dice.weighted(&[(1, Focus::Machine), (1, Focus::Git), (1, Focus::Rollout), (2, Focus::Mixed)]);
+    let focus = dice.weighted(&[
+        (1, Focus::Machine),
+        (1, Focus::Git),
+        (1, Focus::Rollout),
+        (2, Focus::Mixed),
+        (1, Focus::Discovery),
+    ]);
     let workspaces = workspaces(&mut dice, focus);
     let setup = setup(&mut dice, focus, workspaces);
     let (count, weights) = match focus {
-        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0]),
-        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0]),
-        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1]),
-        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0]),
+        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0, 0]),
+        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0, 0]),
+        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1, 0]),
+        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0, 0]),
+        Focus::Discovery => (dice.between(2, 4), [0, 0, 0, 0, 1]),
     };
-    let kinds =
-        Vec::from_iter(weights.into_iter().zip([Round::Apply, Round::Git, Round::Upkeep, Round::Rollout]));
+    let kinds = Vec::from_iter(weights.into_iter().zip([
+        Round::Apply,
+        Round::Git,
+        Round::Upkeep,
+        Round::Rollout,
+        Round::Layout,
+    ]));
     let mixes_faults = matches!(focus, Focus::Rollout | Focus::Mixed);
     let mut rounds = Rounds { dice, workspaces, mixes_faults, actions: Vec::new() };
     for _ in 0..count {
@@ -55,6 +69,7 @@ pub fn history(seed: u64, number: u64) -> (Focus, History) {
 fn workspaces(dice: &mut Dice, focus: Focus) -> &'static [Workspace] {
     dice.weighted::<&[_]>(match focus {
         Focus::Machine => &[(1, &[Local])],
+        Focus::Discovery => &[(1, &DISCOVERED)],
         Focus::Git => {
             &[(5, &[Net]), (3, &[Prod]), (8, &[Net, App]), (1, &[Net, App, Web]), (1, &[Net, Db, App, Web])]
         }
@@ -69,6 +84,7 @@ fn setup(dice: &mut Dice, focus: Focus, workspaces: &[Workspace]) -> Setup {
         Focus::Git => (&[0], [0.0, 0.0, 0.0, 1.0]),
         Focus::Rollout => (&[0, 0, 0, 0, 1], [0.1, 0.0, 0.1, 0.6]),
         Focus::Mixed => (&[0, 0, 0, 1, 2], [0.4, 0.1, 0.5, 0.6]),
+        Focus::Discovery => return Setup::discovery(),
     };
     let features = [
         (gradual, Feature::GradualApplies),

@@ -41,6 +41,8 @@ pub enum Round {
     Upkeep,
     /// A change that passes through dependent workspaces, its failures and their remedies, and a teardown.
     Rollout,
+    /// A directory is added, moved or deleted, by a push or a pull request.
+    Layout,
 }
 
 pub fn mode(dice: &mut Dice) -> Mode {
@@ -63,6 +65,7 @@ impl Rounds {
             Round::Git => self.git_round(),
             Round::Upkeep => self.upkeep_round(workspace),
             Round::Rollout => self.rollout_round(),
+            Round::Layout => self.layout_round(),
         }
     }
 

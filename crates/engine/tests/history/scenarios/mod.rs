@@ -2,6 +2,7 @@
 
 mod expect;
 mod git;
+mod layouts;
 mod machines;
 mod rollouts;
 mod upkeep;

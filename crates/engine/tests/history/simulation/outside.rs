@@ -42,6 +42,8 @@ impl Code {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Checkout {
     pub workspace: Workspace,
+    /// Differs from `workspace` once a discovered root has moved.
+    pub directory: Workspace,
     pub code: Code,
     /// The prefix of its resource names, which depends on the directory and on `terraform.workspace`.
     pub source: String,

@@ -9,13 +9,13 @@ use async_trait::async_trait;
 use engine::repositories::{Connector, ForgeApi, Git};
 use forge::PullRequestState;
 use mirror::Access;
-use vcs::{Connection, Refs, Secret, Tree};
+use vcs::{Connection, FileChange, FileVersion, ModuleCalls, Refs, Secret, Tree};
 
 use super::forge::{Author, Forge, Outage, PullRequest, Status};
 use super::outside::{Outside, Shared};
-use super::repository::Commit;
+use super::repository::{Commit, Files};
 use crate::process::now;
-use crate::settings::{SECRET, Source};
+use crate::settings::{Feature, SECRET, Source, Workspace};
 
 impl Connector for Shared {
     fn git(&self, _: PathBuf, _: String) -> Arc<dyn Git> {
@@ -99,6 +99,9 @@ impl Git for Shared {
 
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
         let changed = self.lock().repository.changed(Commit::parse(from), Commit::parse(to));
+        if self.lock().settings.has(Feature::Discovery) {
+            return Ok(changed.into_iter().map(|(directory, _)| discovered_file(directory)).collect());
+        }
         Ok(changed
             .iter()
             .flat_map(|(workspace, file)| {
@@ -125,12 +128,32 @@ impl Git for Shared {
     }
 
     /// No configuration refers to another directory.
-    async fn tree(&self, _: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
-        Ok(Tree::default())
+    async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
+        const TEXT: &[u8] = b"resource \"t\" \"a\" {}";
+        let (outside, mut tree) = (self.lock(), Tree::default());
+        if outside.settings.has(Feature::Discovery) {
+            for path in outside.repository.directories(Commit::parse(commit)).into_iter().map(discovered_file)
+            {
+                tree.add_text(&path, TEXT);
+                tree.add_file(path.clone(), ModuleCalls::read(&path, TEXT));
+            }
+        }
+        Ok(tree)
     }
 
-    async fn moved_files(&self, _: &str, _: &str) -> Result<Vec<vcs::FileChange>, mirror::Error> {
-        Ok(Vec::new())
+    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
+        let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
+        let only = |one: &Files, other: &Files| {
+            let own = one.iter().filter(|(path, _)| !other.contains_key(path));
+            Vec::from_iter(own.map(|(path, content)| FileVersion {
+                path: discovered_file(path.0),
+                object: content.to_string(),
+            }))
+        };
+        let deleted = only(&old, &new).into_iter().map(|file| FileChange { old: Some(file), new: None });
+        Ok(deleted
+            .chain(only(&new, &old).into_iter().map(|file| FileChange { old: None, new: Some(file) }))
+            .collect())
     }
 
     async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, mirror::Error> {
@@ -140,6 +163,10 @@ impl Git for Shared {
     async fn export(&self, _: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
         Err(mirror::Error::Failed(format!("{directory} is not a policy set")))
     }
+}
+
+fn discovered_file(directory: Workspace) -> String {
+    format!("live/{}/a.tf", directory.name())
 }
 
 fn document(pull: &PullRequest) -> forge::PullRequest {

@@ -109,6 +109,10 @@ impl Repository {
         from.keys().chain(to.keys()).filter(|path| from.get(path) != to.get(path)).copied().collect()
     }
 
+    pub fn directories(&self, commit: Commit) -> BTreeSet<Workspace> {
+        self.get(commit).files.keys().map(|(directory, _)| *directory).collect()
+    }
+
     pub fn affects(&self, workspace: Workspace, from: Commit, to: Commit) -> bool {
         self.changed(from, to).iter().any(|(directory, _)| *directory == workspace)
     }

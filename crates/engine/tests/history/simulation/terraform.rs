@@ -163,7 +163,7 @@ impl Terraform {
     }
 
     fn begin_plan(&self, step: &Step, outside: &mut Outside) -> Plan {
-        let Checkout { workspace, code, source } = self.checkout();
+        let Checkout { workspace, directory, code, source } = self.checkout();
         let is_broken = outside.failing.remove(&(workspace, Command::Plan));
         let prior = self.read_state(outside);
         let (before, at) = (outside.ledger.refresh(&prior), now());
@@ -173,7 +173,7 @@ impl Terraform {
             Code::Directory { resources, .. } => {
                 plan.after.extend((0..resources).map(|index| (format!("t.{}r{index}", plan.source), 0)));
             }
-            Code::Commit(commit) => evaluate(&mut plan, workspace, commit, step, outside),
+            Code::Commit(commit) => evaluate(&mut plan, directory, commit, step, outside),
         }
         if step.arguments.iter().any(|argument| argument == "-destroy") {
             (plan.after, plan.outputs) = (Resources::new(), Outputs::new());
@@ -304,9 +304,16 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
             resources: outside.declared,
         },
     };
-    let mut workspaces = outside.settings.workspaces.keys();
-    let workspace = *workspaces.find(|one| request.workspace.starts_with(one.name())).unwrap();
     let (directory, root) = (&request.working_directory, request.work.join(&request.working_directory));
+    let mut workspaces = outside.settings.workspaces.keys();
+    let [workspace, files] = match workspaces.find(|one| request.workspace.starts_with(one.name())) {
+        Some(workspace) => [*workspace; 2],
+        None => [&request.workspace, directory].map(|text| Workspace::discovered_as(text)),
+    };
+    let is_missing = |commit| !outside.repository.directories(commit).contains(&files);
+    if outside.settings.has(Feature::Discovery) && code.commit().is_some_and(is_missing) {
+        return 1;
+    }
     fs::create_dir_all(&root).unwrap();
     let mut source = String::new();
     if let TerraformWorkspace::Configured(name) = &request.invocation.terraform_workspace {
@@ -320,7 +327,7 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
     if directory.ends_with("inner") {
         source += "inner_";
     }
-    let checkout = Checkout { workspace, code, source };
+    let checkout = Checkout { workspace, directory: files, code, source };
     fs::write(root.join(CHECKOUT), serde_json::to_vec(&checkout).unwrap()).unwrap();
     outside.checkouts.insert(run, checkout);
     if let Some(path) = &request.archive {

@@ -1,0 +1,76 @@
+//! Directories that are added, moved and deleted under a block with `discover`.
+
+use crate::actions::Action::{self, *};
+use crate::actions::Change::*;
+use crate::actions::Layout::*;
+use crate::actions::Target::Daemon;
+use crate::settings::Setup;
+use crate::settings::Workspace::{self, *};
+use crate::simulation::forge::Author::*;
+use crate::simulation::forge::Outage::GitDown;
+use crate::world::World;
+
+const CONFIRM: Action = ConfirmDiscovered { with_destroys: false };
+const DESTROY: Action = ConfirmDiscovered { with_destroys: true };
+
+fn applied(directories: &[Workspace]) -> World {
+    let mut world = World::new(Setup::discovery());
+    for directory in directories {
+        world.after(&[Git(OpenLayout(Member, Write(*directory))), Git(Merge(0))]).after(&[CONFIRM]);
+    }
+    world
+}
+
+impl World {
+    /// Asserts each workspace's directory, and which workspaces have resources.
+    #[track_caller]
+    fn expect_layout(
+        &mut self,
+        directories: &[(Workspace, Workspace)],
+        populated: &[Workspace],
+    ) -> &mut Self {
+        let mut found = Vec::from_iter(self.outside.lock().ledger.objects.values().map(|one| one.workspace));
+        found.sort();
+        found.dedup();
+        assert_eq!(
+            (Vec::from_iter(self.discovered()).as_slice(), found.as_slice()),
+            (directories, populated)
+        );
+        self
+    }
+}
+
+#[test]
+fn moved_root_keeps_its_workspace_and_its_name_stays_taken() {
+    applied(&[Net])
+        .after(&[Git(OpenLayout(Member, Move(Net, App))), Stop(Daemon), Git(Merge(0)), Heal])
+        .after(&[Git(PushLayout(Write(Net)))])
+        .expect_layout(&[(Net, App)], &[Net])
+        .recover_and_verify();
+}
+
+#[test]
+fn deleted_root_is_destroyed_only_after_a_confirmation() {
+    applied(&[Net, App])
+        .after(&[Forge(GitDown), Git(PushLayout(Delete(Net))), Restart(Daemon), Heal, CONFIRM, Hours])
+        .expect_layout(&[(App, App)], &[Net, App])
+        .after(&[DESTROY])
+        .expect_layout(&[(App, App)], &[App]);
+}
+
+#[test]
+fn restored_root_is_not_destroyed() {
+    applied(&[Net])
+        .after(&[Git(PushLayout(Delete(Net)))])
+        .after(&[Git(Revert), DESTROY])
+        .expect_layout(&[(Net, Net)], &[Net]);
+}
+
+#[test]
+fn root_can_move_to_where_a_deleted_one_was() {
+    applied(&[Net, App])
+        .after(&[Git(PushLayout(Delete(Net)))])
+        .after(&[DESTROY, Git(PushLayout(Move(App, Net)))])
+        .expect_layout(&[(App, Net)], &[App])
+        .recover_and_verify();
+}
