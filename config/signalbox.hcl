@@ -1,5 +1,6 @@
 # An example with every setting; see docs/reference/configuration.md. Check a file with `signalbox config check FILE`.
 # For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/many-workspaces.md.
+# For `discover`, see docs/guides/discovery.md.
 # Comments start with `#` and one space. Other lines that start with `#` are disabled settings.
 # The daemon reloads this file when it changes, and ignores it while it has errors.
 
@@ -343,6 +344,7 @@ workspace "network-prod" {
   }
 
   #depends_on             = ["hello"] # runs of pushes wait until these workspaces are applied
+  #run_on_changed_outputs = true      # queue a run here after a dependency changes its outputs
   #run_triggers           = ["hello"] # queue a run here after these workspaces apply changes
   #remote_state_consumers = ["app-*"] # runs in these workspaces can read this state
 }

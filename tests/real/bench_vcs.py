@@ -201,6 +201,37 @@ def measure_wide_push(daemon: Daemon, forge: GitHub, count: int, baseline: float
     return Result(ahead <= 2 * SLOTS, {"time to queue all": queued, "peak memory": extra})
 
 
+def measure_discovery(directory: Path, count: int, rounds: int) -> bool:
+    """Compares a push of one root under one block with `discover`, and under a block for each root."""
+    names, times = [f"app-{number}" for number in range(count)], {}
+    for kind in ("explicit", "discovered"):
+        with closing(GitHub(directory / kind / "forge")) as forge:
+            forge.clone.push(monorepo(*names))
+            daemon = Daemon(directory / kind / "daemon")
+            if kind == "discovered":
+                watch(daemon, "envs", forge.clone_url, discover=["envs/**"], working_directory=None)
+            for name in names if kind == "explicit" else []:
+                watch(daemon, f"envs-{name}", forge.clone_url, working_directory=f"envs/{name}")
+            connect(daemon, forge.connection(poll_interval="1h"))
+            daemon.start()
+            daemon.cli("vcs", "sync")
+            queued = []
+            for name in names[:rounds]:
+                sha = forge.clone.push({f"envs/{name}/main.tf": root("large")})
+                queued.append(time_until_queued(daemon, forge, f"envs-{name}"))
+                run_of(daemon, f"envs-{name}", sha).expect("Needs Confirmation")
+            times[kind] = median(queued)
+            daemon.stop()
+    added = times["discovered"] - times["explicit"]
+    print(f"Discovery among {count} roots")
+    report(
+        "webhook to queued run (median)",
+        f"{times['discovered']:.2f} s, and {times['explicit']:.2f} s without",
+    )
+    report("difference", f"{added:.2f} s (target: at most 0.5 s)")
+    return added <= 0.5
+
+
 def grows_linearly(small: list[Result], large: list[Result], factor: float) -> bool:
     ratios = {
         name: after.costs[name] / cost
@@ -216,8 +247,12 @@ def grows_linearly(small: list[Result], large: list[Result], factor: float) -> b
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--workspaces", type=int, nargs="+", default=[300, 3000])
+    parser.add_argument("--workspaces", type=int, nargs="*", default=[300, 3000])
+    parser.add_argument("--roots", type=int, nargs="*", default=[150, 1500], help="sizes for discovery")
     arguments, results = parser.parse_args(), {}
+    is_quick = [measure_discovery(Path.home() / f"roots-{n}", n, arguments.rounds) for n in arguments.roots]
+    if not arguments.workspaces:
+        raise SystemExit(0 if all(is_quick) else 1)
     fewest, most = min(arguments.workspaces), max(arguments.workspaces)
     if fewest < PULL_REQUESTS + arguments.rounds:
         parser.error(f"--workspaces must be at least {PULL_REQUESTS + arguments.rounds}")
@@ -227,4 +262,6 @@ if __name__ == "__main__":
             forge.page_size = 100
             results[count] = measure(directory, forge, count, arguments.rounds)
     is_linear = fewest == most or grows_linearly(results[fewest], results[most], most / fewest)
-    raise SystemExit(0 if is_linear and all(one.met for each in results.values() for one in each) else 1)
+    raise SystemExit(
+        0 if is_linear and all(is_quick) and all(one.met for each in results.values() for one in each) else 1
+    )

@@ -149,7 +149,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "workspace",
-        intro: "`workspace_defaults` accepts all but `adopt`, `renamed_from`, `for_each` and `name`. A workspace has at most one `source`.",
+        intro: "`workspace_defaults` accepts all but `adopt`, `renamed_from`, `for_each`, `discover` and `name`. A workspace has at most one `source`.",
         schema: &schema::WORKSPACE,
         server_prefix: None,
         sample: "workspace \"a\" {\n@\n}",
