@@ -1,4 +1,4 @@
-"""Hooks, roles, exclusions, stacks and dependencies of Terragrunt units. The real program defines each result."""
+"""Hooks, roles, exclusions, stacks and dependencies of Terragrunt units, compared with the real program."""
 
 import json
 import re
