@@ -99,7 +99,9 @@ def test_mocks_are_never_applied(daemon, root):
         (unrendered, "local.shared.dependency.network.outputs.new", ""),
     ]:
         use(blocks, value)
-        assert f"needs mock outputs{names}," in error(daemon, "app")
+        message = error(daemon, "app")
+        assert f"needs mock outputs{names}," in message
+        assert ("`skip_outputs`" in message) == (blocks == skipped)
     generated = """generate "once" {
       path      = "once.tf"
       if_exists = "skip"

@@ -125,6 +125,12 @@ def test_a_failing_hook_prevents_the_apply(daemon, files, scratch, tmp_path):
     assert 'before_hook "guard" failed' in run.log()
     assert "terraform_data" not in "".join(file.read_text() for file in scratch.rglob("*.tfstate"))
 
+    guard = hook("before_hook", "early", ["init"], "exit 1")
+    write_files(root, {"live/network/terragrunt.hcl": network_with(guard)})
+    log = daemon.run("network").expect("Plan Errored").log()
+    assert "early" in log, log
+    assert "signalbox-hook" not in log, log
+
 
 def test_each_stage_assumes_the_role(daemon, terraform, moto, files, scratch, tmp_path):
     trace = scratch / "trace"

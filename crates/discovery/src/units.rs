@@ -102,7 +102,14 @@ impl Units {
                 unit.source != Source::InPlace || module.is_some_and(|module| !module.is_fragment());
             let has_children =
                 tree.below(directory, FileKind::Terragrunt).any(|other| parent(other) != directory);
-            if unit.stack.is_none() && (included.contains(&unit.file) || !has_code && has_children) {
+            // Its last child may have been deleted.
+            let expects_children = || {
+                unit.includes.is_empty()
+                    && tree.read(&file).is_ok_and(|text| text.contains("path_relative_to_include("))
+            };
+            if unit.stack.is_none()
+                && (included.contains(&unit.file) || !has_code && (has_children || expects_children()))
+            {
                 notes.leave_out(&file, "a parent configuration of Terragrunt units");
             } else if unit.stack.is_none() && is_template(&file) {
                 notes.leave_out(&file, "a template for a Terragrunt stack");

@@ -49,7 +49,7 @@ pub(crate) fn evaluate(
             );
         }
         let required_variables = reader.required_variables.into_iter().collect();
-        let summary = summarize(files, &file, reader.report, &configuration);
+        let summary = summarize(files, &file, reader.report, &configuration, &reader.configurations);
         let unit = Unit { includes: reader.includes, required_variables, ..summary };
         Some(Evaluated { unit, configuration, inputs: reader.inputs })
     };

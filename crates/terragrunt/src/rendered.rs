@@ -28,7 +28,7 @@ pub(crate) fn predict(configuration: &Value) -> Option<Json> {
     };
     Some(json!({
         "terraform": { "extra_arguments": blocks(terraform.setting("extra_arguments"), &["commands"])? },
-        "dependency": blocks(configuration.setting("dependency"), &["config_path", "mock_outputs"])?,
+        "dependency": blocks(configuration.setting("dependency"), &["config_path", "mock_outputs", "skip_outputs"])?,
         "prevent_destroy": known(configuration.setting("prevent_destroy"))?,
         "download_dir": known(configuration.setting("download_dir"))?,
         "terraform_binary": known(configuration.setting("terraform_binary"))?,

@@ -1,6 +1,6 @@
 //! Derives a [`Unit`] from its merged configuration.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use hcl_eval::{ANY, Value};
 
@@ -11,9 +11,15 @@ use crate::rendered;
 use crate::report::Report;
 use crate::unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
 
-/// Summarizes the configuration of a unit's `file`.
-pub(crate) fn summarize(files: &dyn Files, file: &str, report: Report, configuration: &Value) -> Unit {
-    Summary { files, file, directory: path::parent(file), report }.unit(configuration)
+/// Summarizes the configuration of a unit's `file`. `read` has the results of `read_terragrunt_config`, by file.
+pub(crate) fn summarize(
+    files: &dyn Files,
+    file: &str,
+    report: Report,
+    configuration: &Value,
+    read: &HashMap<String, Value>,
+) -> Unit {
+    Summary { files, file, directory: path::parent(file), report }.unit(configuration, read)
 }
 
 struct Summary<'a> {
@@ -24,7 +30,7 @@ struct Summary<'a> {
 }
 
 impl Summary<'_> {
-    fn unit(mut self, configuration: &Value) -> Unit {
+    fn unit(mut self, configuration: &Value, read: &HashMap<String, Value>) -> Unit {
         let is_partial = self.report.budget.is_exhausted()
             || self.report.unresolved.iter().any(|problem| problem.subject == Subject::Configuration);
         let source = match configuration.setting("terraform").setting("source") {
@@ -32,7 +38,18 @@ impl Summary<'_> {
             Value::Null => Source::InPlace,
             source => self.possible_source(source),
         };
-        let dependencies = self.dependencies(configuration);
+        let mut dependencies =
+            self.dependencies(self.file, configuration, configuration.setting("dependencies"));
+        // Terragrunt reads the outputs of these files' dependencies too, although it does not order by them.
+        for (file, other) in read
+            .iter()
+            .filter(|(file, other)| *file != self.file && matches!(other, Value::Map(..)))
+            .collect::<Vec<_>>()
+        {
+            dependencies.extend(
+                self.dependencies(file, other, &Value::Null).into_iter().filter(|one| one != self.directory),
+            );
+        }
         // Terraform runs in a copy of the module, into which Terragrunt has copied the unit.
         let module = if let Source::Local { module, .. } = &source { module } else { self.directory };
         for base in BTreeSet::from([self.directory, module]) {
@@ -53,7 +70,7 @@ impl Summary<'_> {
         Unit {
             file: self.file.to_owned(),
             source,
-            dependencies,
+            dependencies: dependencies.into_iter().collect(),
             reads: self.report.reads.into_iter().collect(),
             backend: backend(configuration, is_partial),
             terraform_binary: hint("terraform_binary"),
@@ -101,8 +118,8 @@ impl Summary<'_> {
         Source::Unknown
     }
 
-    fn dependencies(&mut self, configuration: &Value) -> Vec<String> {
-        let paths = configuration.setting("dependencies").setting("paths").possible_items();
+    fn dependencies(&mut self, file: &str, configuration: &Value, ordering: &Value) -> BTreeSet<String> {
+        let paths = ordering.setting("paths").possible_items();
         let mut named: Vec<_> = paths.iter().map(|path| ("dependencies".to_owned(), path)).collect();
         for (label, block) in configuration.setting("dependency").entries() {
             let (name, enabled) =
@@ -110,7 +127,7 @@ impl Summary<'_> {
             if !enabled.is_known() {
                 self.report.problem(
                     Subject::Dependency,
-                    self.file,
+                    file,
                     &format!("computes whether {name} is enabled"),
                 );
             }
@@ -120,21 +137,21 @@ impl Summary<'_> {
         }
         let mut directories = BTreeSet::new();
         for (name, path) in named {
-            match path::locate(self.directory, &path.pattern()) {
+            match path::locate(path::parent(file), &path.pattern()) {
                 Location::Exact(path) => {
                     let is_file = self.files.entry(&path) == Some(Entry::File);
                     directories.insert(if is_file { path::parent(&path).to_owned() } else { path });
                 }
                 _ => {
                     let problem = format!("has a path in {name} that cannot be located");
-                    self.report.problem(Subject::Dependency, self.file, &problem);
+                    self.report.problem(Subject::Dependency, file, &problem);
                 }
             }
             if !self.report.spend(path::MAX_PATH_BYTES) {
                 break;
             }
         }
-        directories.into_iter().collect()
+        directories
     }
 
     /// Records the paths that Terraform and hooks receive.

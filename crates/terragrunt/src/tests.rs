@@ -312,3 +312,13 @@ fn evaluation_cost_is_bounded() {
         assert_ne!(unit.unresolved, []);
     }
 }
+
+#[test]
+fn depends_on_the_dependencies_of_files_that_it_reads() {
+    let shared = "dependency \"zone\" { config_path = \"zone\" }\ndependencies { paths = [\"unread\"] }";
+    let unit = read(&[
+        (UNIT, r#"locals { shared = read_terragrunt_config(find_in_parent_folders("shared.hcl")) }"#),
+        ("live/shared.hcl", shared),
+    ]);
+    assert_eq!((unit.dependencies, unit.unresolved), (vec!["live/zone".to_owned()], Vec::new()));
+}

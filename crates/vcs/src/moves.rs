@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use module_reader::is_configuration_file;
+use terragrunt::STACK_FILE;
 
 use crate::listing::is_unit_file;
 use crate::tree::parent;
@@ -37,6 +38,36 @@ pub struct Moves {
 impl Moves {
     /// Matches the `removed` directories with the `added` ones.
     pub fn find(changes: &[FileChange], removed: &BTreeSet<&str>, added: &BTreeSet<&str>) -> Self {
+        let old = stacks(changes.iter().filter_map(|change| change.old.as_ref()));
+        let new = stacks(changes.iter().filter_map(|change| change.new.as_ref()));
+        let mut moves = Self::by_files(changes, &(removed | &(&old - &new)), &(added | &(&new - &old)));
+        // A generated unit has no files, and follows its stack.
+        for stack in &old {
+            let Some(target) = moves.certain.get(*stack).cloned() else { continue };
+            for unit in removed {
+                let moved = unit
+                    .strip_prefix(stack)
+                    .filter(|rest| rest.starts_with('/'))
+                    .map(|rest| format!("{target}{rest}"));
+                if let Some(moved) = moved.filter(|moved| added.contains(moved.as_str())) {
+                    moves.certain.entry((*unit).to_owned()).or_insert(moved);
+                }
+            }
+        }
+        moves.certain.retain(|old, new| removed.contains(old.as_str()) && added.contains(new.as_str()));
+        moves.possible.retain(|old, _| removed.contains(old.as_str()) && !moves.certain.contains_key(old));
+        let open = added - &moves.certain.values().map(String::as_str).collect();
+        for unit in removed.iter().filter(|unit| !moves.certain.contains_key(**unit)) {
+            for other in open.iter().filter(|other| {
+                generated_name(unit).is_some() && generated_name(unit) == generated_name(other)
+            }) {
+                moves.possible.entry((*unit).to_owned()).or_default().insert((*other).to_owned());
+            }
+        }
+        moves
+    }
+
+    fn by_files(changes: &[FileChange], removed: &BTreeSet<&str>, added: &BTreeSet<&str>) -> Self {
         let is_code = |file: &&FileVersion| is_configuration_file(&file.path) || is_unit_file(&file.path);
         let new = |change: &'_ FileChange| {
             change.new.clone().filter(|file| is_code(&file) && added.contains(parent(&file.path)))
@@ -91,6 +122,19 @@ impl Moves {
     }
 }
 
+/// The directories of the stacks among these files.
+fn stacks<'f>(files: impl Iterator<Item = &'f FileVersion>) -> BTreeSet<&'f str> {
+    files
+        .filter(|file| file.path.rsplit('/').next() == Some(STACK_FILE))
+        .map(|file| parent(&file.path))
+        .collect()
+}
+
+/// The last part of the path of a unit that a stack generates.
+fn generated_name(directory: &str) -> Option<&str> {
+    directory.rsplit('/').next().filter(|_| directory.contains(".terragrunt-stack/"))
+}
+
 /// The only candidate, or else the one whose path ends most like `directory`.
 fn closest<'c>(directory: &str, candidates: &[&'c str]) -> Option<&'c str> {
     let shared =
@@ -141,6 +185,22 @@ mod tests {
             let found = moves(lines);
             assert!(found.certain.is_empty() && found.possible["a"].contains("b"), "{found:?}");
         }
+    }
+
+    #[test]
+    fn generated_unit_follows_its_stack_or_may_have_moved_to_a_namesake() {
+        let file =
+            |path: &str| Some(FileVersion { path: format!("{path}/{STACK_FILE}"), object: "1".into() });
+        let (old, new, other) =
+            ("a/.terragrunt-stack/db", "b/.terragrunt-stack/db", "b/.terragrunt-stack/web");
+        let find = |changes: &[FileChange]| Moves::find(changes, &[old].into(), &[new, other].into());
+        let certain = [(old.to_owned(), new.to_owned())].into();
+        assert_eq!(
+            find(&[FileChange { old: file("a"), new: file("b") }]),
+            Moves { certain, ..Moves::default() }
+        );
+        let possible = [(old.to_owned(), [new.to_owned()].into())].into();
+        assert_eq!(find(&[]), Moves { possible, ..Moves::default() });
     }
 
     #[test]

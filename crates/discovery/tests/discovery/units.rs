@@ -94,3 +94,11 @@ fn inputs_of_state_keys_are_named() {
     found.warns("prod/a", "STAGE");
     found.warns("prod/b", "the name of the clone");
 }
+
+#[test]
+fn parent_without_children_is_no_unit() {
+    let parent = "remote_state {\n backend = \"s3\"\n config = { key = path_relative_to_include() }\n}";
+    let found = live(&[("old/terragrunt.hcl", parent)]).propose("");
+    assert_eq!(found.names(), ["prod-app", "prod-vpc"]);
+    found.leaves_out("old/terragrunt.hcl");
+}

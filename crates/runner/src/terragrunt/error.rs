@@ -34,10 +34,8 @@ pub(super) enum Error {
     Unsupported { what: String, fix: &'static str },
     #[error("it sets `prevent_destroy`")]
     Protected,
-    #[error(
-        "it needs mock outputs{0}, which are never applied; apply its dependencies first, or start a plan-only run"
-    )]
-    NeedsMocks(String),
+    #[error("it needs mock outputs{0}, which are never applied; {1}, or start a plan-only run")]
+    NeedsMocks(String, &'static str),
     #[error("its module is outside the run's directory")]
     Outside,
     #[error(transparent)]

@@ -103,3 +103,12 @@ pub(super) fn redirect(work: &Path, recorder: &Path) -> io::Result<(Edits, BTree
     })?;
     Ok((edits, labels))
 }
+
+/// Restores a hook's own command in a message of Terragrunt.
+pub(super) fn without_recorder(line: Vec<u8>) -> Vec<u8> {
+    let text = String::from_utf8_lossy(&line);
+    let Some((before, after)) = text.split_once(&format!(" {RECORD} ")) else { return line };
+    let start = before.rfind(['"', ' ']).map_or(0, |at| at + 1);
+    // The point and the unit precede the command.
+    format!("{}{}", &before[..start], after.splitn(3, ' ').last().unwrap_or_default()).into_bytes()
+}

@@ -88,7 +88,9 @@ impl Recording<'_> {
             }
         };
         if !request.allows_mocks {
-            return Err(Error::NeedsMocks(names));
+            let is_skipped = rendered.mocked().values().any(|dependency| dependency.skips_outputs);
+            let fix = if is_skipped { "remove `skip_outputs`" } else { "apply its dependencies first" };
+            return Err(Error::NeedsMocks(names, fix));
         }
         log(&format!("Warning: this plan may contain mock outputs{names}."));
         Ok(mocked)

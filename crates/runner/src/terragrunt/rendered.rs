@@ -18,6 +18,7 @@ pub(super) struct Mocked<'a> {
     /// The other unit, relative to this one.
     pub(super) path: &'a str,
     pub(super) mocks: &'a Value,
+    pub(super) skips_outputs: bool,
 }
 
 impl Rendered {
@@ -105,7 +106,9 @@ impl Rendered {
             .filter(|(_, block)| !block["mock_outputs"].is_null())
             .map(|(name, block)| {
                 let path = block["config_path"].as_str().unwrap_or_default();
-                (name.as_str(), Mocked { path, mocks: &block["mock_outputs"] })
+                // `render` calls it `skip`.
+                let skips_outputs = block["skip"] == true || block["skip_outputs"] == true;
+                (name.as_str(), Mocked { path, mocks: &block["mock_outputs"], skips_outputs })
             })
             .collect()
     }

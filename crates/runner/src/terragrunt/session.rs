@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::commands::{Call, Environment};
 use super::edits::CACHE;
 use super::error::{Error, read, unsupported};
-use super::hooks::Hook;
+use super::hooks::{self, Hook};
 use super::recorder::{Engine, MARK, Recorder};
 
 /// Terragrunt's variables, after `TG_` or `TERRAGRUNT_`, that select other units or engines, create resources, or provide
@@ -200,6 +200,7 @@ impl Session {
         for line in child.stderr.take().into_iter().flat_map(|messages| BufReader::new(messages).split(b'\n'))
         {
             let line = [line?, vec![b'\n']].concat();
+            let line = hooks::without_recorder(line);
             match &mut *self.held_messages.borrow_mut() {
                 // Most hooks are only recorded here, and named again when they run.
                 _ if String::from_utf8_lossy(&line).contains("Executing hook: ") => {}

@@ -136,8 +136,8 @@ impl Workspace {
         let name = &self.name;
         let orphaned = |resources| {
             format!(
-                "{name} was removed from the config file, but still has {resources}; restore its block, or run \
-                 `signalbox run start {name} --destroy` or `signalbox workspace forget {name}`"
+                "{name} was removed, but still has {resources}; restore its block or discovered directory, confirm a destroy run \
+                 (`signalbox run start {name} --destroy`), or run `signalbox workspace forget {name}`"
             )
         };
         let held = self.hold_reason().map(|reason| format!("runs of {name} are held, because {reason}"));

@@ -38,7 +38,7 @@ pub(crate) struct Reader<'f> {
     pub(super) unit: &'f str,
     pub(super) overrides: Overrides,
     /// The results of `read_terragrunt_config`.
-    pub(super) configurations: HashMap<String, Value>,
+    pub(crate) configurations: HashMap<String, Value>,
 }
 
 impl<'f> Reader<'f> {
