@@ -51,6 +51,7 @@ server {
   #  scopes          = ["groups"] # requested besides `openid` and `email`
   #  groups_claim    = "groups"
   #  extra_audiences = [] # allowed in ID tokens besides the client ID
+  #  create_users    = false # true adds members of mapped groups at their first sign-in
   #}
 
   # Defaults for workspaces. Without a version, runs use the binary in PATH, or else the newest version.
@@ -120,6 +121,7 @@ organization = "acme"
 user "owner" {
   token_sha256 = "0000000000000000000000000000000000000000000000000000000000000001"
   #email       = "owner@example.com" # for OpenID Connect sign-in
+  #vcs_accounts = { company = "owner-login" } # identifies the user's pull requests, by `vcs` block
 }
 
 # List two digests while you rotate a token.
@@ -348,3 +350,23 @@ workspace "network-prod" {
   #run_triggers           = ["hello"] # queue a run here after these workspaces apply changes
   #remote_state_consumers = ["app-*"] # runs in these workspaces can read this state
 }
+
+# Plans that match wait for people other than their authors; see docs/guides/approvals-and-freezes.md.
+#approval "databases" {
+#  workspaces = ["*-prod"]
+#  teams      = ["platform"] # default: everyone who may apply
+#  count      = 1
+#  actions    = ["delete"] # or "create", "update"
+#  addresses  = ["*aws_db_*"]
+#}
+
+# No apply starts in the minutes of `cron`, between `from` and `until`. Set any of the three.
+#freeze "weekend" {
+#  workspaces     = ["*-prod"]
+#  cron           = "* * * * SAT,SUN"
+#  from           = "2027-01-01"
+#  until          = "2099-01-01 09:00"
+#  time_zone      = "Europe/Berlin"
+#  reason         = "No one is on call"
+#  override_teams = ["owners"]
+#}

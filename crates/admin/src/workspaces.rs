@@ -95,7 +95,13 @@ impl Admin {
         if let Some(tags) = &tags {
             self.check_tags(workspace.organization, project, tags).await?;
         }
-        let admin = self.clone();
+        let (admin, organization) = (self.clone(), workspace.organization);
+        let is_owner = self
+            .engine
+            .authorizer()
+            .organization_permissions(caller, organization)
+            .contains(lifecycle::OrganizationPermissionSet::OWN);
+        let is_bound = organization == OrganizationId::CONFIG_FILE && !is_owner;
         let changed =
             self.store().change_workspace(id, tags, self.engine.now(), move |workspace, settings| {
                 let before = workspace.name.clone();
@@ -104,6 +110,11 @@ impl Admin {
                 check_name(&workspace.name, 90)?;
                 if workspace.name == before {
                     Ok(())
+                } else if let Some(control) =
+                    admin.engine.control_left_by_rename(&before, &workspace.name).filter(|_| is_bound)
+                {
+                    let detail = format!("only an owner can rename the workspace out of {control}");
+                    Err(Refusal::Invalid { pointer: "/data/attributes/name", detail })
                 } else {
                     admin.check_name_not_in_config(workspace.organization, &workspace.name)
                 }

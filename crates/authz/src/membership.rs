@@ -96,10 +96,15 @@ impl Authorizer {
         teams.into_iter().filter(|team| team.organization == organization).collect()
     }
 
+    /// Whether the user is in one of these teams of the config file.
+    pub fn is_in_any(&self, user: &str, teams: &[String]) -> bool {
+        self.config.teams(user).chain(self.oidc_teams(user)).any(|own| teams.iter().any(|team| team == own))
+    }
+
     /// The teams of the config file that the user is in only through their groups.
     pub fn oidc_teams<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
         let groups = self.config.server.oidc.as_ref().and_then(|oidc| {
-            let sign_in = self.grants().sign_ins.get(self.config.users.get(user)?.email.as_ref()?)?;
+            let sign_in = self.grants().sign_ins.get(self.config.users.get(user)?.sign_in_address()?)?;
             (sign_in.issuer == oidc.issuer && Timestamp::now() < sign_in.expires_at)
                 .then_some(&sign_in.groups)
         });

@@ -195,7 +195,7 @@ impl Client {
         self.request(method, url).header(CONTENT_TYPE, MEDIA_TYPE).json(body)
     }
 
-    fn post_request(&self, url: &Url, body: &impl Serialize) -> RequestBuilder {
+    pub(crate) fn post_request(&self, url: &Url, body: &impl Serialize) -> RequestBuilder {
         self.with_body(Method::POST, url, body)
     }
 
@@ -308,7 +308,11 @@ impl Client {
         T::from_document_of(data, &included).map_err(|why| unexpected(url, why))
     }
 
-    async fn json<T: DeserializeOwned>(&self, request: RequestBuilder, url: &Url) -> Result<T, ClientError> {
+    pub(crate) async fn json<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+        url: &Url,
+    ) -> Result<T, ClientError> {
         let body = self.response_body(request, url).await?;
         serde_json::from_slice(&body).map_err(|error| unexpected(url, error))
     }

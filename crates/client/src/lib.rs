@@ -20,6 +20,7 @@
 mod audit;
 mod changes;
 mod config;
+mod controls;
 mod deprecated;
 mod document;
 mod error;

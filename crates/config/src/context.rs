@@ -41,6 +41,8 @@ pub(crate) struct Registry {
     pub(crate) projects: Names,
     pub(crate) variable_sets: Names,
     pub(crate) run_tasks: Names,
+    pub(crate) approvals: Names,
+    pub(crate) freezes: Names,
     pub(crate) workspaces: Names,
     /// Whether a `for_each` failed, so that an unknown workspace may be one that it would have generated.
     pub(crate) lacks_workspaces: bool,

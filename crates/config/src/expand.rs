@@ -7,16 +7,19 @@ use vcs::PathPatterns;
 
 use crate::context::Wanted;
 use crate::discover::{Discovered, Presence, Root, RootId};
+use crate::identities::UserConfig;
 use crate::load::evaluate_again;
 use crate::model::{Config, DiscoverBlock, Discovery, Source, WorkspaceConfig};
 
-/// What was last read from repositories.
+/// What was last read from repositories and the identity provider.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Derived {
     /// The workspaces of each block with `discover`, by label and name.
     pub workspaces: BTreeMap<String, BTreeMap<String, Discovered>>,
     /// The directories of each Terragrunt workspace's dependencies, by its name.
     pub units: BTreeMap<String, Vec<String>>,
+    /// The users that single sign-on created: each one's issuer and subject, by name.
+    pub users: BTreeMap<String, (String, String)>,
 }
 
 /// A configuration with its discovered workspaces.
@@ -56,6 +59,7 @@ impl Config {
         let mut config = self.clone();
         config.workspaces.retain(|_, workspace| workspace.discovery.is_none());
         config.retired.clear();
+        config.add_users(derived);
         let mut found = Vec::new();
         for (label, block) in &self.discover {
             let explicit = self.explicit_directories(block);
@@ -101,6 +105,21 @@ impl Config {
             "its `source` or `vcs` depends on `each`, or its paths are invalid".to_owned()
         });
         Expanded { config, invalid, error }
+    }
+
+    /// A `user` block with the same email address takes precedence, so that no person is two users.
+    fn add_users(&mut self, derived: &Derived) {
+        self.users.retain(|_, user| user.defined_at.is_some());
+        let issuer =
+            self.server.oidc.as_ref().filter(|oidc| oidc.create_users).map(|oidc| oidc.issuer.clone());
+        for (name, (own_issuer, _)) in &derived.users {
+            if Some(own_issuer) == issuer.as_ref() && self.user_by_email(name).is_none() {
+                let (tokens, vcs_accounts) = Default::default();
+                let user =
+                    UserConfig { name: name.clone(), tokens, email: None, vcs_accounts, defined_at: None };
+                self.users.entry(name.clone()).or_insert(user);
+            }
+        }
     }
 
     /// The block of a discovered workspace if its root were this one, as in a pull request.

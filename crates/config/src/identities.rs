@@ -1,6 +1,6 @@
 //! Users, teams and agent pools, and the index that authenticates requests.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -22,8 +22,17 @@ pub struct UserConfig {
     pub tokens: Vec<TokenDigest>,
     /// The lowercase email address for invitations and single sign-on, unique across users.
     pub email: Option<String>,
-    /// The location of the block's header.
-    pub defined_at: DefinedAt,
+    /// The user's login for each connection, by the connection's name.
+    pub vcs_accounts: BTreeMap<String, String>,
+    /// The location of the block's header. `None` for a user that single sign-on created, whose name is an email address.
+    pub defined_at: Option<DefinedAt>,
+}
+
+impl UserConfig {
+    /// The address under which the user's groups from single sign-on are stored.
+    pub fn sign_in_address(&self) -> Option<&str> {
+        if self.defined_at.is_some() { self.email.as_deref() } else { Some(&self.name) }
+    }
 }
 
 /// A `team` block.

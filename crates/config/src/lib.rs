@@ -56,6 +56,7 @@
 
 mod automation;
 mod context;
+mod controls;
 mod decode;
 mod diagnostic;
 pub mod diff;
@@ -94,6 +95,7 @@ mod text;
 mod values;
 
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
+pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use discover::{Discovered, Presence, Root, RootId, Scan, Selector};
 pub use expand::{Derived, Expanded, has_same_source};

@@ -222,6 +222,8 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let projects = labelled(fields, "project", |names| &mut names.projects, context);
     let variable_sets = labelled(fields, "variable_set", |names| &mut names.variable_sets, context);
     let run_tasks = labelled(fields, "run_task", |names| &mut names.run_tasks, context);
+    let approvals = labelled(fields, "approval", |names| &mut names.approvals, context);
+    let freezes = labelled(fields, "freeze", |names| &mut names.freezes, context);
     let blocks = |kind| fields.blocks(kind).collect::<Vec<_>>();
     let workspaces = Workspaces::new(&blocks("workspace"), &blocks("workspace_defaults"), context);
 
@@ -237,6 +239,10 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
     let policy_sets =
         decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));
+    let can_grow = server.oidc.as_ref().is_some_and(|oidc| oidc.create_users);
+    let people = sections::People { users: users.len(), teams: &teams, can_grow };
+    let approvals = decoded(approvals, |name, block| sections::approval(name, block, &people, context));
+    let freezes = decoded(freezes, |name, block| sections::freeze(name, block, context));
     let modules = sections::modules(fields, &connections, context);
     let projects = decoded(projects, |name, block| Some(sections::project(name, block, context)));
     let variable_sets =
@@ -257,6 +263,8 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         agent_pools,
         connections,
         policy_sets,
+        approvals,
+        freezes,
         modules,
         projects,
         variable_sets,

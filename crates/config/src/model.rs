@@ -47,6 +47,10 @@ pub struct Config {
     pub connections: IndexMap<String, vcs::Connection>,
     /// Policy sets by name.
     pub policy_sets: IndexMap<String, PolicySetConfig>,
+    /// Approval rules by name.
+    pub approvals: IndexMap<String, crate::ApprovalConfig>,
+    /// The `freeze` blocks by name.
+    pub freezes: IndexMap<String, crate::FreezeConfig>,
     /// The modules of the private registry, by name.
     pub modules: IndexMap<String, ModuleConfig>,
     /// Projects by name.
@@ -403,6 +407,8 @@ pub struct OidcConfig {
     pub groups_claim: String,
     /// Audiences that an ID token may have in addition to the client ID.
     pub extra_audiences: Vec<String>,
+    /// Whether a member of a mapped group becomes a user at their first sign-in.
+    pub create_users: bool,
 }
 
 /// A `source "git"` block.

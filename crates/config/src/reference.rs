@@ -92,6 +92,20 @@ const SECTIONS: &[Section] = &[
         sample: "",
     },
     Section {
+        title: "approval",
+        intro: "See [approvals and freezes](../guides/approvals-and-freezes.md).",
+        schema: &schema::APPROVAL,
+        server_prefix: None,
+        sample: "approval \"a\" {\n@\n}",
+    },
+    Section {
+        title: "freeze",
+        intro: "At least one of `cron`, `from` and `until` is required.",
+        schema: &schema::FREEZE,
+        server_prefix: None,
+        sample: "freeze \"a\" {\ncron = \"* * * * *\"\n@\n}",
+    },
+    Section {
         title: "policy_set",
         intro: "",
         schema: &schema::POLICY_SET,

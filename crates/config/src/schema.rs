@@ -68,6 +68,8 @@ pub(crate) const FILE: Schema = Schema {
         entry("workspace", "workspace \"name\" { … }"),
         entry("engine", "engine \"terraform\" { … }"),
         entry("vcs", "vcs \"github\" { … }"),
+        entry("approval", "approval \"name\" { … }"),
+        entry("freeze", "freeze \"name\" { … }"),
         entry("agent_pool", "agent_pool \"name\" { … }"),
         entry("project", "project \"name\" { … }"),
         entry("variable_set", "variable_set \"name\" { … }"),
@@ -265,6 +267,11 @@ pub(crate) const OIDC: Schema = Schema {
         ),
         entry("client_id", "\"signalbox\"").doc("string", "required", "The client at the provider"),
         entry("client_secret", "file(\"oidc.secret\")").doc("string", "none", "The client's secret"),
+        entry("create_users", "true").doc(
+            "bool",
+            "`false`",
+            "A member of a team's `oidc_groups` needs no `user` block",
+        ),
         entry("trust_email", "true").doc(
             "bool",
             "`false`",
@@ -303,6 +310,11 @@ pub(crate) const USER: Schema = Schema {
             "The user's tokens",
         ),
         entry("email", "\"ada@example.com\"").doc("email address", "none", "For single sign-on"),
+        entry("vcs_accounts", "{}").doc(
+            "map of `vcs` label to login",
+            "none",
+            "Identifies the user as an [author](../guides/approvals-and-freezes.md#authors)",
+        ),
     ],
     blocks: &[],
 };
@@ -409,6 +421,56 @@ pub(crate) const POLICY_SET: Schema = Schema {
         ),
     ],
     blocks: &[entry("source", "source \"git\" { … }")],
+};
+
+pub(crate) const APPROVAL: Schema = Schema {
+    description: "an approval rule",
+    attributes: &[
+        entry("workspaces", "[\"*\"]").doc("patterns", "all", "The workspaces that it covers"),
+        entry("teams", "[\"owners\"]").doc(
+            "names of `team` blocks",
+            "everyone who may apply",
+            "Whose approvals count",
+        ),
+        entry("count", "1").doc("1–20", "`1`", "The number of people other than the authors"),
+        entry("actions", "[\"delete\"]").doc(
+            "`\"create\"`, `\"update\"`, `\"delete\"`",
+            "all",
+            "Only plans with such a change",
+        ),
+        entry("addresses", "[\"*aws_db_*\"]").doc(
+            "patterns",
+            "all",
+            "Only plans that change such a resource",
+        ),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const FREEZE: Schema = Schema {
+    description: "a freeze",
+    attributes: &[
+        entry("workspaces", "[\"*\"]").doc("patterns", "all", "The workspaces that it covers"),
+        entry("cron", "\"* * * * SAT,SUN\"").doc("cron expression", "every minute", "The frozen minutes"),
+        entry("from", "\"2027-12-20 17:00\"").doc("date or time", "none", "When it begins"),
+        entry("until", "\"2028-01-03\"").doc(
+            "date or time",
+            "none",
+            "When it ends; a date means the start of that day",
+        ),
+        entry("time_zone", "\"Europe/Berlin\"").doc(
+            "IANA name",
+            "`\"UTC\"`",
+            "For `cron`, `from` and `until`",
+        ),
+        entry("reason", "\"Year-end close\"").doc("string", "none", "Shown to users"),
+        entry("override_teams", "[\"owners\"]").doc(
+            "names of `team` blocks",
+            "`[\"owners\"]`",
+            "Who may override it",
+        ),
+    ],
+    blocks: &[],
 };
 
 const BEFORE_OPTIONS: &[Entry] = &[

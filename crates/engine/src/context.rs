@@ -106,6 +106,10 @@ pub(crate) struct Context {
     pub(crate) indexing: tokio::sync::Mutex<()>,
     /// The data directory's free space, if it is too low to start runs.
     pub(crate) low_space: watch::Sender<Option<LowSpace>>,
+    /// A copy of the stored freezes.
+    pub(crate) freezes: watch::Sender<Vec<lifecycle::controls::Freeze>>,
+    pub(crate) changing_freezes: Arc<tokio::sync::Mutex<()>>,
+    pub(crate) matches: crate::controls::Matches,
     /// The execution slots, which the workspaces supervisor assigns.
     pub(crate) slots: watch::Sender<Slots>,
 }
@@ -182,6 +186,9 @@ impl Context {
             recent_parts: RecentParts::default(),
             indexing: tokio::sync::Mutex::default(),
             low_space: watch::Sender::new(None),
+            freezes: watch::Sender::default(),
+            changing_freezes: Arc::default(),
+            matches: Default::default(),
         }
     }
 

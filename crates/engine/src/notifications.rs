@@ -47,6 +47,11 @@ pub(crate) async fn deliveries_for(
         Some(id) => context.store.configuration_version(id).await?.commit,
         None => None,
     };
+    let title = match trigger == "run:needs_attention" && !told.is_empty() {
+        true => approval_title(context, run).await?,
+        false => None,
+    };
+    let words = title.as_deref().unwrap_or(words);
     let message = |notification: Object<Notification>| {
         let organization = context.authorizer().organization_name(workspace.organization).to_owned();
         let message = Message {
@@ -71,6 +76,13 @@ pub(crate) async fn deliveries_for(
         }
     };
     Ok(told.into_iter().map(message).collect())
+}
+
+/// Names the approvers, if the run waits for any.
+async fn approval_title(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
+    let controls = context.controls_of(run).await?;
+    let unmet: Vec<_> = controls.unmet(run.approvals()).map(|tally| tally.to_string()).collect();
+    Ok((!unmet.is_empty()).then(|| format!("Run Needs Approval ({})", unmet.join(", and "))))
 }
 
 /// The enabled notifications of a workspace and its project that have this trigger.

@@ -51,6 +51,7 @@ impl Engine {
         parts.config = derived::expanded(&parts.config, &derived);
         let authz = AuthorizerCache::load(parts.store.records().clone(), parts.config.clone()).await?;
         let context = Arc::new(Context::new(parts, authz, derived));
+        context.freezes.send_replace(context.store.freezes().await?);
         // The workspaces must exist before the daemon reports that it is ready.
         sync(&context).await?;
         derived::prune(&context).await?;

@@ -114,6 +114,11 @@ impl Forge {
         self.send(Request::Get, path).await?.json()
     }
 
+    /// Reads a document below the API's root.
+    pub(crate) async fn get_from_site<T: DeserializeOwned>(&self, path: &str) -> Result<T, Error> {
+        self.send_to(Request::Get, path).await?.json()
+    }
+
     /// Sends a request to a path below the repository's own.
     pub(crate) async fn send(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
         match self.send_below_root(request, path).await {

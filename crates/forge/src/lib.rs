@@ -8,6 +8,7 @@
 //!
 //! A request is repeated here only with a GitHub App's new token, or at a renamed repository's new path.
 
+mod authors;
 mod client;
 mod documents;
 mod error;
@@ -19,6 +20,7 @@ mod reports;
 mod tokens;
 mod transport;
 
+pub use authors::Contributors;
 pub use client::Forge;
 pub use documents::{PullRequest, PullRequestState};
 pub use error::Error;

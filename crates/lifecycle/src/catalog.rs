@@ -103,6 +103,8 @@ catalog! {
             "Wait. `signalbox run force-execute {run}` stops the plans ahead of a pending run.";
         Lock: "locked", User, "the workspace is locked",
             "Once the lock's reason is resolved, use `signalbox workspace unlock {workspace}`.";
+        Freeze: "frozen", User, "applies are frozen",
+            "Wait for the end of the freeze. If you may override it, use `signalbox run confirm {run} --override-freeze REASON`.";
         Space: "low-disk-space", Operator, "the data directory is low on space",
             "Free space in the data directory, or lower `min_free_space`.";
         RecordingPush: "recording-push", Daemon, "a push to many workspaces is being recorded",
@@ -125,6 +127,8 @@ catalog! {
             "Ask a user who may apply to use `signalbox run confirm {run}`.";
         WasWithheld: "was-withheld", User, "the plan could not be auto-applied when it finished",
             "The run's timeline has the reason. Review the plan, then use `signalbox run confirm {run}`.";
+        Unapproved: "needs-approval", User, "an approval rule is not met",
+            "Each approver reviews the plan, then uses `signalbox run confirm {run}`. The last approval starts the apply.";
         Restored: "restored", User, "a backup was restored, or the database was adopted",
             "Import what was applied after the backup. If nothing was, use `signalbox run confirm {run}`.";
         IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",

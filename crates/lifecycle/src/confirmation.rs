@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::approvals::Tally;
 use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
@@ -15,6 +16,7 @@ pub enum Reason {
     SavedPlan,
     NoPermission,
     WasWithheld,
+    Unapproved(Tally),
     Restored,
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
@@ -53,7 +55,9 @@ impl ReasonKind {
     /// Which kinds of auto-apply the reason prevents.
     pub const fn force(self) -> Force {
         match self {
-            Self::Off | Self::SavedPlan | Self::NoPermission | Self::WasWithheld => Force::Unauthorized,
+            Self::Off | Self::SavedPlan | Self::NoPermission | Self::WasWithheld | Self::Unapproved => {
+                Force::Unauthorized
+            }
             Self::Restored
             | Self::IncompleteApply
             | Self::PartialChange
@@ -89,6 +93,7 @@ impl Reason {
             Self::SavedPlan => ReasonKind::SavedPlan,
             Self::NoPermission => ReasonKind::NoPermission,
             Self::WasWithheld => ReasonKind::WasWithheld,
+            Self::Unapproved(_) => ReasonKind::Unapproved,
             Self::Restored => ReasonKind::Restored,
             Self::Hazard(Hazard::IncompleteApply(_), _) => ReasonKind::IncompleteApply,
             Self::Hazard(Hazard::PartialChange(_), _) => ReasonKind::PartialChange,
@@ -134,6 +139,7 @@ impl fmt::Display for Reason {
             Self::SavedPlan => "a saved plan is never auto-applied",
             Self::NoPermission => "the user who queued the run lacks the permission to apply",
             Self::WasWithheld => "the plan could not be auto-applied when it finished",
+            Self::Unapproved(tally) => return tally.fmt(f),
             Self::Restored => {
                 "this is the first plan since a backup was restored or the database was adopted"
             }

@@ -3,9 +3,11 @@
 //! The store calls [`check`] in the transaction that launches an apply, on the daemon or on an agent, and cannot record the
 //! launch without the [`Permit`].
 
+use crate::approvals::{Approvals, Tally};
 use crate::baseline::{Baseline, Basis};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
+use crate::controls::{Controls, Freeze};
 use crate::id::{RunId, StateVersionId};
 
 /// The authorization for an apply.
@@ -30,6 +32,8 @@ pub struct Plan<'a> {
     pub changed_input: Option<&'a str>,
     /// The authorization.
     pub approval: Approval<'a>,
+    /// The recorded confirmations and overrides.
+    pub approvals: &'a Approvals,
 }
 
 /// The workspace, as of the transaction.
@@ -43,6 +47,8 @@ pub struct Workspace<'a> {
     pub lock: Option<&'a str>,
     /// Whether no plan has been accepted since a restore.
     pub is_restored: bool,
+    /// The rules that match the plan, and the freezes.
+    pub controls: &'a Controls,
 }
 
 /// Proof that an apply passed the gate. Only [`check`] creates one:
@@ -72,6 +78,10 @@ pub enum Denied {
     Locked(String),
     #[error("no user confirmed it, and {0}; plan again")]
     Unconfirmed(Reason),
+    #[error("{0}")]
+    Unapproved(Box<Tally>),
+    #[error("applies are stopped by {0}")]
+    Frozen(Box<Freeze>),
 }
 
 /// Whether the state has changed, or another apply's result has arrived, since the run was planned on `planned_on`.
@@ -97,6 +107,12 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
     }
     if let Some(reason) = workspace.lock {
         return Err(Denied::Locked(reason.to_owned()));
+    }
+    if let Some(tally) = workspace.controls.unmet(plan.approvals).next() {
+        return Err(Denied::Unapproved(Box::new(tally)));
+    }
+    if let Some(freeze) = workspace.controls.holding(plan.approvals).next() {
+        return Err(Denied::Frozen(Box::new(freeze.clone())));
     }
     let Approval::Automatic(decision) = plan.approval else { return Ok(Permit(plan.run)) };
     // The decision was made before this transaction, so the stored conditions are checked again.
@@ -129,17 +145,27 @@ pub(crate) fn stored_reasons<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::approvals::{Authors, Requirement};
 
     #[test]
-    fn confirmation_cannot_bypass_lock_or_stale_state() {
+    fn confirmation_cannot_bypass_lock_rule_freeze_or_stale_state() {
         let run = RunId::from_entropy([1; 16]);
-        let clean = Workspace { state: None, baseline: &Baseline::default(), lock: None, is_restored: false };
+        let clean = Workspace {
+            state: None,
+            baseline: &Baseline::default(),
+            lock: None,
+            is_restored: false,
+            controls: &Controls::default(),
+        };
         let incomplete = Baseline {
             open_hazard: Some(crate::baseline::Hazard::IncompleteApply(run)),
             ..Baseline::default()
         };
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
-        let off = Decision::OFF;
+        let (off, approvals) = (Decision::OFF, &Approvals::default());
+        let frozen = Controls { freezes: vec![Freeze::default()], ..Controls::default() };
+        let rule = Requirement::new("rule", 1, ["bob".to_owned()].into(), &Authors::default());
+        let unapproved = Controls { requirements: vec![rule], ..Controls::default() };
         for (workspace, expected) in [
             (clean, [true, true, false]),
             (Workspace { is_restored: true, ..clean }, [true, false, false]),
@@ -147,10 +173,15 @@ mod tests {
             (Workspace { baseline: &outdated, ..clean }, [false; 3]),
             (Workspace { state: Some(run.sibling()), ..clean }, [false; 3]),
             (Workspace { lock: Some(""), ..clean }, [false; 3]),
+            (Workspace { controls: &frozen, ..clean }, [false; 3]),
+            (Workspace { controls: &unapproved, ..clean }, [false; 3]),
         ] {
             let passes = |approval| {
-                check(Plan { run, state: None, basis: None, changed_input: None, approval }, workspace)
-                    .is_ok()
+                check(
+                    Plan { run, state: None, basis: None, changed_input: None, approval, approvals },
+                    workspace,
+                )
+                .is_ok()
             };
             assert_eq!(
                 [Approval::Confirmed, Approval::Automatic(&Decision::Allowed), Approval::Automatic(&off)]

@@ -31,6 +31,7 @@
 //! * An apply follows only a plan that was confirmed or is eligible for auto-apply.
 
 pub mod access;
+pub mod approvals;
 mod backing;
 pub mod baseline;
 pub mod catalog;
@@ -39,6 +40,7 @@ pub mod cli_args;
 mod command_options;
 pub mod confirmation;
 pub mod consent;
+pub mod controls;
 pub mod doubts;
 mod event;
 mod facts;

@@ -171,7 +171,7 @@ pub(crate) async fn callback(
     }
     let provider = provider(&site)?;
     let client = discover(&site, provider.clone()).await?;
-    let Claims { email, email_verified, groups } =
+    let Claims { subject, email, email_verified, groups } =
         Box::pin(claims(&client, &provider, back.code, out.verifier, &out.nonce)).await?;
     // An unverified email address does not prove identity.
     let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trust_email)) else {
@@ -182,8 +182,12 @@ pub(crate) async fn callback(
         tracing::warn!(claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
     }
     let until = Timestamp::now().checked_add(SESSION_TTL).unwrap_or(Timestamp::MAX);
-    let account =
-        Account { issuer: provider.issuer, email: address.clone(), groups: groups.unwrap_or_default() };
+    let account = Account {
+        issuer: provider.issuer,
+        subject,
+        email: address.clone(),
+        groups: groups.unwrap_or_default(),
+    };
     let token = site.accounts().sign_in(account, until).await.map_err(|error| {
         tracing::error!(%error, "cannot store a sign-in");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "The sign-in could not be stored. Try again.")

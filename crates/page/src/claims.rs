@@ -5,6 +5,7 @@ use serde_json::Value;
 /// The relevant claims of an ID token or a userinfo response.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Claims {
+    pub(crate) subject: String,
     pub(crate) email: Option<String>,
     pub(crate) email_verified: Option<bool>,
     pub(crate) groups: Option<Vec<String>>,
@@ -36,7 +37,8 @@ impl Claims {
             Some(Value::Object(groups)) => Some(groups.keys().cloned().collect()),
             _ => Some(Vec::new()),
         };
-        Self { email: claims["email"].as_str().map(str::to_owned), email_verified, groups }
+        let subject = claims["sub"].as_str().unwrap_or_default().to_owned();
+        Self { subject, email: claims["email"].as_str().map(str::to_owned), email_verified, groups }
     }
 
     pub(crate) const fn is_complete(&self) -> bool {
@@ -52,7 +54,7 @@ impl Claims {
             }
             (email, _) => (email, self.email_verified),
         };
-        Self { email, email_verified, groups: self.groups.or(userinfo.groups) }
+        Self { subject: self.subject, email, email_verified, groups: self.groups.or(userinfo.groups) }
     }
 }
 

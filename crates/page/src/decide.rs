@@ -56,7 +56,8 @@ pub(crate) async fn act(
         return run::with_notice(&visitor, place, notice.to_owned()).await;
     }
     let done = match action.as_str() {
-        "apply" => client.act_on_run(id, RunAction::Apply, comment).await,
+        "apply" => client.confirm_run(id, comment, None).await,
+        "withdraw" => client.withdraw_confirmation(id, comment).await,
         "release" => client.release_run(id, comment).await,
         "waive" => client.waive_run(id, comment).await,
         "force-execute" => client.act_on_run(id, RunAction::ForceExecute, comment).await,

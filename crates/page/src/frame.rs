@@ -20,6 +20,7 @@ pub(crate) struct Layout {
     /// Set for owners while the daemon uses an outdated configuration.
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
     pub(crate) discovery: Vec<wire::DiscoveryStatus>,
+    pub(crate) freezes: Vec<wire::Freeze>,
 }
 
 impl Layout {
@@ -47,6 +48,7 @@ pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
         part,
         rejected_reload: visitor.rejected_reload.clone(),
         discovery: visitor.discovery.clone(),
+        freezes: visitor.freezes.clone(),
     }
 }
 

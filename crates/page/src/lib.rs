@@ -29,6 +29,7 @@
 #[cfg(feature = "oidc")]
 mod account;
 mod agents;
+mod approvals;
 mod assets;
 mod bidi;
 mod changes;
@@ -104,6 +105,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/changes", get(changes::list))
         .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
         .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
+        .route("/app/{organization}/approvals", get(approvals::show))
         .route("/app/{organization}/search", get(search::show))
         .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))

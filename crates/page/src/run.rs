@@ -149,13 +149,18 @@ async fn render(
     let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
     // The run must stay readable while its repository is not.
     let commits = if run.can_release() { client.unapplied_commits(id).await.ok() } else { None };
+    let approvals = if run.actions.is_confirmable { client.approvals(id).await.ok() } else { None };
     let page_of = RunPage {
         commits: commits.unwrap_or_default(),
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
         frame: Layout::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),
         progress: crate::progress::section(client, &run, &place).await,
-        decision: AvailableActions::of(&run, review.as_ref(), Timestamp::now()),
+        decision: AvailableActions::of(&run, review.as_ref(), Timestamp::now()).with_approvals(
+            &run,
+            approvals.as_ref(),
+            &visitor.name,
+        ),
         can_retry: run.is_final() && workspace.permissions.can_queue_run,
         failed_policies,
         passed_policies,

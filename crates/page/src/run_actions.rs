@@ -12,6 +12,9 @@ const MAX_LISTED_DESTROYS: usize = 50;
 /// The run actions currently available to the user.
 pub(crate) struct AvailableActions {
     pub(crate) confirm: bool,
+    /// Whether a confirmation would only be recorded, and not start the apply.
+    pub(crate) is_deferred: bool,
+    pub(crate) withdraw: bool,
     pub(crate) override_policies: bool,
     pub(crate) release: bool,
     pub(crate) waive: bool,
@@ -33,6 +36,20 @@ pub(crate) struct AvailableActions {
 }
 
 impl AvailableActions {
+    /// Adjusts the actions to the confirmations that are recorded.
+    pub(crate) fn with_approvals(
+        self,
+        run: &Run,
+        approvals: Option<&wire::RunApprovals>,
+        user: &str,
+    ) -> Self {
+        let Some(approvals) = approvals else { return self };
+        let withdraw = approvals.confirmed_by.iter().any(|other| other == user);
+        let is_deferred = approvals.needs_others_than(user)
+            || run.wait_reason(lifecycle::catalog::BlockerKind::Freeze).is_some();
+        Self { confirm: self.confirm && !(withdraw && is_deferred), is_deferred, withdraw, ..self }
+    }
+
     pub(crate) fn of(run: &Run, review: Option<&Review>, now: Timestamp) -> Self {
         let (can, may) = (run.actions, run.permissions);
         let listed =
@@ -43,6 +60,8 @@ impl AvailableActions {
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {
             confirm: can.is_confirmable && may.can_apply,
+            is_deferred: false,
+            withdraw: false,
             override_policies: run.can_override(),
             release: run.can_release(),
             waive: run.can_waive(),

@@ -28,6 +28,8 @@ pub(crate) struct CurrentUser {
     pub(crate) rejected_reload: Option<RejectedReload>,
     /// The blocks with `discover` that have a problem. Only owners get them.
     pub(crate) discovery: Vec<wire::DiscoveryStatus>,
+    /// The freezes that stop applies now.
+    pub(crate) freezes: Vec<wire::Freeze>,
     session: Session,
 }
 
@@ -82,7 +84,9 @@ impl FromRequestParts<Site> for CurrentUser {
                 };
                 discovery.retain(|block| block.problem().is_some());
                 let rejected_reload = status.and_then(|status| status.rejected_reload);
-                Ok(Self { client, name, id: account.id, rejected_reload, discovery, session })
+                let mut freezes = client.freezes().await.unwrap_or_default();
+                freezes.retain(|freeze| freeze.is_active);
+                Ok(Self { client, name, id: account.id, rejected_reload, discovery, freezes, session })
             }
             Err(ClientError::Unauthorized { .. }) => Err(sign_in()),
             Err(error) => Err(Problem::from(error).into_response()),

@@ -35,6 +35,8 @@ pub struct Provider {
 pub struct Account {
     /// The provider's issuer URL.
     pub issuer: String,
+    /// The provider's permanent identifier of the account.
+    pub subject: String,
     /// The verified email address.
     pub email: String,
     /// The user's groups at the provider.

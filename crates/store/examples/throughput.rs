@@ -79,6 +79,7 @@ async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<D
         let unchanged = Event::PlanEnded { outcome: PlanOutcome::NoChanges, policies: false };
         for event in [Event::Start, Event::Launch, unchanged] {
             let happened = RunEvent {
+                controls: Default::default(),
                 run: run.id,
                 event,
                 auto_apply: Decision::OFF,

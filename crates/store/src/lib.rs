@@ -110,7 +110,7 @@ pub use storage::{
     Adoption, Candidate, ConfigStamp, Leadership, Lease, LostApply, Member, Moved, Storage, move_storage,
     reencrypt,
 };
-pub use store::{Expired, Records, Store, SyncMode};
+pub use store::{Expired, FREEZES, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
 pub use sync::{FileWorkspaces, SyncReport, WorkspaceBlock};
 

@@ -75,6 +75,9 @@ pub(crate) fn after(
     }
     if is_confirmation(to, rule) {
         run.confirmed_by = by.user().map(str::to_owned);
+        if let Some((plan, user)) = run.plan.as_mut().zip(by.user()) {
+            plan.approvals.confirm(user);
+        }
     }
     Ok((run, rule))
 }

@@ -58,6 +58,13 @@ impl PathPatterns {
         format!("{prefix}{}", globset::escape(path))
     }
 
+    /// The patterns that include paths.
+    #[must_use]
+    pub fn without_exclusions(&self) -> Self {
+        Self::new(self.patterns.iter().filter(|pattern| !is_exclusion(pattern)).cloned().collect())
+            .unwrap_or_default()
+    }
+
     /// The patterns as they were written.
     pub fn as_slice(&self) -> &[String] {
         &self.patterns

@@ -14,8 +14,10 @@ pub(crate) const SOURCE: &str = "tfe-configuration-version";
 
 /// Whether the owner of a record still needs records of this kind.
 pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
-    // The engine removes these together with their blocks.
-    if owner == discovery::UNITS || owner.starts_with(&discovery::owner("")) {
+    // The engine maintains these.
+    if [discovery::UNITS, store::FREEZES, engine::ACCOUNTS].contains(&owner)
+        || owner.starts_with(&discovery::owner(""))
+    {
         return true;
     }
     let Ok(workspace) = owner.parse::<WorkspaceId>() else {

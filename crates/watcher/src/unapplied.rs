@@ -2,7 +2,6 @@
 
 use engine::Refusal;
 use store::Run;
-use vcs::{Changes, Triggers};
 
 use crate::Watcher;
 use crate::pushes::one_line;
@@ -42,17 +41,13 @@ impl Watcher {
                 since = Some(known);
             }
         }
-        let log = mirror.log(since, &commit.sha).await.map_err(unreadable)?;
-        let tree = mirror.tree(&commit.sha, None).await.map_err(unreadable)?;
-        let triggers = watch.root.as_ref().map(|root| (root, Triggers::of(root, &tree)));
-        let is_cut_off = log.len() == mirror::MAX_LOGGED;
-        let mut affecting = log.into_iter().filter(|one| {
-            triggers.as_ref().is_none_or(|(root, triggers)| {
-                triggers.affected_by(&Changes::new(one.paths.clone(), &tree, [*root])).is_some()
-            })
-        });
+        let (affecting, is_cut_off) = repository
+            .commits_affecting(watch.root.as_ref(), since, &commit.sha)
+            .await
+            .map_err(unreadable)?;
+        let has_more = is_cut_off || affecting.len() > MAX_LISTED;
         let commits =
-            affecting.by_ref().take(MAX_LISTED).map(|one| (one.sha, one_line(&one.subject))).collect();
-        Ok(Unapplied { commits, has_more: is_cut_off || affecting.next().is_some() })
+            affecting.into_iter().take(MAX_LISTED).map(|one| (one.sha, one_line(&one.subject))).collect();
+        Ok(Unapplied { commits, has_more })
     }
 }

@@ -30,6 +30,7 @@ mod body;
 mod change;
 mod config;
 mod configuration_version;
+mod controls;
 mod discovery;
 mod document;
 mod effective;
@@ -94,6 +95,7 @@ pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
     IngressAttributes, IngressAttributesAttributes, NewConfigurationVersion,
 };
+pub use controls::{EndedFreeze, Freeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals};
 pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
 pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};

@@ -117,7 +117,16 @@ async fn finished(store: &Store, workspace: &Workspace, number: i64, at: Timesta
         let update = RunUpdate { log, ..RunUpdate::default() };
         let auto_apply = Decision::Allowed;
         run = store
-            .record(RunEvent { run: run.id, event, auto_apply, by: Actor::System, why: None, at, update })
+            .record(RunEvent {
+                controls: Default::default(),
+                run: run.id,
+                event,
+                auto_apply,
+                by: Actor::System,
+                why: None,
+                at,
+                update,
+            })
             .await?;
     }
     let state = store.blobs().put_bytes(filled("state", STATE)).await?;

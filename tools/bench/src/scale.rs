@@ -142,6 +142,7 @@ async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) ->
     let unchanged = Event::PlanEnded { outcome: PlanOutcome::NoChanges, policies: false };
     for event in [Event::Start, Event::Launch, unchanged] {
         let happened = RunEvent {
+            controls: Default::default(),
             run,
             event,
             auto_apply: Decision::Allowed,

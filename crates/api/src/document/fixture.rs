@@ -56,6 +56,7 @@ pub(crate) fn plan() -> PlanSummary {
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
+        approvals: Box::default(),
         plain_variables: None,
         reviewed: None,
         basis: None,

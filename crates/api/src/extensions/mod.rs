@@ -6,6 +6,7 @@ mod agent_pools;
 mod audit_log;
 mod changes;
 mod config_file;
+mod controls;
 mod effective_variables;
 mod events;
 mod execution;
@@ -131,6 +132,33 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/config", OrganizationPermissionSet::OWN)
             .summary("Reads the status of the last config file reload.")
             .to(config_file::status),
+        post("/api/signalbox/v1/runs/{run}/actions/confirm", Action::Apply)
+            .summary(
+                "Confirms a plan. The apply starts once its approval rules are met, and no freeze holds it.",
+            )
+            .conflicts()
+            .to(controls::confirm),
+        post("/api/signalbox/v1/runs/{run}/actions/withdraw", Action::Read)
+            .summary("Withdraws the caller's confirmation of a plan that still waits.")
+            .conflicts()
+            .to(controls::withdraw),
+        get("/api/signalbox/v1/runs/{run}/approvals", Action::Read)
+            .summary("Reads who has confirmed a plan, and who still can approve it.")
+            .to(controls::approvals),
+        get("/api/signalbox/v1/organizations/{organization}/approvals", Visible)
+            .summary("Lists the plans that wait for the caller.")
+            .to(controls::awaited),
+        get("/api/signalbox/v1/freezes", OrganizationPermissionSet::MEMBER)
+            .summary("Lists the freezes that have not ended.")
+            .to(controls::freezes),
+        post("/api/signalbox/v1/freezes", OrganizationPermissionSet::OWN)
+            .summary("Stops applies from starting in some workspaces.")
+            .conflicts()
+            .to(controls::start_freeze),
+        post("/api/signalbox/v1/freezes/actions/end", OrganizationPermissionSet::OWN)
+            .summary("Ends a freeze that a user has started.")
+            .conflicts()
+            .to(controls::end_freeze),
         get("/api/signalbox/v1/config/discovery", OrganizationPermissionSet::OWN)
             .summary("Reads the last result of each workspace block with `discover`.")
             .to(config_file::discovery),

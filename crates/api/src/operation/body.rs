@@ -252,11 +252,25 @@ impl JsonBody for wire::LockReason {
     }
 }
 
+impl JsonBody for wire::NewConfirmation {
+    fn info() -> BodyInfo {
+        BodyInfo { required: false, schema: Some(SchemaGenerator::subschema_for::<Self>) }
+    }
+
+    fn parse(bytes: &[u8]) -> Result<Self> {
+        let mut body: Self = optional(bytes)?;
+        body.comment.take_if(|comment| comment.trim().is_empty());
+        Ok(body)
+    }
+}
+
 /// A required body of plain JSON.
 trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
 
 impl PlainBody for wire::PullRequestPlanRequest {}
 impl PlainBody for wire::ChangeDecision {}
+impl PlainBody for wire::NewFreeze {}
+impl PlainBody for wire::EndedFreeze {}
 
 impl<T: PlainBody> JsonBody for T {
     fn info() -> BodyInfo {

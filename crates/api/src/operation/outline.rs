@@ -10,8 +10,8 @@ use super::response::SchemaOf;
 /// The maximum length of an ID, user name or relationship name.
 const MAX_NAME_LEN: usize = 256;
 
-/// The attributes whose text is a level, a mode, a version or a date.
-const PUBLIC_TEXTS: [&str; 20] = [
+/// The attributes whose text is a level, a mode, a version, a date, or a reason that every reader sees.
+const PUBLIC_TEXTS: [&str; 22] = [
     "access",
     "category",
     "default-execution-mode",
@@ -21,6 +21,8 @@ const PUBLIC_TEXTS: [&str; 20] = [
     "execution-mode",
     "expired-at",
     "kind",
+    "override-freeze",
+    "reason",
     "runs",
     "sentinel-mocks",
     "service-provider",
@@ -48,7 +50,9 @@ impl Outline {
         let keys =
             |object: &Value| object.as_object().into_iter().flat_map(|map| map.keys().cloned()).collect();
         let Some(data) = body.get("data") else {
-            return Self { attributes: keys(body), ..Self::default() };
+            let mut outline = Self { attributes: keys(body), ..Self::default() };
+            outline.add_facts("", body);
+            return outline;
         };
         let mut outline = Self { attributes: keys(&data["attributes"]), ..Self::default() };
         outline.add_facts("", &data["attributes"]);

@@ -16,6 +16,7 @@ use sha2::{Digest as _, Sha256};
 use vcs::{Connection, Credentials, Secret, Site, TagFilter};
 
 use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, VcsConfig};
+use crate::controls::{ApprovalConfig, FreezeConfig};
 use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::model::{
@@ -208,6 +209,8 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         agent_pools,
         connections,
         policy_sets,
+        approvals,
+        freezes,
         modules,
         projects,
         variable_sets,
@@ -231,10 +234,34 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
             block.hide("key", key);
         });
     }
-    for UserConfig { name, tokens, email, defined_at: _ } in users.values() {
+    for UserConfig { name, tokens, email, vcs_accounts, defined_at: _ } in
+        users.values().filter(|user| user.defined_at.is_some())
+    {
         add(format!("user.{name}"), &|block| {
             block.tokens(tokens);
             block.show("email", email);
+            vcs_accounts
+                .iter()
+                .for_each(|(forge, login)| block.show(&format!("vcs_accounts.{forge}"), login));
+        });
+    }
+    for ApprovalConfig { name, workspaces, teams, count, filter } in approvals.values() {
+        add(format!("approval.{name}"), &|block| {
+            block.show("workspaces", Vec::from_iter(workspaces.iter().map(Pattern::as_str)));
+            block.show("teams", teams);
+            block.show("count", count);
+            block.show("actions", &filter.actions);
+            block.show("addresses", &filter.addresses);
+        });
+    }
+    for FreezeConfig { freeze, from, minutes, override_teams } in freezes.values() {
+        add(format!("freeze.{}", freeze.name), &|block| {
+            block.show("workspaces", &freeze.workspaces);
+            block.show("reason", &freeze.reason);
+            block.show("cron", minutes.as_ref().map(ToString::to_string));
+            block.show("from", from);
+            block.show("until", freeze.until);
+            block.show("override_teams", override_teams);
         });
     }
     for TeamConfig { name, members, oidc_groups, defined_at: _ } in teams.values() {
@@ -400,6 +427,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         scopes,
         groups_claim,
         extra_audiences,
+        create_users,
     }) = oidc
     {
         block.show("oidc.issuer", issuer);
@@ -409,6 +437,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         block.show("oidc.scopes", scopes);
         block.show("oidc.groups_claim", groups_claim);
         block.show("oidc.extra_audiences", extra_audiences);
+        block.show("oidc.create_users", create_users.then_some(true));
     }
     block.0
 }

@@ -66,6 +66,16 @@ impl Schedule {
         Ok(Self { text: format!("{cron} {time_zone}"), crontab: Arc::new(crontab), zone })
     }
 
+    /// Whether the expression matches the minute that a wall clock shows at this time. An hour that repeats matches twice.
+    pub fn contains(&self, at: Timestamp) -> bool {
+        let wall_clock = TimeZone::UTC.to_timestamp(self.zone.to_datetime(at));
+        wall_clock.ok().and_then(|time| self.crontab.matches(time).ok()).unwrap_or(true)
+    }
+
+    pub(crate) const fn zone(&self) -> &TimeZone {
+        &self.zone
+    }
+
     /// The first occurrence after a time.
     pub fn next(&self, after: Timestamp) -> Timestamp {
         self.try_next(after).unwrap_or(Timestamp::MAX)

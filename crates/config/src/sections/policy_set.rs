@@ -6,8 +6,8 @@ use std::time::Duration;
 use hcl_reader::Block;
 
 use super::connection::{Connections, forge_link};
-use super::discover::{may_match, warn_of_partial_cover};
 use super::labels::only_label;
+use super::patterns::workspace_patterns;
 use super::settings::{hide_sensitive_literals, parameters};
 use super::source::repository;
 use crate::context::{Context, Issue};
@@ -19,7 +19,7 @@ use crate::model::{GitSource, PolicySetConfig, PolicySource};
 use crate::schema::{POLICY_SET, POLICY_SOURCE};
 use crate::suggest::quoted;
 use crate::text::{LocalPath, Program};
-use crate::values::{HttpHost, Pattern};
+use crate::values::HttpHost;
 
 /// The default wall-clock limit per policy.
 const TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -41,42 +41,7 @@ pub(crate) fn policy_set(
         None => Some(String::new()),
         Some(_) => fields.optional("policies_path", context).map(|Subdirectory(path)| path),
     };
-    let workspaces = match fields.node("workspaces") {
-        None => vec![Pattern::any()],
-        Some(node) => {
-            let node = node.clone();
-            let List(patterns) = fields.optional::<List<Pattern>>("workspaces", context)?;
-            for (pattern, span) in &patterns {
-                let names = &context.names;
-                if !names.lacks_workspaces
-                    && !names.prefixes.keys().any(|prefix| may_match(pattern, prefix))
-                    && !names.workspaces.keys().any(|workspace| pattern.matches(workspace))
-                {
-                    let shown = if context.is_external(span) {
-                        "this pattern".into()
-                    } else {
-                        quoted(pattern.as_str())
-                    };
-                    let message = format!("no workspace matches {shown}");
-                    let issue = Issue::warning(Code::NoEffect, span, message);
-                    context.report(issue.help("this pattern has no effect"));
-                }
-            }
-            if node.items().is_some_and(<[_]>::is_empty) {
-                let message = format!("the policy set {} applies to no workspace", quoted(name));
-                let help = "leave `workspaces` out to apply it to all";
-                context.report(Issue::warning(Code::NoEffect, &node.span, message).help(help));
-            }
-            let patterns: Vec<_> = patterns.into_iter().map(|(pattern, _)| pattern).collect();
-            warn_of_partial_cover(
-                &patterns,
-                &format!("the policy set {}", quoted(name)),
-                &node.span,
-                context,
-            );
-            patterns
-        }
-    };
+    let workspaces = workspace_patterns(&fields, &format!("the policy set {}", quoted(name)), context)?;
     let time_limit = fields.optional::<Duration>("time_limit", context).unwrap_or(TIME_LIMIT);
     if let (false, Some(node)) = (TIME_LIMITS.contains(&time_limit), fields.node("time_limit")) {
         let message = "invalid `time_limit`: it must be between 100 ms and 5 minutes";

@@ -35,7 +35,7 @@ pub(super) fn drift_detection(workspace: &Fields<'_>, context: &mut Context<'_>)
     })
 }
 
-fn schedule(cron: &str, fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Schedule> {
+pub(super) fn schedule(cron: &str, fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Schedule> {
     let zone: Option<String> = fields.optional("time_zone", context);
     let error = match Schedule::new(cron, zone.as_deref().unwrap_or("UTC")) {
         Ok(schedule) => return Some(schedule),

@@ -208,8 +208,18 @@ fn oidc(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<Oid
         listed.into_iter().flat_map(|List(items)| items).map(|(item, _)| item).collect()
     });
     let groups_claim = fields.optional("groups_claim", context).unwrap_or_else(|| "groups".to_owned());
+    let create_users = fields.optional("create_users", context).unwrap_or_default();
     let (issuer, client_id) = issuer.zip(client_id)?;
-    Some(OidcConfig { issuer, client_id, client_secret, trust_email, scopes, groups_claim, extra_audiences })
+    Some(OidcConfig {
+        issuer,
+        client_id,
+        client_secret,
+        trust_email,
+        scopes,
+        groups_claim,
+        extra_audiences,
+        create_users,
+    })
 }
 
 /// Reads the encryption keys. Diagnostics never show their values, even invalid ones.

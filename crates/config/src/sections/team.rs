@@ -74,6 +74,7 @@ fn with_suggestion(kind: &str, name: &str, span: &Span, known: &Names) -> Issue 
         None if known.is_empty() => {
             format!("no {kind} is defined: add `{} \"name\" {{ … }}`", kind.replace(' ', "_"))
         }
+        None if kind == "vcs" => format!("the `vcs` blocks are {}", listed(names(), "and")),
         None => format!("the {kind}s are {}", listed(names(), "and")),
     };
     Issue::error(Code::UnknownReference, span, format!("there is no {kind} {}", quoted(name))).help(help)

@@ -1,24 +1,29 @@
 //! `user` blocks.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use hcl_reader::Block;
 use lifecycle::access::DAEMON;
 
+use super::settings::entries;
+use super::team::unknown;
 use super::tokens::{Holder, Tokens, redact_non_digests};
 use crate::context::{Context, Issue, Span};
+use crate::decode::Decode as _;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::UserConfig;
 use crate::schema::USER;
 use crate::suggest::quoted;
-use crate::text::{FromText, ValueError};
+use crate::text::{FromText, Line, ValueError};
 
 /// The tokens and email addresses seen so far, with their owners and spans, for detecting duplicates.
 #[derive(Default)]
 pub(crate) struct Identities {
     pub(crate) tokens: Tokens,
     emails: HashMap<String, (String, Span)>,
+    /// The user of each connection and login.
+    accounts: HashMap<(String, String), String>,
 }
 
 /// A lowercase email address.
@@ -73,5 +78,37 @@ pub(crate) fn user(
         }
         known.emails.insert(address.clone(), (name.to_owned(), node.span.clone()));
     }
-    Some(UserConfig { name: name.to_owned(), tokens, email, defined_at: context.defined_at(&span) })
+    let vcs_accounts = vcs_accounts(name, &fields, known, context);
+    Some(UserConfig {
+        name: name.to_owned(),
+        tokens,
+        email,
+        vcs_accounts,
+        defined_at: Some(context.defined_at(&span)),
+    })
+}
+
+fn vcs_accounts(
+    user: &str,
+    fields: &Fields<'_>,
+    known: &mut Identities,
+    context: &mut Context<'_>,
+) -> BTreeMap<String, String> {
+    let mut accounts = BTreeMap::new();
+    for entry in entries(fields, "vcs_accounts", context) {
+        let span = &entry.value.span;
+        if !context.names.connections.contains_key(&entry.key) {
+            unknown("vcs", &entry.key, span, |names| &names.connections, context);
+        }
+        let Some(Line(login)) = Line::decode(&entry.value, "vcs_accounts", context) else { continue };
+        if let Some(other) = known.accounts.insert((entry.key.clone(), login.to_lowercase()), user.to_owned())
+        {
+            let message = format!("the users {} and {} have the same account", quoted(&other), quoted(user));
+            context.report(
+                Issue::error(Code::Duplicate, span, message).help("an account belongs to one person"),
+            );
+        }
+        accounts.insert(entry.key.clone(), login);
+    }
+    accounts
 }

@@ -78,3 +78,20 @@ fn stray_whitespace_in_untrusted_patterns_is_reported() {
         assert!(findings.contains(expected), "{findings}");
     }
 }
+
+#[test]
+fn freeze_follows_the_wall_clock_across_daylight_saving_changes() {
+    let block = "freeze \"night\" {\nworkspaces = [\"*\"]\ncron = \"* 0-2 * * SUN\"\ntime_zone = \"Europe/Berlin\"\n}";
+    let config =
+        check(&format!("{}\n{block}", workspace("https://github.com/acme/infra.git", ""))).config.unwrap();
+    // In March, the hour from 02:00 is skipped. In October, it is repeated.
+    for (first, last) in
+        [("2027-03-27T23:00Z", "2027-03-28T00:59:59Z"), ("2027-10-30T22:00Z", "2027-10-31T01:59:59Z")]
+    {
+        let [first, last] = [first, last].map(|time| time.parse::<jiff::Timestamp>().unwrap().as_second());
+        for second in (first - 3600..last + 3600).step_by(30).chain([first - 1, last, last + 1]) {
+            let time = jiff::Timestamp::from_second(second).unwrap();
+            assert_eq!(config.freezes["night"].is_active(time), (first..=last).contains(&second), "{time}");
+        }
+    }
+}

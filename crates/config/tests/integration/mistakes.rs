@@ -69,6 +69,7 @@ checks! {
     reports_invalid_policy_sets: "policy_sets", REST;
     reports_invalid_workspaces: "workspaces", REST;
     reports_invalid_objects: "objects", REST;
+    reports_invalid_controls: "controls", REST;
     reports_invalid_expressions: "expressions", REST;
     reports_invalid_generated_workspaces: "generated", REST;
     reports_invalid_syntax: "syntax", "";

@@ -74,6 +74,7 @@ impl Engine {
             run: run.id,
             event: Event::Launch,
             auto_apply: context.auto_apply(&run, run.plan.as_ref()).await?,
+            controls: context.controls_of(&run).await?,
             by: store::Actor::System,
             why: Some(format!("on agent {name}")),
             at: context.now(),

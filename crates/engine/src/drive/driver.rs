@@ -140,6 +140,9 @@ impl Driver {
             // Disables auto-apply.
             Mode::LastResort { .. } => run.facts.under(&Decision::OFF),
         };
+        if self.mode == Mode::Normal && Box::pin(self.context.follow_confirmations(&run)).await? {
+            return Ok(Next::Again);
+        }
         let due = due(run.state, facts);
         let is_idle = self.mode == Mode::Normal && parking::is_idle(&run, due.as_ref(), self.context.now());
         if is_idle && !self.was_idle {

@@ -71,9 +71,7 @@ pub trait Git: Send + Sync {
     /// See [`Mirror::commits`].
     async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error>;
     /// See [`Mirror::log`].
-    async fn log(&self, _from: Option<&str>, _to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
-        Ok(Vec::new())
-    }
+    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error>;
     /// See [`Mirror::tree`].
     async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error>;
     /// See [`Mirror::moved_files`].
@@ -184,6 +182,10 @@ pub trait ForgeApi: Send + Sync {
     async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge::Error>;
     /// See [`Forge::pull_request`].
     async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge::Error>;
+    /// See [`Forge::contributors`].
+    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error>;
+    /// See [`Forge::account_id`].
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error>;
     /// See [`Forge::set_status`].
     async fn set_status(&self, status: Status<'_>) -> Result<(), forge::Error>;
     /// See [`Forge::find_comment`].
@@ -210,6 +212,14 @@ impl ForgeApi for Forge {
 
     async fn head_pipeline(&self, number: u64, head: &str) -> Result<Option<Pipeline>, forge::Error> {
         Self::head_pipeline(self, number, head).await
+    }
+
+    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
+        Self::contributors(self, commit).await
+    }
+
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error> {
+        Self::account_id(self, login).await
     }
 
     async fn forget_git_login(&self) {

@@ -129,6 +129,29 @@ pub struct Repository {
 }
 
 impl Repository {
+    /// The first-parent commits after `since` that affect a root, newest first, and whether older ones may be missing. Without a
+    /// root, every commit does.
+    ///
+    /// # Errors
+    /// If git cannot read the mirror.
+    pub async fn commits_affecting(
+        &self,
+        root: Option<&vcs::Root>,
+        since: Option<&str>,
+        commit: &str,
+    ) -> Result<(Vec<mirror::LoggedCommit>, bool), mirror::Error> {
+        let mut log = self.live.mirror.log(since, commit).await?;
+        let is_cut_off = log.len() == mirror::MAX_LOGGED;
+        if let Some(root) = root {
+            let tree = self.live.mirror.tree(commit, None).await?;
+            let triggers = vcs::Triggers::of(root, &tree);
+            log.retain(|one| {
+                triggers.affected_by(&vcs::Changes::new(one.paths.clone(), &tree, [root])).is_some()
+            });
+        }
+        Ok((log, is_cut_off))
+    }
+
     /// The workspaces that plan pull requests.
     pub fn reviewers(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
         self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))

@@ -6,6 +6,7 @@
 use authz::Principal;
 use jiff::SignedDuration;
 use lifecycle::access::Action;
+use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
@@ -222,6 +223,11 @@ impl Engine {
             }
             Err(RecordError::Illegal(illegal)) => Err(illegal.into()),
             Err(RecordError::Store(error)) => Err(error.into()),
+            Err(error @ RecordError::Denied(_, Denied::Unapproved(_) | Denied::Frozen(_))) => {
+                Err(Refusal::Conflict(format!(
+                    "{error}. Your confirmation was not recorded, and the run still waits. `signalbox run confirm {run}` records one"
+                )))
+            }
             Err(error) => Err(Refusal::Conflict(error.to_string())),
         }
     }

@@ -38,9 +38,27 @@ impl Context {
             return Ok(None);
         }
         let workspace = self.store.workspace(run.workspace).await?;
+        let freezes = self.freezes_of(&workspace).into_iter();
+        let frozen = freezes.map(|freeze| {
+            format!(
+                "Warning: the apply cannot start before the end of {}",
+                text::escaped(&freeze.to_string())
+            )
+        });
+        let frozen: Vec<_> = frozen.collect();
+        let notice = self.reasons_notice(run, &workspace, plan).await?;
+        Ok(notice.into_iter().chain(frozen).reduce(|first, second| format!("{first}\n{second}")))
+    }
+
+    async fn reasons_notice(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        plan: &PlanSummary,
+    ) -> Result<Option<String>, store::Error> {
         let creator = Some(Principal::parse(&run.created_by));
         let Readiness { confirmations: mut reasons, dependents, .. } =
-            self.readiness_with(run, &workspace, plan, creator).await?;
+            self.readiness_with(run, workspace, plan, creator).await?;
         if reasons.is_empty() && !dependents.is_empty() {
             return Ok(Some(format!("Warning: {}.", Reason::Dependents(dependents))));
         }

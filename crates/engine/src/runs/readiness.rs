@@ -7,6 +7,7 @@ use automation::Cursor;
 use futures::future::BoxFuture;
 use lifecycle::access::Action;
 use lifecycle::consent::AutoApplySettings;
+use lifecycle::controls::Controls;
 use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::queue::Entry;
 use lifecycle::readiness::{
@@ -175,13 +176,20 @@ impl Context {
             self.load_settings(subjects, &mut batch).await?;
             self.load_configurations(subjects, &mut batch).await?;
             let mut relations = self.load_relations(subjects, &batch, viewer).await?;
+            let mut controls = Vec::with_capacity(subjects.len());
+            for Subject { run, workspace, plan, .. } in subjects {
+                controls.push(match run {
+                    Some(run) => self.controls(run, workspace, *plan).await?,
+                    None => Controls::default(),
+                });
+            }
             let absent = WorkspaceSnapshot::default();
-            let examined = subjects.iter().map(|subject| {
+            let examined = subjects.iter().zip(controls).map(|(subject, controls)| {
                 let workspace = batch.workspaces.get(&subject.workspace.id).unwrap_or(&absent);
                 let relations = relations.remove(&subject.entry.run).unwrap_or_default();
                 readiness::of(
                     workspace,
-                    &RunSnapshot { relations, ..self.run_snapshot(subject, workspace, &batch) },
+                    &RunSnapshot { relations, controls, ..self.run_snapshot(subject, workspace, &batch) },
                 )
             });
             Ok(examined.collect())
@@ -328,6 +336,8 @@ impl Context {
             }),
             is_outdated: batch.states.get(&run.workspace).is_some_and(is_outdated),
             plan: subject.plan.map(|plan| self.plan_snapshot(run, subject.workspace, plan, batch)),
+            approvals: subject.plan.map_or(run.approvals(), |plan| &plan.approvals).clone(),
+            plan_age: run.plan_age(self.now()),
             ..RunSnapshot::new(subject.entry)
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use lifecycle::consent::Decision;
+use lifecycle::controls::Controls;
 use lifecycle::id::RunId;
 use lifecycle::{Event, Facts, Stage, State};
 use runner::RunDir;
@@ -44,10 +45,17 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
+        let (event, update) = match event {
+            Event::Discard if self.must_not_be_discarded(run).await? => {
+                (Event::Cancel, RunUpdate { force_cancel_from: Some(self.now()), ..update })
+            }
+            _ => (event, update),
+        };
         let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
         let auto_apply =
             if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
-        let happened = RunEvent { run: run.id, event, auto_apply, by, why, at: self.now(), update };
+        let controls = self.controls_for(run, event).await?;
+        let happened = RunEvent { run: run.id, event, auto_apply, controls, by, why, at: self.now(), update };
         self.commit_event(run.state, Some(run.state), happened).await
     }
 
@@ -73,8 +81,17 @@ impl Context {
         update: RunUpdate,
         auto_apply: Decision,
     ) -> Result<Run, RecordError> {
-        let happened = RunEvent { run: run.id, event, auto_apply, by, why, at: self.now(), update };
+        let controls = self.controls_for(run, event).await?;
+        let happened = RunEvent { run: run.id, event, auto_apply, controls, by, why, at: self.now(), update };
         self.commit_event(run.state, None, happened).await
+    }
+
+    /// Only these events pass the gate.
+    async fn controls_for(&self, run: &Run, event: Event) -> Result<Controls, store::Error> {
+        match event {
+            Event::Confirm | Event::Launch => Box::pin(self.controls_of(run)).await,
+            _ => Ok(Controls::default()),
+        }
     }
 
     async fn commit_event(

@@ -6,7 +6,6 @@ use lifecycle::id::RunId;
 use lifecycle::readiness::Readiness;
 use store::Run;
 
-use super::act::RunAction;
 use crate::{Engine, Refusal};
 
 /// A waiting plan's warnings, and a token that detects later changes.
@@ -75,6 +74,6 @@ impl Engine {
                 return refuse("the plan must be selected explicitly, because it is destructive");
             }
         }
-        Box::pin(self.act(caller, run.id, RunAction::Apply, comment)).await
+        Box::pin(self.confirm(caller, run.id, comment, None)).await
     }
 }

@@ -15,6 +15,7 @@ use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
 use super::{basis, inputs, verify};
 use crate::context::Context;
+use crate::controls::approvals_of;
 use crate::logs::secrets;
 use crate::runs::shared_files;
 
@@ -84,6 +85,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     {
         plan.inputs = inputs::of_plan(context, run, workspace, &remote_states.unwrap_or_default()).await?;
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
+        let code = configuration_version.or(run.configuration_version);
+        *plan.approvals = Box::pin(approvals_of(context, run, workspace, code, json)).await?;
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
             plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
         }

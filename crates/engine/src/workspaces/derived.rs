@@ -19,8 +19,47 @@ pub struct DerivedChange {
     pub withdrawn: Vec<(String, Discovered)>,
     /// The new dependencies of Terragrunt workspaces.
     pub units: Vec<UnitDependencies>,
+    /// A user that single sign-on has created.
+    pub user: Option<CreatedUser>,
     /// Written in the same transaction.
     pub progress: Vec<TrackedWrite>,
+}
+
+/// A user without a block.
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+pub struct CreatedUser {
+    /// The email address at the first sign-in.
+    pub name: String,
+    /// The identity provider.
+    pub issuer: String,
+    /// The provider's permanent identifier of the account.
+    pub subject: String,
+}
+
+impl store::Tracked for CreatedUser {
+    const KIND: &'static str = "created-user";
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+impl crate::Engine {
+    /// The name of the user that single sign-on has created for this account.
+    pub fn created_user(&self, issuer: &str, subject: &str) -> Option<String> {
+        let derived = self.context.derived.borrow();
+        derived.users.iter().find(|(_, (i, s))| i == issuer && s == subject).map(|(name, _)| name.clone())
+    }
+
+    /// Stores a user, unless the name is taken. It has no permissions until a sign-in records its groups.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn create_user(&self, user: CreatedUser) -> Result<(), SyncError> {
+        Box::pin(change(&self.context, DerivedChange { user: Some(user), ..DerivedChange::default() }))
+            .await
+            .map(drop)
+    }
 }
 
 /// The workspaces of a change that were omitted, because their block is invalid for them.
@@ -40,12 +79,14 @@ pub(crate) async fn load(store: &Store) -> Result<Derived, store::Error> {
     }
     let units = store.tracked::<UnitDependencies>(UNITS).await?;
     derived.units = units.into_iter().map(|unit| (unit.workspace, unit.directories)).collect();
+    let users = store.tracked::<CreatedUser>(crate::ACCOUNTS).await?;
+    derived.users = users.into_iter().map(|user| (user.name, (user.issuer, user.subject))).collect();
     Ok(derived)
 }
 
 /// Expands a configuration, and logs the workspaces that it omits.
 pub(crate) fn expanded(config: &Arc<Config>, derived: &Derived) -> Arc<Config> {
-    if config.discover.is_empty() && derived.units.is_empty() {
+    if config.discover.is_empty() && derived.units.is_empty() && derived.users.is_empty() {
         return config.clone();
     }
     let Expanded { config, invalid, error } = config.expand(derived);
@@ -79,11 +120,17 @@ pub(crate) async fn prune(context: &Context) -> Result<(), store::Error> {
 /// Stores a change, and makes it part of the running configuration.
 pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Result<Omitted, SyncError> {
     let mut omitted = Omitted::default();
-    if change.changed.is_empty() && change.withdrawn.is_empty() && change.units.is_empty() {
+    if change.changed.is_empty()
+        && change.withdrawn.is_empty()
+        && change.units.is_empty()
+        && change.user.is_none()
+    {
         return Ok(context.store.track(change.progress).await.map(|()| omitted)?);
     }
     let mut synced = context.synced.lock().await;
     let (running, before) = (context.config(), context.derived.borrow().clone());
+    // The first account with an address keeps it.
+    change.user.take_if(|user| before.users.contains_key(&user.name));
     let mut derived = with(&before, &change);
     let Expanded { mut config, invalid, error } = running.expand(&derived);
     let refused: Vec<_> = change.changed.extract_if(.., |(_, one)| invalid.contains(&one.name)).collect();
@@ -93,6 +140,7 @@ pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Resu
         config = running.expand(&derived).config;
     }
     let mut writes = change.progress;
+    writes.extend(change.user.map(|user| user.saved(crate::ACCOUNTS)));
     writes.extend(change.changed.into_iter().map(|(label, one)| StoredRoot(one).saved(owner(&label))));
     writes.extend(change.withdrawn.into_iter().map(|(label, one)| StoredRoot(one).removed(owner(&label))));
     writes.extend(
@@ -123,6 +171,7 @@ fn with(before: &Derived, change: &DerivedChange) -> Derived {
         derived.workspaces.entry(label.clone()).or_default().remove(&one.name);
     }
     derived.units.extend(change.units.iter().map(|unit| (unit.workspace.clone(), unit.directories.clone())));
+    derived.users.extend(change.user.clone().map(|user| (user.name, (user.issuer, user.subject))));
     derived.units.retain(|_, directories| !directories.is_empty());
     derived
 }

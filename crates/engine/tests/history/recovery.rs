@@ -24,6 +24,7 @@ impl World {
         self.converge().count_reports();
         self.finish_runs();
         self.finish_discovered_runs();
+        self.finish_controlled_runs();
         self.verify_states();
         // An unattended run must be safe whatever came before.
         for workspace in blocks.into_keys() {

@@ -24,7 +24,7 @@ pub fn run(default_count: u64) {
     let only = std::env::var("SIGNALBOX_HISTORY_FOCUS").unwrap_or_default();
     let histories = (first..).map(|number| (number, generate::history(seed, number)));
     assert!(
-        ["", "machine", "git", "rollout", "mixed", "discovery"].contains(&only.as_str()),
+        ["", "machine", "git", "rollout", "mixed", "discovery", "controls"].contains(&only.as_str()),
         "{only} is not a focus"
     );
     let histories =
@@ -108,7 +108,14 @@ fn shrink(history: History, report: String) -> (History, String) {
             end -= length;
         }
     }
-    for feature in best.0.setup.features.clone().into_iter().filter(|one| *one != Feature::Discovery) {
+    for feature in best
+        .0
+        .setup
+        .features
+        .clone()
+        .into_iter()
+        .filter(|one| ![Feature::Discovery, Feature::Controls].contains(one))
+    {
         adopt(&mut best, &|history| history.setup.features.retain(|other| *other != feature));
     }
     best

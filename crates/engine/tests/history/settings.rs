@@ -7,6 +7,8 @@ use std::sync::Arc;
 use config::{Config, SystemHost, TokenDigest};
 use jiff::Timestamp;
 
+use crate::simulation::controls::Controls;
+
 /// Part of every secret in the config file.
 pub const SECRET: &str = "s3cret";
 pub const FULL_CREDENTIALS: &str = "s3cret-full";
@@ -79,6 +81,8 @@ pub enum Feature {
     GradualApplies,
     /// One block discovers the directories below `live`, and there are no other workspaces.
     Discovery,
+    /// Several users, an approval rule and freezes.
+    Controls,
 }
 
 /// The options of a run.
@@ -153,6 +157,7 @@ pub struct Settings {
     pub agents: usize,
     /// How often the sensitive variable has changed.
     pub rotations: u32,
+    pub controls: Controls,
     /// Drift checks are scheduled once a year, at this time in the past, so only users and applies request them.
     drift_checked_at: Timestamp,
 }
@@ -160,8 +165,15 @@ pub struct Settings {
 impl Settings {
     pub fn new(Setup { workspaces, link, features, agents }: Setup, now: Timestamp) -> Self {
         let drift_checked_at = now - jiff::SignedDuration::from_hours(48);
-        let mut settings =
-            Self { workspaces: BTreeMap::new(), link, features, agents, rotations: 0, drift_checked_at };
+        let mut settings = Self {
+            workspaces: BTreeMap::new(),
+            link,
+            features,
+            agents,
+            rotations: 0,
+            controls: Controls::default(),
+            drift_checked_at,
+        };
         workspaces.into_iter().for_each(|(workspace, mode)| settings.configure(workspace, mode));
         settings
     }
@@ -257,6 +269,9 @@ impl Settings {
         if self.has(Feature::Discovery) {
             text += &discover_block();
         }
+        if self.has(Feature::Controls) {
+            text += &self.controls.blocks();
+        }
         if !self.has(Feature::NoConnection) && self.watches_git() {
             text += &format!(
                 "vcs \"gitea\" {{\nurl = \"https://forge.invalid\"\ntoken = \"{SECRET}-token\"\n}}\n"
@@ -279,6 +294,8 @@ impl Settings {
         let optional = [
             block.is_renamed.then(|| format!("renamed_from = {:?}\n", workspace.name())),
             block.has_terraform_workspace.then(|| "terraform_workspace = \"blue\"\n".to_owned()),
+            self.has(Feature::Controls)
+                .then(|| "access = { writers = \"write\", readers = \"read\" }\n".to_owned()),
             block.on_agents.then(|| "agent_pool = \"pool\"\n".to_owned()),
             self.has(Feature::DriftChecks)
                 .then(|| format!("drift_detection {{ {} }}\n", cron(self.drift_checked_at))),

@@ -27,6 +27,9 @@ impl World {
         if self.has(Feature::Discovery) {
             return self.check_discovered_runs();
         }
+        if self.has(Feature::Controls) {
+            return self.outside.lock().ledger.violations.first().cloned().map_or(Ok(()), Err);
+        }
         let journal =
             if self.is_up() { self.read_journal().and_then(|()| self.check_slots()) } else { Ok(()) };
         let applying = self.applying();
@@ -84,6 +87,9 @@ impl World {
     pub fn check_rest(&self) -> Verdict {
         if self.has(Feature::Discovery) {
             return self.check_discovered_workspaces();
+        }
+        if self.has(Feature::Controls) {
+            return self.check_controlled_runs();
         }
         for (stored, readiness) in self.readiness() {
             let run = self.oracle.run(stored.id);

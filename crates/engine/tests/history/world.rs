@@ -247,6 +247,11 @@ impl World {
         if self.oracle.runs.iter().all(|run| run.state.is_final()) {
             return Vec::new();
         }
+        self.waiting()
+    }
+
+    /// As [`Self::readiness`], also for runs that the oracle does not follow.
+    pub fn waiting(&self) -> Vec<(Run, Readiness)> {
         self.call_engine(async |engine| {
             let runs = engine.store().non_final_runs().await.unwrap();
             let ids = Vec::from_iter(self.ids.values().copied());

@@ -123,6 +123,7 @@ fn cancel_before_launch_cleans_up() {
         daemon.after_commits(2);
         // Write to the store directly, because permission checks would let the launch go first.
         let cancel = RunEvent {
+            controls: Default::default(),
             run,
             event: Event::Cancel,
             auto_apply: Decision::OFF,

@@ -96,6 +96,7 @@ fn lagged_change_feed_triggers_reconcile() {
     let happens = |run, event| {
         let (auto_apply, by) = (Decision::OFF, Actor::User("owner".to_owned()));
         store.record(RunEvent {
+            controls: Default::default(),
             run,
             event,
             auto_apply,

@@ -5,6 +5,7 @@ use std::fmt;
 use jiff::Timestamp;
 
 use crate::catalog::BlockerKind;
+use crate::controls::Freeze;
 use crate::id::RunId;
 use crate::slots::{Pool, SlotUsage};
 use crate::{Stage, State, rollout};
@@ -62,6 +63,8 @@ pub enum Blocker {
     },
     /// The workspace is locked.
     Lock(Lock),
+    /// Applies are frozen.
+    Freeze(Freeze),
     /// Disk space is low.
     Space(LowSpace),
     /// A wide push is being recorded, which checkouts would slow down.
@@ -114,6 +117,7 @@ impl Blocker {
             Self::Run { state, .. } if state.waits_for_person() => BlockerKind::EarlierDecision,
             Self::Run { .. } => BlockerKind::EarlierRun,
             Self::Lock(_) => BlockerKind::Lock,
+            Self::Freeze(_) => BlockerKind::Freeze,
             Self::Space(_) => BlockerKind::Space,
             Self::RecordingPush => BlockerKind::RecordingPush,
             Self::Launcher(_) | Self::Agent { .. } => BlockerKind::Agent,
@@ -131,6 +135,7 @@ impl Blocker {
             | Self::HeldRun(_)
             | Self::Run { .. }
             | Self::Lock(_)
+            | Self::Freeze(_)
             | Self::Space(_)
             | Self::RecordingPush => false,
         }
@@ -143,6 +148,7 @@ impl Blocker {
             | Self::Upstream(..)
             | Self::Downstream(..)
             | Self::Lock(_)
+            | Self::Freeze(_)
             | Self::Space(_) => true,
             Self::Launcher(_)
             | Self::HeldRun(_)
@@ -164,6 +170,7 @@ impl Blocker {
             | Self::Lock(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
+            | Self::Freeze(_)
             | Self::HeldRun(_) => Outlook::Stopped,
             Self::Launcher(_)
             | Self::Recovery(_)
@@ -215,6 +222,7 @@ impl fmt::Display for Blocker {
                 write!(f, "the workspace to be unlocked: locked by {by} since {since}")?;
                 if reason.is_empty() { Ok(()) } else { write!(f, ": {reason}") }
             }
+            Self::Freeze(freeze) => write!(f, "the end of {freeze}"),
             Self::Space(LowSpace { free, required }) => {
                 let (free, required) = (free >> 20, required >> 20);
                 write!(f, "free space: {free} MiB are left, and {required} MiB are required (min_free_space)")

@@ -14,6 +14,9 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
     if is_pending || is_queued || state.waits_for_person() {
         all.extend(workspace.conflict.clone().map(Blocker::Conflict));
     }
+    if state.waits_for_person() || state == State::Applying(Work::Queued) {
+        all.extend(run.controls.holding(&run.approvals).cloned().map(Blocker::Freeze));
+    }
     if is_pending && entry.is_ordered {
         let blocker = if run.facts.destroy { Blocker::Downstream } else { Blocker::Upstream };
         all.extend(run.relations.blockers.iter().cloned().map(|(name, cause)| blocker(name, cause)));

@@ -3,7 +3,7 @@
 use super::commits;
 use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
 use crate::id::RunId;
-use crate::{Event, RunCause, State, rollout};
+use crate::{Event, RunCause, State, Work, rollout};
 
 /// Why the daemon ends a run. The message goes into its timeline.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -19,6 +19,8 @@ pub enum Ending {
     InputChanged(String),
     #[error("the state has changed since the plan was made")]
     Outdated,
+    #[error("the freeze has ended, and the plan is over a day old; it must be repeated")]
+    Stale { is_queued: bool },
     #[error("the workspace was removed from the configuration")]
     Removed,
     #[error("the workspace was removed from the configuration, so no user can confirm or discard the run")]
@@ -33,8 +35,9 @@ impl Ending {
             | Self::UpstreamReplaced(_)
             | Self::DownstreamReplaced(_)
             | Self::InputChanged(_)
+            | Self::Stale { is_queued: false }
             | Self::Outdated => Event::Discard,
-            Self::Removed | Self::NoApprover => Event::Cancel,
+            Self::Stale { is_queued: true } | Self::Removed | Self::NoApprover => Event::Cancel,
         }
     }
 }
@@ -55,6 +58,10 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<End
     }
     if let Some(name) = run.relations.changed_input.as_ref().filter(|_| awaits_user) {
         return Some(Ending::InputChanged(name.clone()));
+    }
+    let is_queued = run.entry.state == State::Applying(Work::Queued);
+    if (awaits_user || is_queued) && run.controls.is_stale(&run.approvals, run.plan_age) {
+        return Some(Ending::Stale { is_queued });
     }
     match (workspace.removal, run.relations.blockers.first()) {
         // A removed workspace accepts destroy runs.

@@ -17,6 +17,7 @@ pub use snapshot::{
     Upload, WorkspaceSnapshot,
 };
 
+use crate::approvals::{Approvals, Tally};
 use crate::catalog::Description;
 use crate::confirmation::Reason;
 
@@ -33,6 +34,8 @@ pub struct Readiness {
     pub newer_commit: Option<String>,
     /// For a destroy plan, the names of the downstream workspaces that still have resources.
     pub dependents: Vec<String>,
+    /// The state of each approval rule that matches its plan.
+    pub approvals: Vec<Tally>,
 }
 
 /// Returns a run's readiness.
@@ -43,6 +46,7 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
         ending: ending::of(workspace, run),
         newer_commit: commits::newer(workspace, run),
         dependents: run.relations.dependents.clone(),
+        approvals: run.controls.tallies(&run.approvals).collect(),
     }
 }
 
@@ -62,6 +66,17 @@ impl Readiness {
         self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Upstream(..) | Blocker::Downstream(..)))
     }
 
+    /// Whether this user's confirmation would bring a waiting plan closer to its apply, given that they may apply.
+    pub fn awaits(&self, user: &str, approvals: &Approvals) -> bool {
+        let mut unmet = self.approvals.iter().filter(|tally| !tally.is_met()).peekable();
+        match unmet.peek() {
+            Some(_) => unmet.any(|tally| tally.remaining.iter().any(|other| other == user)),
+            None => {
+                !self.confirmations.is_empty() && approvals.confirmations.iter().all(|one| one.is_carried)
+            }
+        }
+    }
+
     /// The reasons that concern the plan itself.
     pub fn warnings(&self) -> impl Iterator<Item = &Reason> {
         self.confirmations.iter().filter(|reason| reason.is_warning())
@@ -70,8 +85,9 @@ impl Readiness {
     /// The first blocker or unexpected confirmation, phrased to follow "waiting for".
     pub fn waits_for(&self) -> Option<String> {
         let unexpected = || self.confirmations.iter().filter(|reason| reason.is_unexpected());
-        // What is wrong with the plan matters more than who may confirm it.
-        let reason = unexpected().find(|reason| reason.is_warning()).or_else(|| unexpected().next());
+        // Missing approvals matter most. What is wrong with the plan matters more than who may confirm it.
+        let reason = unexpected()
+            .min_by_key(|reason| (!matches!(reason, Reason::Unapproved(_)), !reason.is_warning()));
         self.blockers.first().map(ToString::to_string).or_else(|| reason.map(confirmation))
     }
 
@@ -88,5 +104,8 @@ impl Readiness {
 }
 
 fn confirmation(reason: &Reason) -> String {
-    format!("confirmation, because {reason}")
+    match reason {
+        Reason::Unapproved(tally) => format!("approval, because {tally}"),
+        _ => format!("confirmation, because {reason}"),
+    }
 }

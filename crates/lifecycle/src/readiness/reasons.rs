@@ -14,6 +14,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         return Vec::new();
     }
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
+    all.extend(run.controls.unmet(&run.approvals).map(Reason::Unapproved));
     all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
     all.extend(first_plan(workspace, run, plan));
     all.extend(upstream_doubt(workspace, run));

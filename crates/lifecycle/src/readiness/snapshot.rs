@@ -1,11 +1,13 @@
 //! The inputs of [`of`](super::of).
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::blocker::{Lock, LowSpace, Stall};
 use crate::Facts;
+use crate::approvals::Approvals;
 use crate::baseline::{Baseline, Basis};
 use crate::consent::AutoApplySettings;
+use crate::controls::Controls;
 use crate::doubts::Suspicion;
 use crate::id::RunId;
 use crate::queue::Entry;
@@ -98,6 +100,12 @@ pub struct RunSnapshot {
     pub is_outdated: bool,
     /// The plan to decide on.
     pub plan: Option<PlanSnapshot>,
+    /// The freezes, and with `plan` also the rules.
+    pub controls: Controls,
+    /// What users have decided about its plan.
+    pub approvals: Approvals,
+    /// The time since its plan ended.
+    pub plan_age: SignedDuration,
 }
 
 impl RunSnapshot {
@@ -115,6 +123,9 @@ impl RunSnapshot {
             commit: None,
             is_outdated: false,
             plan: None,
+            controls: Controls::default(),
+            approvals: Approvals::default(),
+            plan_age: SignedDuration::ZERO,
         }
     }
 }

@@ -31,6 +31,7 @@ mod encryption;
 mod exact_json;
 pub(crate) mod failure;
 pub(crate) mod follow;
+mod freeze;
 mod import;
 #[cfg(daemon)]
 mod init;
@@ -153,6 +154,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         }),
         Command::Module(command) => {
             with_daemon(&global, output, async |context| module::run(command, context).await)
+        }
+        Command::Freeze(command) => {
+            with_daemon(&global, output, async |context| freeze::run(command, context).await)
         }
         Command::Drift(command) => {
             with_daemon(&global, output, async |context| drift::run(command, context).await)

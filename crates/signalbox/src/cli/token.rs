@@ -16,8 +16,16 @@ pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failu
         return output.document(&document, false);
     }
     let heading = |text: &str| output.paint.with(paint::HEADING, text);
+    let steps = format!(
+        "\n{}\n\n  team \"developers\" {{ members = [\"{name}\"] }}\n\n{}\n\n  access = {{ developers = \"write\" }} # or read, plan or admin\n\n\
+         {}\n\n  signalbox login ADDRESS\n",
+        heading("Add the user to a team, such as:"),
+        heading("Give that team access, in a workspace block or in workspace_defaults:"),
+        heading(&format!("Then {name} runs this with the daemon's address, and enters the token:")),
+    );
+    let steps = if is_pool { "" } else { &steps };
     output.print(&format!(
-        "{}\n\n  {token}\n\n{}\n\n  {block} \"{name}\" {{\n    token_sha256 = \"{digest}\"\n  }}\n",
+        "{}\n\n  {token}\n\n{}\n\n  {block} \"{name}\" {{\n    token_sha256 = \"{digest}\"\n  }}\n{steps}",
         heading(&format!("Token for {name}, shown only this once:")),
         heading("Add this to the daemon's config file:"),
     ))

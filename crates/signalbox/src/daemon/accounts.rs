@@ -3,13 +3,13 @@
 use admin::{Admin, TokenRequest};
 use authz::Principal;
 use config::{Config, OidcConfig};
-use engine::Engine;
+use engine::{CreatedUser, Engine};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
 use page::{Account, Accounts, Provider, SessionToken};
 use store::{AuditEvent, SignIn};
 
-/// Looks up the config file's users by email address.
+/// Looks up the config file's users by email address, and creates others if that is enabled.
 pub(super) struct ConfigAccounts(pub(super) Engine);
 
 impl Accounts for ConfigAccounts {
@@ -23,6 +23,7 @@ impl Accounts for ConfigAccounts {
             scopes,
             groups_claim,
             extra_audiences,
+            create_users: _,
         } = config.server.oidc.as_ref()?;
         let maps_groups = config.teams.values().any(|team| !team.oidc_groups.is_empty());
         Some(Provider {
@@ -41,12 +42,11 @@ impl Accounts for ConfigAccounts {
         account: Account,
         until: Timestamp,
     ) -> BoxFuture<'static, Result<Option<SessionToken>, String>> {
-        let (engine, Account { issuer, email: address, groups }) = (self.0.clone(), account);
+        let engine = self.0.clone();
         async move {
-            let user =
-                engine.config().user_by_email(&address).map(|user| (user.name.clone(), user.email.clone()));
-            let Some((name, Some(email))) = user else { return Ok(None) };
-            warn_about_group_paths(&engine.config(), &groups);
+            warn_about_group_paths(&engine.config(), &account.groups);
+            let Some((name, email)) = Box::pin(user_of(&engine, &account)).await? else { return Ok(None) };
+            let Account { issuer, groups, .. } = account;
             let sign_in = SignIn { issuer, groups, expires_at: until };
             let (admin, user) = (Admin::new(engine), Principal::User(&name));
             admin.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
@@ -67,6 +67,33 @@ impl Accounts for ConfigAccounts {
         }
         .boxed()
     }
+}
+
+/// The account's user and the address of its sign-ins. A user that single sign-on created is found only by issuer and subject.
+async fn user_of(engine: &Engine, account: &Account) -> Result<Option<(String, String)>, String> {
+    let Account { issuer, subject, email, groups } = account;
+    let find = || {
+        let (config, created) = (engine.config(), engine.created_user(issuer, subject));
+        let user =
+            created.and_then(|name| config.users.get(&name)).or_else(|| config.user_by_email(email))?;
+        Some((user.name.clone(), user.sign_in_address()?.to_owned()))
+    };
+    let (config, name) = (engine.config(), email.to_lowercase());
+    let is_mapped =
+        config.teams.values().flat_map(|team| &team.oidc_groups).any(|group| groups.contains(group));
+    // No block's name has an `@`, and every other principal's has a colon.
+    let is_valid = name.contains('@')
+        && name.len() <= 254
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "@.+-_'".contains(c));
+    if find().is_none()
+        && is_mapped
+        && is_valid
+        && config.server.oidc.as_ref().is_some_and(|oidc| oidc.create_users)
+    {
+        let user = CreatedUser { name, issuer: issuer.clone(), subject: subject.clone() };
+        engine.create_user(user).await.map_err(|error| error.to_string())?;
+    }
+    Ok(find())
 }
 
 /// Keycloak sends `/ops` for the group `ops`. Subgroups can share a name, so only the whole path matches.

@@ -1,10 +1,13 @@
 //! Runs, their events and their list filters.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
+use lifecycle::approvals::Approvals;
 use lifecycle::baseline::{ApplyEffect, Basis};
 use lifecycle::consent::Decision;
+use lifecycle::controls::Controls;
 use lifecycle::doubts::Code;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::inputs::Input;
@@ -113,6 +116,17 @@ impl Run {
     /// Returns the run's entry in its workspace's queue.
     pub const fn entry(&self) -> queue::Entry {
         entry(self.id, self.state, self.facts, self.configuration_version.is_some())
+    }
+
+    /// What users have decided about its plan.
+    pub fn approvals(&self) -> &Approvals {
+        static NONE: LazyLock<Approvals> = LazyLock::new(Approvals::default);
+        self.plan.as_ref().map_or(&NONE, |plan| &plan.approvals)
+    }
+
+    /// The time since its plan ended.
+    pub fn plan_age(&self, now: Timestamp) -> SignedDuration {
+        self.timestamps.get("planned-at").map_or(SignedDuration::ZERO, |at| now.duration_since(*at))
     }
 
     /// Whether a push queued it.
@@ -381,6 +395,9 @@ pub struct PlanSummary {
     /// The names of the outputs that it changes; `None` for a plan of an earlier release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_outputs: Option<Vec<String>>,
+    /// Its authors, confirmations and overrides.
+    #[serde(default, skip_serializing_if = "Approvals::is_empty")]
+    pub approvals: Box<Approvals>,
     /// The Terraform version that created the plan.
     pub terraform_version: String,
 }
@@ -479,6 +496,8 @@ pub struct RunEvent {
     pub event: Event,
     /// Whether the run's plan may be auto-applied now.
     pub auto_apply: Decision,
+    /// What binds a confirmation or the launch of an apply. The store adds the freezes that users have started.
+    pub controls: Controls,
     /// The event's initiator.
     pub by: Actor,
     /// A user's comment or the daemon's explanation.

@@ -207,6 +207,11 @@ pub(crate) async fn set_stall(db: &mut Db, run: RunId, stall: Option<&Stall>) ->
     update.bind(stall.map(json).transpose()?).execute(db).await.map(drop)
 }
 
+pub(crate) async fn set_plan(db: &mut Db, run: RunId, plan: &crate::PlanSummary) -> Result<(), Error> {
+    let update = query("UPDATE runs SET plan = $2 WHERE id = $1 AND final = 0").bind(run.to_string());
+    update.bind(json(plan)?).execute(db).await.map(drop)
+}
+
 /// Updates a run whose stored version is `run.version - 1`.
 pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
     let statement = query(

@@ -197,6 +197,7 @@ async fn cancel_unapplied(
             continue;
         }
         let cancel = RunEvent {
+            controls: Default::default(),
             run: entry.run,
             event: Event::Cancel,
             auto_apply: Decision::OFF,

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
 use lifecycle::consent::Decision;
+use lifecycle::controls::Controls;
 use lifecycle::gate::{self, Approval, Denied, Permit};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::{ApplyOutcome, Event, Rule, State, inputs};
@@ -50,9 +51,9 @@ impl Records {
         Ok(found)
     }
 
-    /// Why the run's plan could not be applied now, even with a confirmation.
+    /// Why the run's plan could not be applied now, even with a confirmation. Rules and freezes bind only its launch.
     pub async fn apply_denied(&self, run: &Run) -> Result<Option<Denied>, Error> {
-        Ok(check(&mut self.snapshot().await?, run, Approval::Confirmed).await?.err())
+        Ok(check(&mut self.snapshot().await?, run, Approval::Confirmed, &Controls::default()).await?.err())
     }
 }
 
@@ -118,6 +119,7 @@ pub(super) async fn check(
     db: &mut Db,
     run: &Run,
     approval: Approval<'_>,
+    controls: &Controls,
 ) -> Result<Result<Permit, Denied>, Error> {
     let workspace = sql::workspaces::by_id(db, run.workspace).await?;
     let state = workspace.current_state_version;
@@ -130,12 +132,20 @@ pub(super) async fn check(
     let changed_input =
         inputs::first_changed(run.inputs(), |id| versions.get(&id).copied()).map(|input| input.name.as_str());
     Ok(gate::check(
-        gate::Plan { run: run.id, state: run.planned_on(state), basis: run.basis(), changed_input, approval },
+        gate::Plan {
+            run: run.id,
+            state: run.planned_on(state),
+            basis: run.basis(),
+            changed_input,
+            approval,
+            approvals: run.approvals(),
+        },
         gate::Workspace {
             state,
             baseline: &sql::baselines::of(db, run.workspace).await?,
             lock: workspace.lock.as_ref().map(|lock| lock.reason.as_str()),
             is_restored: workspace.restored_at.is_some(),
+            controls,
         },
     ))
 }

@@ -6,6 +6,7 @@ mod backing;
 mod changes;
 mod config_file;
 mod configurations;
+mod controls;
 mod follow_up;
 mod gate;
 mod inventories;
@@ -44,6 +45,7 @@ use crate::writer::{Job, Tx, Work, Writer};
 use crate::{Error, NotOwner};
 
 pub use config_file::SyncMode;
+pub use controls::FREEZES;
 pub use retention::Expired;
 
 /// The histogram of write latency, from submission to durable commit.

@@ -3,12 +3,12 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
-use lifecycle::gate::Approval;
+use lifecycle::gate::{Approval, Denied};
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::readiness::Stall;
 use lifecycle::{Event, Rule, State, queue};
 
-use super::{Change, Records, Store, gate, rollout};
+use super::{Change, Records, Store, controls, gate, rollout};
 use crate::record::{
     Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate, Slice, TrackedWrite,
     Waiting,
@@ -62,7 +62,7 @@ impl Store {
     /// it never sees stale data. The run and its journal change atomically.
     ///
     /// A start (T1) is also checked against the queue and the workspace's lock. A confirmation and the launch of an
-    /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead.
+    /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead, unless only a freeze is in its way.
     ///
     /// # Errors
     /// Nothing is changed on any [`RecordError`].
@@ -124,8 +124,10 @@ pub(super) async fn record(
     let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
     let mut permit = None;
     if transition::launches_apply(from, happened.event) {
-        match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply)).await? {
+        let controls = controls::with_freezes(tx.sql(), &run, &happened).await?;
+        match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply), &controls).await? {
             Ok(granted) => permit = Some(granted),
+            Err(frozen @ Denied::Frozen(_)) => return Err(RecordError::Held(frozen.to_string())),
             Err(denied) => happened = gate::cancel(happened, &denied),
         }
     }
@@ -150,7 +152,8 @@ pub(super) async fn record(
         sql::runs::enters_queue(tx.sql(), run.id).await?;
     }
     if transition::is_confirmation(run.state, rule) {
-        gate::check(tx.sql(), &run, Approval::Confirmed)
+        let controls = controls::with_freezes(tx.sql(), &run, &happened).await?;
+        gate::check(tx.sql(), &run, Approval::Confirmed, &controls)
             .await?
             .map_err(|denied| RecordError::Denied(run.id, denied))?;
     }

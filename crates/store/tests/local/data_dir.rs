@@ -248,6 +248,7 @@ async fn schema_enforces_run_invariants() {
         runs.push(store.create_run(new).await.unwrap());
     }
     let event = |run: &store::Run, event| store::RunEvent {
+        controls: Default::default(),
         run: run.id,
         event,
         auto_apply: Decision::OFF,

@@ -71,6 +71,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
     let unchanged = Event::PlanEnded { outcome: lifecycle::PlanOutcome::NoChanges, policies: false };
     for event in [Event::Start, Event::Launch, unchanged] {
         let happened = RunEvent {
+            controls: Default::default(),
             run: run.id,
             event,
             auto_apply: Decision::OFF,

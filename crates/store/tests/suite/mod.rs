@@ -157,6 +157,7 @@ pub(crate) async fn queued_plan_only(store: &Store, workspace: &Workspace) -> Ru
 /// Builds an event dated one second after the run's last update.
 pub(crate) fn event(run: &Run, event: Event) -> RunEvent {
     RunEvent {
+        controls: Default::default(),
         run: run.id,
         event,
         auto_apply: Decision::Allowed,

@@ -205,6 +205,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
+        approvals: Box::default(),
         plain_variables: None,
         reviewed: None,
         basis: None,

@@ -1,6 +1,7 @@
-//! Runs that follow from another workspace: those of run triggers, and the replacements of plans whose inputs have changed.
+//! Runs that follow from another workspace: those of run triggers, and the replacements of outdated plans.
 
 use automation::{Followed, Pushed};
+use lifecycle::controls::Controls;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::Initiator;
 use lifecycle::{Consent, RunCause, State, inputs};
@@ -38,8 +39,8 @@ pub(super) async fn fire(
             (targets, message, asks.then_some(false))
         }
         State::Discarded(_) | State::Canceled(_) if entry.by == Actor::System => {
-            let Some(name) = replaced_input(context, run).await? else { return Ok(()) };
-            let message = format!("Replaces {}, because the outputs of {name} have changed", run.id);
+            let Some(cause) = cause_to_replace(context, run).await? else { return Ok(()) };
+            let message = format!("Replaces {}, because {cause}", run.id);
             (vec![workspace.clone()], message, (run.facts.consent == Consent::None).then_some(false))
         }
         _ => return Ok(()),
@@ -72,20 +73,29 @@ async fn is_followed_by_destroy(context: &WatcherPort, run: &Run) -> Result<bool
     Ok(newest.iter().any(|other| other.seq > run.seq && !is_withdrawn(other)))
 }
 
-/// The workspace whose new outputs ended this run, if the daemon had queued the run and no later one does its work. A user's
+/// Why this run needs a replacement, if the daemon had queued it and no later one does its work. A user's
 /// run may have had variables, so only a user can repeat it.
-async fn replaced_input<'r>(context: &WatcherPort, run: &'r Run) -> Result<Option<&'r str>, store::Error> {
+async fn cause_to_replace(context: &WatcherPort, run: &Run) -> Result<Option<String>, store::Error> {
     let is_plain = |run: &Run| {
         matches!(run.facts.cause, RunCause::Push | RunCause::Trigger | RunCause::Schedule)
             && run.operation() == Operation::PlanAndApply
     };
-    if run.inputs().is_empty() || !is_plain(run) || run.cancel.is_some() || run.has_launched_apply() {
+    let is_stale = Controls::default().is_stale(run.approvals(), run.plan_age(run.state_changed_at));
+    if run.inputs().is_empty() && !is_stale
+        || !is_plain(run)
+        || run.cancel.is_some()
+        || run.has_launched_apply()
+    {
         return Ok(None);
     }
     let standings =
         context.store().baselines(&Vec::from_iter(run.inputs().iter().map(|input| input.workspace))).await?;
     let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
-    let Some(input) = inputs::first_changed(run.inputs(), version) else { return Ok(None) };
+    let cause = match inputs::first_changed(run.inputs(), version) {
+        Some(input) => format!("the outputs of {} have changed", input.name),
+        None if is_stale => "its plan has waited for a freeze for over a day".to_owned(),
+        None => return Ok(None),
+    };
     let operations = Some(vec![Operation::PlanAndApply]);
     let filter = RunFilter { workspace: Some(run.workspace), operations, ..RunFilter::default() };
     let newest = context.store().newest_runs(&filter, PageRequest::first(20)).await?.items;
@@ -94,7 +104,7 @@ async fn replaced_input<'r>(context: &WatcherPort, run: &'r Run) -> Result<Optio
             && is_plain(other)
             && !matches!(other.state, State::Discarded(_) | State::Canceled(_))
     };
-    Ok((!newest.iter().any(does_its_work)).then_some(&input.name))
+    Ok((!newest.iter().any(does_its_work)).then_some(cause))
 }
 
 /// Returns the workspaces triggered by an apply in `workspace`, from both the API and the config file.

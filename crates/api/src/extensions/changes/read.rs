@@ -171,6 +171,15 @@ fn row(
     let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
     let actions = status::actions(run.state, false);
     let counts = plan_counts(run);
+    let has_confirmed =
+        run.approvals().confirmations.iter().any(|one| one.by == user.name && !one.is_carried);
+    let unmet = || {
+        readiness
+            .approvals
+            .iter()
+            .find(|tally| !tally.is_met())
+            .map(|tally| format!("approval, because {tally}"))
+    };
     ChangeRun {
         id: run.id.to_string(),
         workspace: workspace.name.clone(),
@@ -184,10 +193,10 @@ fn row(
         level,
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
         warnings,
-        waits_for: readiness.blockers.first().map(ToString::to_string),
+        waits_for: readiness.blockers.first().map(ToString::to_string).or_else(unmet),
         wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), &workspace.name),
         token,
-        can_confirm: actions.is_confirmable && access.allows(Action::Apply),
+        can_confirm: actions.is_confirmable && access.allows(Action::Apply) && !has_confirmed,
         can_discard: actions.is_discardable && access.allows(Action::Discard),
     }
 }

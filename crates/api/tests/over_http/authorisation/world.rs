@@ -85,6 +85,7 @@ impl World {
             destroys_all: false,
             inputs: Vec::new(),
             changed_outputs: None,
+            approvals: Box::default(),
             plain_variables: None,
             reviewed: None,
             basis: None,

@@ -256,6 +256,7 @@ impl Seeding {
             destroys_all: false,
             inputs: Vec::new(),
             changed_outputs: None,
+            approvals: Box::default(),
             plain_variables: None,
             reviewed: None,
             basis: None,
@@ -313,6 +314,7 @@ impl Seeding {
 
 fn system_event(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
     RunEvent {
+        controls: Default::default(),
         run,
         event,
         auto_apply: Decision::OFF,

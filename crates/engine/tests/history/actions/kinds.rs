@@ -1,6 +1,7 @@
 //! The actions. Each is legal at any time, and does nothing if it does not apply, so shrinking can remove any of them.
 
 use super::git::Change;
+use crate::controls::Control;
 use crate::settings::{Kind, Mode, Workspace};
 use crate::simulation::forge::Outage;
 use crate::simulation::machine::Fault;
@@ -80,6 +81,7 @@ pub enum Action {
     ConfirmDiscovered {
         with_destroys: bool,
     },
+    Control(Control),
     StartChange,
     /// Destroys every workspace with one command.
     Teardown {

@@ -10,3 +10,4 @@ mod users;
 
 pub use git::{Change, Edits, Layout};
 pub use kinds::{Action, Edit, Operation, Target};
+pub use users::run_request;

@@ -21,6 +21,7 @@ impl Action {
             self,
             User(..)
                 | ConfirmDiscovered { .. }
+                | Control(_)
                 | StartChange
                 | Teardown { .. }
                 | Review
@@ -76,6 +77,7 @@ impl World {
             }
             Action::User(workspace, operation) => self.operate(workspace, operation)?,
             Action::ConfirmDiscovered { with_destroys } => self.confirm_discovered(with_destroys)?,
+            Action::Control(control) => self.control(control)?,
             Action::StartChange => self.start_change(Request::default()),
             Action::Teardown { is_confirmed: confirms_destroy } => {
                 self.start_change(Request { kind: Kind::Destroy, confirms_destroy, ..Request::default() });
@@ -149,6 +151,7 @@ impl World {
     fn is_quiet(&self) -> bool {
         self.oracle.runs.iter().all(|run| run.state.is_final() || run.state.waits_for_person())
             && !self.has(Feature::Discovery)
+            && !self.has(Feature::Controls)
             && !self.has_claims()
             && self.applying().is_empty()
     }

@@ -1,5 +1,6 @@
 //! Generates histories. Each has a focus, which weights its setup and its rounds, because uniformly random actions rarely get far.
 
+mod controls;
 mod dice;
 mod layouts;
 mod rollouts;
@@ -23,6 +24,8 @@ pub enum Focus {
     Mixed,
     /// Directories that come and go under a block with `discover`.
     Discovery,
+    /// Approvals, withdrawals, edits of the rule and the team, and freezes.
+    Controls,
 }
 
 #[derive(Debug, Clone)]
@@ -40,15 +43,17 @@ pub fn history(seed: u64, number: u64) -> (Focus, History) {
         (1, Focus::Rollout),
         (2, Focus::Mixed),
         (1, Focus::Discovery),
+        (1, Focus::Controls),
     ]);
     let workspaces = workspaces(&mut dice, focus);
     let setup = setup(&mut dice, focus, workspaces);
     let (count, weights) = match focus {
-        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0, 0]),
-        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0, 0]),
-        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1, 0]),
-        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0, 0]),
-        Focus::Discovery => (dice.between(2, 4), [0, 0, 0, 0, 1]),
+        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0, 0, 0]),
+        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0, 0, 0]),
+        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1, 0, 0]),
+        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0, 0, 0]),
+        Focus::Discovery => (dice.between(2, 4), [0, 0, 0, 0, 1, 0]),
+        Focus::Controls => (dice.between(1, 3), [0, 0, 0, 0, 0, 1]),
     };
     let kinds = Vec::from_iter(weights.into_iter().zip([
         Round::Apply,
@@ -56,6 +61,7 @@ pub fn history(seed: u64, number: u64) -> (Focus, History) {
         Round::Upkeep,
         Round::Rollout,
         Round::Layout,
+        Round::Approval,
     ]));
     let mixes_faults = matches!(focus, Focus::Rollout | Focus::Mixed);
     let mut rounds = Rounds { dice, workspaces, mixes_faults, actions: Vec::new() };
@@ -70,6 +76,7 @@ fn workspaces(dice: &mut Dice, focus: Focus) -> &'static [Workspace] {
     dice.weighted::<&[_]>(match focus {
         Focus::Machine => &[(1, &[Local])],
         Focus::Discovery => &[(1, &DISCOVERED)],
+        Focus::Controls => &[(3, &[Net]), (1, &[Net, App])],
         Focus::Git => {
             &[(5, &[Net]), (3, &[Prod]), (8, &[Net, App]), (1, &[Net, App, Web]), (1, &[Net, Db, App, Web])]
         }
@@ -85,6 +92,7 @@ fn setup(dice: &mut Dice, focus: Focus, workspaces: &[Workspace]) -> Setup {
         Focus::Rollout => (&[0, 0, 0, 0, 1], [0.1, 0.0, 0.1, 0.6]),
         Focus::Mixed => (&[0, 0, 0, 1, 2], [0.4, 0.1, 0.5, 0.6]),
         Focus::Discovery => return Setup::discovery(),
+        Focus::Controls => return controls::setup(dice, workspaces),
     };
     let features = [
         (gradual, Feature::GradualApplies),

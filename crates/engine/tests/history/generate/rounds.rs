@@ -43,6 +43,8 @@ pub enum Round {
     Rollout,
     /// A directory is added, moved or deleted, by a push or a pull request.
     Layout,
+    /// A change of the code, and the approvals and freezes that decide when it is applied.
+    Approval,
 }
 
 pub fn mode(dice: &mut Dice) -> Mode {
@@ -66,6 +68,7 @@ impl Rounds {
             Round::Upkeep => self.upkeep_round(workspace),
             Round::Rollout => self.rollout_round(),
             Round::Layout => self.layout_round(),
+            Round::Approval => self.approval_round(workspace),
         }
     }
 

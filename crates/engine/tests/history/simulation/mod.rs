@@ -1,6 +1,7 @@
 //! Everything that surrounds the daemon and its agents.
 
 mod archive;
+pub mod controls;
 pub mod forge;
 pub mod machine;
 pub mod network;

@@ -127,6 +127,18 @@ impl Git for Shared {
         Ok(to.difference(&from).map(|commit| commit.hash()).collect())
     }
 
+    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
+        let known = from.map(|from| self.lock().repository.history(Commit::parse(from))).unwrap_or_default();
+        let (mut commit, mut log) = (Commit::parse(to), Vec::new());
+        let parent_of = |commit| self.lock().repository.get(commit).parents.first().copied();
+        while let Some(parent) = parent_of(commit).filter(|_| !known.contains(&commit)) {
+            let paths = self.changed_paths(&parent.hash(), &commit.hash()).await?;
+            log.push(mirror::LoggedCommit { sha: commit.hash(), subject: "Change".to_owned(), paths });
+            commit = parent;
+        }
+        Ok(log)
+    }
+
     /// No configuration refers to another directory.
     async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
         const TEXT: &[u8] = b"resource \"t\" \"a\" {}";
@@ -194,6 +206,22 @@ impl ForgeApi for Shared {
     }
 
     async fn forget_git_login(&self) {}
+
+    /// Every pull request is by the account with the ID 1.
+    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
+        let commit = Commit::parse(commit);
+        self.request(None, |forge| {
+            forge
+                .pull_requests
+                .iter()
+                .find(|pull| pull.merged.is_some_and(|(merged, _)| merged == commit))?;
+            Some(forge::Contributors { accounts: [1].into(), has_unknown: false })
+        })
+    }
+
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error> {
+        self.request(None, |_| (login == "contributor").then_some(1))
+    }
 
     async fn open_pull_requests(&self) -> Result<Vec<forge::PullRequest>, forge::Error> {
         self.request(None, |forge| {

@@ -191,6 +191,10 @@ impl Terraform {
             let plan = Plan::read(&step.require[0].path);
             self.state = self.read_state(outside);
             outside.ledger.begin_apply(self.run, workspace, &plan);
+            if outside.settings.has(Feature::Controls) {
+                let objection = outside.objection_to(self.run);
+                outside.ledger.violations.extend(objection.map(|why| format!("{} {why}", self.run)));
+            }
             if self.state != plan.prior {
                 return Some(1);
             }

@@ -1,9 +1,13 @@
 //! Every run cause against every blocker and reason. A new variant of either does not compile until it has its cells.
 
+use std::collections::BTreeSet;
+
 use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, User};
+use lifecycle::approvals::{Authors, Requirement};
 use lifecycle::baseline::{Basis, Hazard, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::consent::{AutoApplySettings, Decision};
+use lifecycle::controls::Freeze;
 use lifecycle::doubts::Suspicion;
 use lifecycle::readiness::{
     self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
@@ -41,6 +45,7 @@ fn block(kind: BlockerKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSnap
         BlockerKind::EarlierDecision    => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, State::NeedsConfirmation))),
         BlockerKind::EarlierRun         => ([1, 1, 1, 0, 1, 1, 0], workspace.queue.insert(0, entry(1, PLANNING))),
         BlockerKind::Lock               => ([1, 1, 1, 0, 1, 1, 0], workspace.lock = Some(lock())),
+        BlockerKind::Freeze             => ([1, 1, 1, 1, 1, 1, 1], freeze(run)),
         BlockerKind::Space              => ([1, 1, 1, 1, 1, 1, 1], workspace.low_space = Some(LowSpace { free: 1, required: 2 })),
         BlockerKind::RecordingPush      => ([0, 1, 1, 0, 1, 1, 0], workspace.is_recording_push = true),
         BlockerKind::Agent              => ([1, 1, 1, 1, 1, 1, 1], offer(run)),
@@ -56,6 +61,11 @@ fn tear_down(run: &mut RunSnapshot, blocker: rollout::Blocker) {
 fn hold_first(workspace: &mut WorkspaceSnapshot, run: &mut RunSnapshot) {
     workspace.queue.insert(0, entry(1, State::Pending));
     run.relations.held_ahead = Some(id(1));
+}
+
+/// Only a run that can be applied gets this far.
+fn freeze(run: &mut RunSnapshot) {
+    (run.entry.state, run.controls.freezes) = (State::Applying(Work::Queued), vec![Freeze::default()]);
 }
 
 fn offer(run: &mut RunSnapshot) {
@@ -119,6 +129,9 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::SavedPlan => run.facts.save_plan = true,
         ReasonKind::NoPermission => plan.creator_may_apply = false,
         ReasonKind::WasWithheld => run.entry.state = State::NeedsConfirmation,
+        ReasonKind::Unapproved => {
+            run.controls.requirements.push(Requirement::new("rule", 1, BTreeSet::new(), &Authors::default()));
+        }
         ReasonKind::Restored => workspace.is_restored = true,
         ReasonKind::IncompleteApply => baseline.open_hazard = Some(Hazard::IncompleteApply(id(1))),
         ReasonKind::PartialChange => baseline.open_hazard = Some(Hazard::PartialChange(id(1))),

@@ -6,6 +6,7 @@ pub(crate) mod api;
 pub(crate) mod audit;
 pub(crate) mod change;
 mod duration;
+pub(crate) mod freeze;
 pub(crate) mod import;
 pub(crate) mod manage;
 pub(crate) mod module;
@@ -214,6 +215,9 @@ pub(crate) enum Command {
     /// Show and check the drift of a workspace
     #[command(subcommand)]
     Drift(vcs::DriftCommand),
+    /// Stop applies during an incident, and list the freezes
+    #[command(subcommand)]
+    Freeze(freeze::FreezeCommand),
     /// List the modules in the private registry
     #[command(subcommand)]
     Module(module::ModuleCommand),

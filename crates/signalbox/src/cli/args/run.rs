@@ -38,10 +38,14 @@ pub(crate) enum RunCommand {
     },
     /// Confirm and apply a plan
     ///
-    /// On a terminal, shows the planned changes and prompts first.
+    /// On a terminal, shows the planned changes and prompts first. If the plan needs further approvals, or applies are frozen,
+    /// the confirmation is recorded and the apply starts later.
     Confirm {
         #[command(flatten)]
         action: ActionArgs,
+        /// Apply in spite of the current freezes, for this reason
+        #[arg(long, value_name = "REASON")]
+        override_freeze: Option<String>,
         /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
@@ -49,6 +53,13 @@ pub(crate) enum RunCommand {
         #[arg(long, short)]
         follow: bool,
     },
+    /// Withdraw your confirmation of a plan that still waits
+    Withdraw {
+        #[command(flatten)]
+        action: ActionArgs,
+    },
+    /// List the plans that wait for your approval or confirmation
+    Waiting,
     /// Discard a plan, or a run that is still pending
     Discard {
         #[command(flatten)]

@@ -24,6 +24,7 @@ const SWEEP_POLLS: u32 = 40;
 /// Confirms a plan. On a terminal, shows the plan and prompts first unless `yes` is set.
 pub(super) async fn confirm(
     args: &ActionArgs,
+    override_freeze: Option<&str>,
     yes: bool,
     follow: bool,
     context: &Context,
@@ -37,7 +38,7 @@ pub(super) async fn confirm(
                     if context.client.run(&args.run.run).await?.outdated_warning()
                         != shown.run.outdated_warning() =>
                 {
-                    return Box::pin(confirm(args, yes, follow, context)).await;
+                    return Box::pin(confirm(args, override_freeze, yes, follow, context)).await;
                 }
                 Decision::Confirm => {}
                 Decision::Discard => return discard(args, context).await,
@@ -50,8 +51,23 @@ pub(super) async fn confirm(
     } else if let Some(warning) = context.client.run(&args.run.run).await?.outdated_warning() {
         context.output.note(&terminal::line(&warning));
     }
-    act(args, RunAction::Apply, context).await?;
-    decided(args, "confirmed", follow, context).await
+    context.client.confirm_run(&args.run.run, args.comment.as_deref(), override_freeze).await?;
+    let run = context.client.run(&args.run.run).await?;
+    if !run.actions.is_confirmable {
+        return decided(args, "confirmed", follow, context).await;
+    }
+    if context.output.json {
+        context.output.document(&RunJson::new(&run), false)?;
+    } else {
+        let what = terminal::line(run.waits_for().unwrap_or("its turn"));
+        context.output.print(&format!("{}: confirmation recorded; the apply waits for {what}\n", run.id))?;
+    }
+    Ok(if follow { Exit::Waiting } else { Exit::Success })
+}
+
+pub(super) async fn withdraw(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
+    context.client.withdraw_confirmation(&args.run.run, args.comment.as_deref()).await?;
+    print_result(args, "confirmation withdrawn", context).await
 }
 
 /// Shows the plan, and prompts until the user decides. Returns `Unclear` on EOF.

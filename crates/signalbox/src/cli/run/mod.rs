@@ -4,6 +4,7 @@ mod act;
 mod list;
 mod show;
 mod start;
+mod waiting;
 
 use super::args::RunCommand;
 use super::context::Context;
@@ -19,7 +20,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             names::resolve_run(&mut run, context).await?;
             show::run(&run.run, crate::cli::review::View::of(&view)?, context).await
         }
-        RunCommand::Confirm { mut action, yes, follow } => {
+        RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
             // The name may resolve to a different run than the one that the user reviewed.
@@ -33,8 +34,13 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
                     format!("name the run: signalbox run confirm {}; or add --yes", action.run.run),
                 ));
             }
-            Box::pin(act::confirm(&action, yes, follow, context)).await
+            Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
         }
+        RunCommand::Withdraw { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::withdraw(&action, context).await
+        }
+        RunCommand::Waiting => waiting::list(context).await.map(|()| Exit::Success),
         RunCommand::Discard { mut action } => {
             names::resolve_run(&mut action.run, context).await?;
             act::discard(&action, context).await

@@ -1,0 +1,72 @@
+//! Approvals and freezes.
+
+use wire::{Comment, Freeze, NewConfirmation, NewFreeze, RunApprovals};
+
+use crate::{Client, ClientError, RunAction};
+
+impl Client {
+    /// Confirms a plan. Unlike [`RunAction::Apply`], this also succeeds if the apply has to wait for approvals or a freeze.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if the run does not wait for a confirmation, or the override is refused.
+    pub async fn confirm_run(
+        &self,
+        id: &str,
+        comment: Option<&str>,
+        override_freeze: Option<&str>,
+    ) -> Result<(), ClientError> {
+        let mut body = NewConfirmation::default();
+        (body.comment, body.override_freeze) =
+            (comment.map(str::to_owned), override_freeze.map(str::to_owned));
+        match self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await {
+            // An earlier release lacks the route.
+            Err(ClientError::NotFound(_)) if override_freeze.is_none() => {
+                self.act_on_run(id, RunAction::Apply, comment).await
+            }
+            other => other,
+        }
+    }
+
+    /// Withdraws the caller's confirmation of a plan that still waits.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if there is none, or the run has continued.
+    pub async fn withdraw_confirmation(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
+        let body = Comment { comment: comment.map(str::to_owned) };
+        self.act(self.extension_url(["runs", id, "actions", "withdraw"]), &body).await
+    }
+
+    /// Returns who has confirmed a plan, and who still can approve it.
+    pub async fn approvals(&self, id: &str) -> Result<RunApprovals, ClientError> {
+        self.get_json(self.extension_url(["runs", id, "approvals"]), &[]).await
+    }
+
+    /// Lists the plans that wait for the caller, oldest first.
+    pub async fn awaited_approvals(&self) -> Result<Vec<RunApprovals>, ClientError> {
+        self.get_json(self.extension_url(["organizations", self.organization().await?, "approvals"]), &[])
+            .await
+    }
+
+    /// Lists the freezes that have not ended.
+    pub async fn freezes(&self) -> Result<Vec<Freeze>, ClientError> {
+        self.get_json(self.extension_url(["freezes"]), &[]).await
+    }
+
+    /// Starts a freeze.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner.
+    pub async fn start_freeze(&self, freeze: &NewFreeze) -> Result<Freeze, ClientError> {
+        let url = self.extension_url(["freezes"]);
+        self.json(self.post_request(&url, freeze), &url).await
+    }
+
+    /// Ends a freeze that a user has started.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if there is none of this name.
+    pub async fn end_freeze(&self, name: &str) -> Result<(), ClientError> {
+        self.act(self.extension_url(["freezes", "actions", "end"]), &serde_json::json!({ "name": name }))
+            .await
+    }
+}

@@ -1,0 +1,83 @@
+//! `approval` and `freeze` blocks.
+
+use jiff::Timestamp;
+use lifecycle::controls::Freeze;
+
+use crate::schedule::Schedule;
+use crate::values::Pattern;
+
+/// An `approval` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ApprovalConfig {
+    /// The block's label.
+    pub name: String,
+    /// The workspaces that it covers.
+    pub workspaces: Vec<Pattern>,
+    /// The teams whose members count. Empty for everyone who may apply.
+    pub teams: Vec<String>,
+    /// The number of people other than the authors.
+    pub count: usize,
+    /// The plans that it applies to.
+    pub filter: ChangeFilter,
+}
+
+impl ApprovalConfig {
+    /// Whether it covers the workspace.
+    pub fn covers(&self, workspace: &str) -> bool {
+        self.workspaces.iter().any(|pattern| pattern.matches(workspace))
+    }
+}
+
+/// Selects plans by one of their resource changes. An empty list does not restrict.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct ChangeFilter {
+    /// What the change does.
+    pub actions: Vec<ChangeAction>,
+    /// Patterns of its address.
+    pub addresses: Vec<String>,
+}
+
+/// What a change does to a resource. A replacement both creates and deletes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ChangeAction {
+    /// Creates or imports it.
+    Create,
+    /// Updates or moves it.
+    Update,
+    /// Destroys or forgets it.
+    Delete,
+}
+
+impl ChangeFilter {
+    /// Whether it selects a change with these actions, and this old or new address.
+    pub fn selects(&self, actions: &[ChangeAction], address: &str) -> bool {
+        // A pattern for a resource or a module also covers its instances and contents.
+        let starts = address.match_indices(['[', '.']).map(|(end, _)| &address[..end]).chain([address]);
+        let matches = |pattern: &String| starts.clone().any(|start| ::text::matches_wildcard(pattern, start));
+        actions.iter().any(|action| self.actions.is_empty() || self.actions.contains(action))
+            && (self.addresses.is_empty() || self.addresses.iter().any(matches))
+    }
+}
+
+/// A `freeze` block. It applies when all of its conditions hold.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FreezeConfig {
+    /// The name, reason, workspaces and end.
+    pub freeze: Freeze,
+    /// When it begins.
+    pub from: Option<Timestamp>,
+    /// The frozen minutes.
+    pub minutes: Option<Schedule>,
+    /// The teams whose members may override it.
+    pub override_teams: Vec<String>,
+}
+
+impl FreezeConfig {
+    /// Whether applies are frozen at this time.
+    pub fn is_active(&self, now: Timestamp) -> bool {
+        self.from.is_none_or(|from| from <= now)
+            && self.freeze.lasts_at(now)
+            && self.minutes.as_ref().is_none_or(|minutes| minutes.contains(now))
+    }
+}

@@ -1,0 +1,38 @@
+//! The `workspaces` attribute of top-level blocks.
+
+use super::discover::{may_match, warn_of_partial_cover};
+use crate::context::{Context, Issue};
+use crate::decode::List;
+use crate::diagnostic::Code;
+use crate::fields::Fields;
+use crate::suggest::quoted;
+use crate::values::Pattern;
+
+/// Reads the patterns, and warns of those without effect. `what` names the block.
+pub(super) fn workspace_patterns(
+    fields: &Fields<'_>,
+    what: &str,
+    context: &mut Context<'_>,
+) -> Option<Vec<Pattern>> {
+    let Some(node) = fields.node("workspaces") else { return Some(vec![Pattern::any()]) };
+    let List(patterns) = fields.optional::<List<Pattern>>("workspaces", context)?;
+    for (pattern, span) in &patterns {
+        let names = &context.names;
+        if !names.lacks_workspaces
+            && !names.prefixes.keys().any(|prefix| may_match(pattern, prefix))
+            && !names.workspaces.keys().any(|workspace| pattern.matches(workspace))
+        {
+            let shown =
+                if context.is_external(span) { "this pattern".into() } else { quoted(pattern.as_str()) };
+            let issue = Issue::warning(Code::NoEffect, span, format!("no workspace matches {shown}"));
+            context.report(issue.help("this pattern has no effect"));
+        }
+    }
+    if node.items().is_some_and(<[_]>::is_empty) {
+        let issue = Issue::warning(Code::NoEffect, &node.span, format!("{what} applies to no workspace"));
+        context.report(issue.help("leave `workspaces` out to apply it to all"));
+    }
+    let patterns: Vec<_> = patterns.into_iter().map(|(pattern, _)| pattern).collect();
+    warn_of_partial_cover(&patterns, what, &node.span, context);
+    Some(patterns)
+}

@@ -1,0 +1,138 @@
+//! Finds the rules and freezes that bind a run now.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Mutex, PoisonError};
+
+use authz::{Authorizer, Principal};
+use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
+use lifecycle::access::{Action, DAEMON};
+use lifecycle::approvals::{Authors, Requirement};
+use lifecycle::controls::{Controls, Freeze};
+use lifecycle::id::OrganizationId;
+use review::Review;
+use store::{Digest, PlanSummary, Run, Workspace};
+
+use crate::context::Context;
+
+const MAX_CACHED: usize = 20_000;
+
+/// Whether each plan has a change that a filter selects.
+#[derive(Default)]
+pub(crate) struct Matches(Mutex<HashMap<(Digest, ChangeFilter), bool>>);
+
+/// The rules that cover a workspace, whatever its plan.
+pub(super) fn rules_of<'c>(
+    config: &'c Config,
+    workspace: &'c Workspace,
+) -> impl Iterator<Item = &'c ApprovalConfig> {
+    let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
+    config.approvals.values().filter(move |rule| is_bound && rule.covers(&workspace.name))
+}
+
+impl Context {
+    /// The current freezes of a workspace.
+    pub(crate) fn freezes_of(&self, workspace: &Workspace) -> Vec<Freeze> {
+        let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
+        self.current_freezes()
+            .into_iter()
+            .filter(|freeze| is_bound && freeze.covers(&workspace.name))
+            .collect()
+    }
+
+    pub(super) fn current_freezes(&self) -> Vec<Freeze> {
+        let (config, now, started) = (self.config(), self.now(), self.freezes.borrow());
+        let blocks = config.freezes.values().filter(|block| block.is_active(now)).map(|block| &block.freeze);
+        started.iter().filter(|freeze| freeze.lasts_at(now)).chain(blocks).cloned().collect()
+    }
+
+    /// The controls of a run. Without a plan, only the freezes. Reads a plan at most once for each filter.
+    pub(crate) async fn controls(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        plan: Option<&PlanSummary>,
+    ) -> Result<Controls, store::Error> {
+        let mut controls = Controls { freezes: self.freezes_of(workspace), requirements: Vec::new() };
+        let (authorizer, Some(plan)) = (self.authorizer(), plan.filter(|_| !run.facts.plan_only)) else {
+            return Ok(controls);
+        };
+        for rule in rules_of(&authorizer.config, workspace) {
+            if self.has_change(plan, &rule.filter).await? {
+                let (members, authors) =
+                    (approvers(&authorizer, rule, workspace), authors(&authorizer, run, plan));
+                controls.requirements.push(Requirement::new(&rule.name, rule.count, members, &authors));
+            }
+        }
+        Ok(controls)
+    }
+
+    /// The controls for a confirmation or a launch. Costs no query unless the config file has any.
+    pub(crate) async fn controls_of(&self, run: &Run) -> Result<Controls, store::Error> {
+        let config = self.config();
+        if run.plan.is_none() || config.approvals.is_empty() && config.freezes.is_empty() {
+            return Ok(Controls::default());
+        }
+        self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await
+    }
+
+    /// An unreadable plan matches every filter.
+    async fn has_change(&self, plan: &PlanSummary, filter: &ChangeFilter) -> Result<bool, store::Error> {
+        let Some(json) = plan.plan_json.filter(|_| *filter != ChangeFilter::default()) else {
+            return Ok(true);
+        };
+        let (key, cache) =
+            ((json, filter.clone()), || self.matches.0.lock().unwrap_or_else(PoisonError::into_inner));
+        if let Some(known) = cache().get(&key) {
+            return Ok(*known);
+        }
+        let found = match self.read_plan(json, |json| Review::read(json)).await {
+            Ok(review) => review.changes.iter().any(|change| {
+                let mut addresses = change.previous_address.iter().chain([&change.address]);
+                addresses.any(|address| filter.selects(&actions(change), address))
+            }),
+            Err(error) if error.is_transient() => return Err(error),
+            Err(_) => return Ok(true),
+        };
+        let mut cache = cache();
+        if cache.len() >= MAX_CACHED {
+            cache.clear();
+        }
+        cache.insert(key, found);
+        Ok(found)
+    }
+}
+
+fn actions(change: &review::Change) -> Vec<ChangeAction> {
+    use ChangeAction::{Create, Delete, Update};
+    use review::Action;
+    let mut actions = match change.action {
+        Action::Destroy | Action::Forget => vec![Delete],
+        Action::Replace | Action::CreateThenDestroy | Action::CreateThenForget => vec![Create, Delete],
+        Action::Other(_) => vec![Create, Update, Delete],
+        Action::Update | Action::Move => vec![Update],
+        Action::Create | Action::Import => vec![Create],
+        Action::Read => Vec::new(),
+    };
+    actions.extend(change.import_id.as_ref().map(|_| Create));
+    actions
+}
+
+/// Only users are people, so no team or organization token is among them.
+fn approvers(authorizer: &Authorizer, rule: &ApprovalConfig, workspace: &Workspace) -> BTreeSet<String> {
+    let counts = |user: &&String| {
+        let is_member = rule.teams.is_empty() || authorizer.is_in_any(user, &rule.teams);
+        is_member && authorizer.workspace_permissions(Principal::User(user), workspace).allows(Action::Apply)
+    };
+    authorizer.config.users.keys().filter(counts).cloned().collect()
+}
+
+/// The authors of a plan that is older than its rule were never looked up.
+fn authors(authorizer: &Authorizer, run: &Run, plan: &PlanSummary) -> Authors {
+    let creator = || (run.created_by != DAEMON).then(|| run.created_by.clone());
+    let unknown = || Authors { users: creator().into_iter().collect(), has_unknown: true };
+    let Authors { users, mut has_unknown } = plan.approvals.authors.clone().unwrap_or_else(unknown);
+    let resolved: Vec<_> = users.iter().map(|user| authorizer.resolve_user(user)).collect();
+    // A token is no person, and a user who is gone may have been renamed.
+    has_unknown |= resolved.contains(&None);
+    Authors { users: resolved.into_iter().flatten().map(str::to_owned).collect(), has_unknown }
+}

@@ -1,0 +1,106 @@
+//! Approval rules and freezes.
+
+use super::expect::net;
+use crate::actions::Action::{self, *};
+use crate::actions::Change::*;
+use crate::actions::Target::{Daemon, FirstAgent};
+use crate::controls::Control::*;
+use crate::controls::Route;
+use crate::settings::Workspace::Net;
+use crate::settings::{Feature, Link, Mode, Setup};
+use crate::simulation::controls::Person::{self, *};
+use crate::simulation::controls::Rule;
+use crate::simulation::forge::Author::Member;
+use crate::simulation::repository::File::{A, B};
+use crate::world::World;
+
+const MERGE: [Action; 2] = [Git(Open(Member, 0, &[(Net, A)])), Git(Merge(0))];
+
+const fn approve(person: Person) -> Action {
+    Control(Approve(person, Route::Confirm))
+}
+
+fn with_rule(count: usize, only_deletes: bool) -> World {
+    let mut world = net(Mode::Auto, &[Feature::Controls]);
+    world.after(&[Control(SetRule(Some(Rule { count, only_deletes })))]);
+    world
+}
+
+impl World {
+    #[track_caller]
+    fn expect_applies(&mut self, count: usize) -> &mut Self {
+        let found = self.outside.lock().ledger.runs.values().filter(|run| run.applied_in.is_some()).count();
+        if found != count {
+            self.fail(&format!("expected {count} applies, found {found}: {:?}", self.waiting()));
+        }
+        self
+    }
+}
+
+#[test]
+fn only_current_approvals_of_different_people_other_than_the_author_count() {
+    with_rule(2, false)
+        .after(&MERGE)
+        .after(&[
+            approve(Ada),
+            approve(Eve),
+            approve(Bob),
+            approve(Bob),
+            Control(Withdraw(Bob)),
+            approve(Cyd),
+        ])
+        .after(&[Control(Transfer(Cyd)), Restart(Daemon), approve(Owner)])
+        .expect_applies(0)
+        .after(&[Control(Transfer(Cyd))])
+        .expect_applies(1);
+}
+
+#[test]
+fn direct_push_needs_one_more_approval_if_the_rule_matches() {
+    with_rule(1, true)
+        .after(&MERGE)
+        .after(&[approve(Ada)])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .expect_applies(2)
+        .after(&[Git(Revert)])
+        .after(&[approve(Bob)])
+        .expect_applies(2)
+        .after(&[approve(Ada)])
+        .expect_applies(3);
+}
+
+#[test]
+fn approved_plan_waits_for_the_freeze_and_is_repeated_after_a_day() {
+    let mut world = with_rule(1, false);
+    world
+        .after(&[Control(StartFreeze)])
+        .after(&MERGE)
+        .after(&[approve(Bob), Restart(Daemon), Control(Day)])
+        .expect_applies(0);
+    let (old, _) = world.waiting().remove(0);
+    world.after(&[Control(EndFreezes)]).after(&[Ticks(3)]).expect_applies(1);
+    assert!(world.outside.lock().ledger.run(old.id).applied_in.is_none());
+}
+
+#[test]
+fn queued_apply_waits_for_a_freeze_that_began_after_its_confirmation() {
+    let features = vec![Feature::Controls];
+    World::new(Setup { workspaces: vec![(Net, Mode::Manual)], link: Link::Independent, features, agents: 1 })
+        .after(&MERGE)
+        .perform(&[Stop(FirstAgent), approve(Bob), Control(StartFreeze), Heal, Ticks(6)])
+        .converge()
+        .expect_applies(0)
+        .after(&[Control(EndFreezes)])
+        .expect_applies(1);
+}
+
+#[test]
+fn only_an_owner_overrides_a_freeze() {
+    net(Mode::Auto, &[Feature::Controls])
+        .after(&[Control(AddFreeze)])
+        .after(&MERGE)
+        .after(&[Control(Approve(Bob, Route::OverrideFreeze)), Control(Approve(Bob, Route::Apply))])
+        .expect_applies(0)
+        .after(&[Control(Approve(Owner, Route::OverrideFreeze))])
+        .expect_applies(1);
+}

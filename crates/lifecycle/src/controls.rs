@@ -1,0 +1,80 @@
+//! The approval rules and freezes that bind a run. Both the gate and the readiness function read them.
+
+use std::fmt;
+
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::approvals::{Approvals, Requirement, Tally};
+
+/// A plan that has waited for a freeze is repeated if it is older than this.
+pub const MAX_FROZEN_PLAN_AGE: SignedDuration = SignedDuration::from_hours(24);
+
+/// A time in which no apply starts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Freeze {
+    /// The label of its block, or a generated name.
+    pub name: String,
+    /// Why applies are frozen.
+    pub reason: String,
+    /// Patterns of workspace names.
+    pub workspaces: Vec<String>,
+    /// The user who started it. `None` for a block of the config file.
+    pub started_by: Option<String>,
+    /// When it ends, if that is fixed.
+    pub until: Option<Timestamp>,
+}
+
+impl Freeze {
+    /// Whether it has not ended.
+    pub fn lasts_at(&self, now: Timestamp) -> bool {
+        self.until.is_none_or(|until| now < until)
+    }
+
+    /// Whether it covers the workspace.
+    pub fn covers(&self, workspace: &str) -> bool {
+        self.workspaces.iter().any(|pattern| text::matches_wildcard(pattern, workspace))
+    }
+}
+
+impl fmt::Display for Freeze {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the freeze {}", self.name)?;
+        if let Some(until) = self.until {
+            write!(f, " (until {})", until.strftime("%Y-%m-%d %H:%M UTC"))?;
+        }
+        if self.reason.is_empty() { Ok(()) } else { write!(f, ": {}", self.reason) }
+    }
+}
+
+/// What binds one run now.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Controls {
+    /// The rules that match its plan.
+    pub requirements: Vec<Requirement>,
+    /// The current freezes of its workspace.
+    pub freezes: Vec<Freeze>,
+}
+
+impl Controls {
+    /// The state of each rule.
+    pub fn tallies<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = Tally> + 'a {
+        self.requirements.iter().map(|requirement| requirement.tally(approvals))
+    }
+
+    /// The rules that are not met.
+    pub fn unmet<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = Tally> + 'a {
+        self.tallies(approvals).filter(|tally| !tally.is_met())
+    }
+
+    /// The freezes that no user has overridden. An override does not cover a freeze that began later.
+    pub fn holding<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = &'a Freeze> {
+        self.freezes.iter().filter(|freeze| !approvals.overridden.contains(&freeze.name))
+    }
+
+    /// Whether the plan's freezes have ended, and it is too old to be applied.
+    pub fn is_stale(&self, approvals: &Approvals, age: SignedDuration) -> bool {
+        approvals.was_frozen && self.freezes.is_empty() && age > MAX_FROZEN_PLAN_AGE
+    }
+}

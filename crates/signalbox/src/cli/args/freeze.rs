@@ -1,0 +1,30 @@
+//! The arguments of `signalbox freeze`.
+
+use clap::Subcommand;
+use jiff::Timestamp;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FreezeCommand {
+    /// Stop applies from starting; needs an owner
+    ///
+    /// Plans continue, and running applies finish. The freeze survives restarts.
+    Start {
+        /// Names or patterns of workspaces, such as 'prod-*'
+        #[arg(required = true, value_name = "PATTERN")]
+        workspaces: Vec<String>,
+        /// Why applies are frozen; every user sees it
+        #[arg(long)]
+        reason: String,
+        /// End it at this time, such as 2027-01-04T09:00Z
+        #[arg(long, value_name = "TIME")]
+        until: Option<Timestamp>,
+    },
+    /// End a freeze that was started with `freeze start`; needs an owner
+    End {
+        /// The freeze's name or pattern. Default: the only one
+        #[arg(value_name = "FREEZE")]
+        name: Option<String>,
+    },
+    /// List the current and future freezes
+    List,
+}

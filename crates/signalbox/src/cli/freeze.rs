@@ -1,0 +1,71 @@
+//! `signalbox freeze`.
+
+use serde_json::json;
+use wire::{Freeze, NewFreeze};
+
+use super::args::freeze::FreezeCommand;
+use super::context::Context;
+use super::failure::{Exit, Failure};
+use super::json_output::SnakeCase;
+use super::table::Table;
+use super::terminal;
+
+pub(crate) async fn run(
+    command: FreezeCommand,
+    Context { client, output }: &Context,
+) -> Result<Exit, Failure> {
+    match command {
+        FreezeCommand::Start { workspaces, reason, until } => {
+            let mut new = NewFreeze::default();
+            (new.workspaces, new.reason, new.until) = (workspaces, reason, until);
+            let freeze = client.start_freeze(&new).await?;
+            if output.json {
+                output.document(&SnakeCase(&freeze), false)?;
+            } else {
+                let (name, workspaces) = (&freeze.name, terminal::line(&freeze.workspaces.join(", ")));
+                output.print(&format!("{name}: no apply starts in {workspaces} {}\n", freeze.times()))?;
+                output.note(&format!("end it with: signalbox freeze end {name}"));
+            }
+        }
+        FreezeCommand::End { name } => {
+            let name = resolve(name, &client.freezes().await?)?;
+            client.end_freeze(&name).await?;
+            match output.json {
+                true => output.document(&json!({ "ended": name }), false)?,
+                false => output.print(&format!("{}: ended\n", terminal::line(&name)))?,
+            }
+        }
+        FreezeCommand::List => match client.freezes().await? {
+            all if output.json => output.document(&SnakeCase(&all), false)?,
+            all if all.is_empty() => output.note("there are no freezes"),
+            all => {
+                let mut table = Table::new(["FREEZE", "ACTIVE", "WORKSPACES", "TIMES", "BY", "REASON"]);
+                for freeze in all {
+                    let (active, times) = (if freeze.is_active { "yes" } else { "no" }, freeze.times());
+                    let by = freeze.started_by.as_deref().unwrap_or("config file");
+                    let cells =
+                        [&freeze.name, active, &freeze.workspaces.join(", "), &times, by, &freeze.reason];
+                    table.row(cells.map(|text| terminal::line(text).into()));
+                }
+                output.print(&table.render(output.width, output.paint))?;
+            }
+        },
+    }
+    Ok(Exit::Success)
+}
+
+/// The name of the one freeze that the argument selects.
+fn resolve(wanted: Option<String>, all: &[Freeze]) -> Result<String, Failure> {
+    let is_selected = |freeze: &&Freeze| {
+        freeze.started_by.is_some() && wanted.as_ref().is_none_or(|wanted| freeze.workspaces.contains(wanted))
+    };
+    let selected: Vec<_> = all.iter().filter(is_selected).collect();
+    match (&selected[..], wanted) {
+        ([only], _) => Ok(only.name.clone()),
+        ([], Some(name)) => Ok(name),
+        ([], None) => {
+            Err(Failure::refused("no freeze was started with `freeze start`", "see `signalbox freeze list`"))
+        }
+        _ => Err(Failure::refused("there are several such freezes", "name one from `signalbox freeze list`")),
+    }
+}

@@ -1,0 +1,88 @@
+//! Stores the confirmations of plans, and the freezes that users start.
+
+use lifecycle::approvals::Approvals;
+use lifecycle::controls::{Controls, Freeze};
+use lifecycle::id::{OrganizationId, RunId};
+use serde::{Deserialize, Serialize};
+
+use super::{Change, Records, Store};
+use crate::db::Db;
+use crate::record::{Run, RunEvent, Tracked};
+use crate::{Error, RecordError, sql};
+
+/// The owner of the record that lists the freezes.
+pub const FREEZES: &str = "freezes";
+
+#[derive(Serialize, Deserialize)]
+struct Freezes(Vec<Freeze>);
+
+impl Tracked for Freezes {
+    const KIND: &'static str = "freezes";
+}
+
+/// A damaged record freezes everything, until an owner ends that freeze.
+async fn freezes(db: &mut Db) -> Result<Vec<Freeze>, Error> {
+    let Some(data) = sql::tracked::named(db, Freezes::KIND, FREEZES, "").await? else {
+        return Ok(Vec::new());
+    };
+    Ok(serde_json::from_str(&data).unwrap_or_else(|_| {
+        vec![Freeze {
+            name: "damaged".to_owned(),
+            reason: "the stored freezes cannot be read".to_owned(),
+            workspaces: vec!["*".to_owned()],
+            started_by: Some(lifecycle::access::DAEMON.to_owned()),
+            until: None,
+        }]
+    }))
+}
+
+/// The event's controls, with the freezes as of the transaction. So no apply launches after a freeze was stored.
+pub(super) async fn with_freezes(db: &mut Db, run: &Run, happened: &RunEvent) -> Result<Controls, Error> {
+    let (mut controls, mut stored) = (happened.controls.clone(), freezes(db).await?);
+    if !stored.is_empty() {
+        let workspace = sql::workspaces::by_id(db, run.workspace).await?;
+        let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
+        stored.retain(|freeze| is_bound && freeze.lasts_at(happened.at) && freeze.covers(&workspace.name));
+        controls.freezes.extend(stored);
+    }
+    Ok(controls)
+}
+
+impl Records {
+    /// The freezes that users have started, including any that have expired.
+    pub async fn freezes(&self) -> Result<Vec<Freeze>, Error> {
+        freezes(&mut self.reader().await?).await
+    }
+}
+
+impl Store {
+    /// Replaces the freezes that users have started.
+    pub async fn set_freezes(&self, freezes: Vec<Freeze>) -> Result<(), Error> {
+        self.track(vec![Freezes(freezes).saved(FREEZES)]).await
+    }
+
+    /// Changes what is recorded with a run's plan. The run's version stays, so that other users' reviews remain valid.
+    ///
+    /// # Errors
+    /// [`RecordError::StateChanged`] unless the run still has a plan, and the state of `seen`.
+    pub async fn change_approvals(
+        &self,
+        seen: &Run,
+        change: impl FnOnce(&mut Approvals) + Send + 'static,
+    ) -> Result<Run, RecordError> {
+        let (id, state): (RunId, _) = (seen.id, seen.state);
+        self.write(move |tx| {
+            Box::pin(async move {
+                let mut run = sql::runs::by_id(tx.sql(), id).await?;
+                let plan =
+                    run.plan.as_mut().filter(|_| run.state == state).ok_or(RecordError::StateChanged(id))?;
+                change(&mut plan.approvals);
+                sql::runs::set_plan(tx.sql(), id, plan).await?;
+                tx.invalidate_only(run.workspace);
+                tx.changed(Change::Run { workspace: run.workspace, run: id });
+                Ok(run)
+            })
+        })
+        .await
+    }
+}

@@ -1,0 +1,127 @@
+//! Approvals and freezes.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The body of a confirmation.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewConfirmation {
+    /// A comment to record in the run's history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+    /// The reason for overriding the current freezes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub override_freeze: Option<String>,
+}
+
+/// The confirmations of a plan.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct RunApprovals {
+    /// The run's ID.
+    pub run: String,
+    /// The workspace's name.
+    pub workspace: String,
+    /// The run's message.
+    pub message: String,
+    /// The plan's counts, in words.
+    pub plan: String,
+    /// The change that the run belongs to.
+    pub change: Option<String>,
+    /// Everyone who has confirmed, whether or not a rule counts them.
+    pub confirmed_by: Vec<String>,
+    /// The rules that match the plan, while it waits.
+    pub rules: Vec<RuleStatus>,
+}
+
+/// The state of one approval rule.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct RuleStatus {
+    /// The rule's name.
+    pub name: String,
+    /// The number of approvals that it needs.
+    pub required: usize,
+    /// The users whose approvals count.
+    pub approved_by: Vec<String>,
+    /// The users who still can approve.
+    pub can_approve: Vec<String>,
+}
+
+impl RunApprovals {
+    /// Whether the apply could not start even after this user's confirmation, because a rule would not be met.
+    pub fn needs_others_than(&self, user: &str) -> bool {
+        let own = |rule: &RuleStatus| usize::from(rule.can_approve.iter().any(|other| other == user));
+        self.rules.iter().any(|rule| rule.approved_by.len() + own(rule) < rule.required)
+    }
+
+    /// Lists the approvals of each rule: `databases 1 of 2`.
+    pub fn progress(&self) -> String {
+        let of = |rule: &RuleStatus| format!("{} {} of {}", rule.name, rule.approved_by.len(), rule.required);
+        self.rules.iter().map(of).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// The body that starts a freeze.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewFreeze {
+    /// Patterns of workspace names.
+    pub workspaces: Vec<String>,
+    /// Why applies are frozen.
+    pub reason: String,
+    /// When it ends by itself.
+    pub until: Option<Timestamp>,
+}
+
+/// The body that ends a freeze.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct EndedFreeze {
+    /// The freeze's name.
+    pub name: String,
+}
+
+/// A current or future freeze.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct Freeze {
+    /// The label of its block, or a generated name.
+    pub name: String,
+    /// Patterns of workspace names.
+    pub workspaces: Vec<String>,
+    /// Why applies are frozen.
+    pub reason: String,
+    /// Whether it stops applies now.
+    pub is_active: bool,
+    /// The user who started it, unless the config file defines it.
+    pub started_by: Option<String>,
+    /// When it begins.
+    pub from: Option<Timestamp>,
+    /// When it ends.
+    pub until: Option<Timestamp>,
+    /// The frozen minutes, as a cron expression and a time zone.
+    pub minutes: Option<String>,
+}
+
+impl Freeze {
+    /// Its times, in words.
+    pub fn times(&self) -> String {
+        let time = |word: &str, at: Option<Timestamp>| {
+            at.map(|at| format!("{word} {}", at.strftime("%Y-%m-%d %H:%M UTC")))
+        };
+        let parts = [self.minutes.clone(), time("from", self.from), time("until", self.until)];
+        parts
+            .into_iter()
+            .flatten()
+            .reduce(|one, other| format!("{one}, {other}"))
+            .unwrap_or_else(|| "until it is ended".to_owned())
+    }
+}
