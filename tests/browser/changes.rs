@@ -122,3 +122,73 @@ async fn graph_updates_live_but_selection_is_fixed() {
     browser.clicks("#confirm button").await;
     browser.shows("main", "app was not confirmed: the run or its commit has changed").await;
 }
+
+const GUARDED: &str = r#"
+workspace "prod" {
+  for_each   = toset(["orders-us", "search-us"])
+  name       = "prod-${each.key}"
+  variables  = { name = each.key }
+  auto_apply = true
+  access     = { operators = "write", admins = "admin" }
+  source "git" {
+    url = "URL"
+    ref = "main"
+  }
+  vcs { push = true }
+}
+
+# The commit is pushed directly, so its unknown author makes this two approvals.
+approval "databases" {
+  workspaces = ["prod-*"]
+  actions    = ["delete"]
+  addresses  = ["*.database"]
+}
+"#;
+
+#[tokio::test]
+async fn database_replacement_waits_for_two_approvers() {
+    let setup = Setup::new();
+    let repository = setup.path().join("repository");
+    commit(&repository, MODULE, "Add the app");
+    let world = setup.block(&GUARDED.replace("URL", repository.to_str().unwrap())).start();
+    cli(&world, "run start * --auto-apply --follow", 0);
+    commit(&repository, &MODULE.replace("2.3", "2.4"), "Change the image's tag");
+    cli(&world, "vcs sync", 0);
+    cli(&world, "change show latest --follow", 4);
+    world.reaches(&world.workspace("prod-search-us").await.current_run.unwrap(), "Applied").await;
+    let run = world.workspace("prod-orders-us").await.current_run.unwrap();
+
+    let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
+    browser.clicks("a[href$=approvals]").await;
+    browser.shows("main", "databases 0 of 2").await;
+    audit(&browser, DESKTOP, "approvals").await;
+    browser.clicks(&format!("main a[href$='{}']", run.id)).await;
+    browser.clicks("#decide summary").await;
+    browser.clicks("#decide form[action$=apply] button").await;
+    browser.shows("main", "operator approved").await;
+    audit(&browser, DESKTOP, "run-approved-once").await;
+    browser.clicks("a[href$=approvals]").await;
+    browser.shows("main", "No plan waits").await;
+    let page = crate::run_path(&run).replace("/net/", "/prod-orders-us/");
+    drop(browser);
+
+    cli(&world, "freeze start prod-* --reason Incident", 0);
+    let browser = Browser::signed_in(&world, "admin", DESKTOP).await;
+    browser.goes_to("/app/acme/changes").await;
+    browser.clicks("#changes a").await;
+    browser.shows(".freeze", "Incident").await;
+    browser.shows("main", "operator approved").await;
+    audit(&browser, DESKTOP, "change-frozen").await;
+    browser.clicks("input[aria-label='Select prod-orders-us']").await;
+    browser.clicks("#confirm summary").await;
+    browser.clicks("#confirm button").await;
+    browser.shows(".notice.good", "You confirmed 1 run").await;
+    drop(browser);
+
+    let browser = Browser::signed_in(&world, "owner", PHONE).await;
+    browser.goes_to(&page).await;
+    browser.shows("main", "the end of the freeze").await;
+    audit(&browser, PHONE, "run-frozen-phone").await;
+    cli(&world, "freeze end", 0);
+    browser.shows("#head", "Applied").await;
+}

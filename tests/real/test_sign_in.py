@@ -178,3 +178,31 @@ def test_claims_as_other_providers_send_them(daemon, provider):
     assert [(entry["actor"], entry["resources"][0]["id"][:3]) for entry in sign_ins] == [
         ("member", "at-")
     ] * 3
+
+
+def test_member_of_a_mapped_group_becomes_a_user(daemon, provider):
+    oidc = {"issuer": provider.issuer, "client_id": "signalbox", "client_secret": SECRET}
+
+    def sign_in(subject, email, groups=("ops",)):
+        """The name under which the account sees the workspace."""
+        provider.token = {"sub": subject, "email": email, "email_verified": True, "groups": groups}
+        provider.userinfo, browser = {"sub": subject}, Browser()
+        if browser.open(f"{daemon.url}/app/account") != 200:
+            return None
+        assert browser.open(f"{daemon.url}/app/acme/workspaces/app") == 200
+        entries = map(json.loads, daemon.cli("audit").stdout.splitlines())
+        return [entry["actor"] for entry in entries if entry["action"] == "oidc.sign-in"][-1]
+
+    configure(daemon, ["ops"], **oidc)
+    assert sign_in("1", "new@example.com") is None
+    configure(daemon, ["ops"], create_users=True, **oidc)
+    assert sign_in("1", "new@example.com", groups=["sales"]) is None
+    assert sign_in("1", "New@example.com") == "new@example.com"
+    daemon.kill()
+    daemon.start()
+    assert sign_in("2", "new@example.com") is None
+    assert sign_in("1", "renamed@example.com") == "new@example.com"
+    assert sign_in("1", "outsider@example.com") == "new@example.com"
+    assert sign_in("3", "outsider@example.com") == "member"
+    configure(daemon, ["ops"], **oidc)
+    assert sign_in("1", "new@example.com") is None

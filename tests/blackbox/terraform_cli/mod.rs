@@ -3,6 +3,7 @@
 //! Each test lists the commands that it covers. A test (tests/docs.rs) checks the table in
 //! docs/reference/terraform-commands.md against these lists.
 
+mod approvals;
 mod harness;
 mod prompts;
 mod runs;

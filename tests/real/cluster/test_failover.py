@@ -365,3 +365,18 @@ def test_hooks_variable_sets_and_the_audit_log_continue_across_a_failover(cluste
     actions = [json.loads(line)["action"] for line in cluster.cli("audit").stdout.splitlines()]
     assert [action for action in actions if action.startswith("config.")] == ["config.load"] * 2
     assert actions[-1].endswith("/actions/apply")
+
+
+def test_freeze_holds_across_a_failover(cluster):
+    cluster.workspace("app", SIMPLE)
+    cluster.start()
+    leader = cluster.leader()
+    leader.cli("freeze", "start", "app", "--reason", "Incident 42")
+    run = cluster.run("app").expect("Needs Confirmation").confirm()
+    leader.kill()
+    leader = cluster.leader(other_than=leader)
+    cluster.run("app", "--plan-only").expect("Planned and Finished")
+    assert "Incident 42" in leader.cli("run", "show", run.id).stdout
+    assert run.status() == "planned"
+    leader.cli("freeze", "end")
+    assert run.finished()["state"] == "Applied"

@@ -56,7 +56,7 @@ class Gitea:
             self._process = subprocess.Popen((*gitea, "web"), env=env, stdout=log, stderr=log)
         wait_for("Gitea to start", self._is_ready)
         self.api("orgs", {"username": "acme"})
-        scopes = {"name": "reports", "scopes": ["write:repository", "write:issue"]}
+        scopes = {"name": "reports", "scopes": ["write:repository", "write:issue", "read:user"]}
         self.token = self.api("users/signalbox/tokens", scopes, user="signalbox")["sha1"]
 
     def _is_ready(self):

@@ -1,0 +1,85 @@
+"""The authors of merged pull requests on a real Gitea, and what binds their plans."""
+
+import hashlib
+import json
+from contextlib import closing
+
+import pytest
+
+from harness.gitea import Gitea, Repository
+from harness.util import wait_for
+from harness.workflow import connect, monorepo, root, run_of, watch
+
+USERS = {"ada": "maintainer", "bob": "outsider", "cyd": None}
+
+
+@pytest.fixture
+def repository(daemon, tmp_path):
+    with closing(Gitea(tmp_path / "gitea")) as gitea:
+        repository = Repository(gitea, "infra", tmp_path / "clone")
+        repository.clone.push(monorepo("prod"))
+        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+        for user, login in USERS.items():
+            link = f'vcs_accounts = {{ forge = "{login}" }}' if login else ""
+            digest = hashlib.sha256(user.encode()).hexdigest()
+            daemon.extra_config += f'user "{user}" {{\ntoken_sha256 = "{digest}"\n{link}\n}}\n'
+        daemon.extra_config += f'team "ops" {{ members = {json.dumps(list(USERS))} }}\n'
+        watch(daemon, "prod", repository.url, vcs="push = true", auto_apply=True, access={"ops": "write"})
+        daemon.start()
+        daemon.apply("prod")
+        daemon.extra_config += 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\n}\n'
+        daemon.restart()
+        yield repository
+
+
+def merge(repository, size, committer, style):
+    """`maintainer` opens the pull request."""
+    clone = repository.clone.reset()
+    clone.commit({"envs/prod/main.tf": root(size)})
+    clone.git("-c", f"user.email={committer}@example.com", "commit", "--amend", "--reset-author", "--no-edit")
+    clone.git("push", clone.url, f"HEAD:refs/heads/{size}")
+    return repository.merge(repository.open(size), style)
+
+
+def rule_of(daemon, sha):
+    run = run_of(daemon, "prod", sha).expect_held()
+    [waiting] = daemon.json("run", "waiting") or json.loads(daemon.cli("--json", "run", "waiting", token="cyd").stdout)
+    [rule] = waiting["rules"]
+    return run, (rule["required"], rule["can_approve"])
+
+
+def test_authors_cannot_approve(daemon, repository):
+    run, rule = rule_of(daemon, merge(repository, "medium", "maintainer", "squash"))
+    assert rule == (1, ["bob", "cyd"])
+    for token in ("ada", daemon.token):
+        assert "confirmation recorded" in daemon.cli("run", "confirm", run.id, "--yes", token=token).stdout
+    daemon.kill()
+    daemon.start()
+    daemon.cli("run", "confirm", run.id, "--yes", token="bob")
+    run.expect("Applied")
+
+    run, rule = rule_of(daemon, merge(repository, "large", "outsider", "merge"))
+    assert rule == (1, ["cyd"])
+    run.act("discard")
+    # The discarded commit is still part of the next plan.
+    run, rule = rule_of(daemon, merge(repository, "huge", "maintainer", "rebase"))
+    assert rule == (1, ["cyd"])
+    daemon.cli("run", "confirm", run.id, "--yes", token="cyd")
+    run.expect("Applied")
+
+    run, rule = rule_of(daemon, merge(repository, "tiny", "nobody", "merge"))
+    assert rule == (2, ["bob", "cyd"])
+    run.act("discard")
+    run, rule = rule_of(daemon, repository.clone.reset().push({"envs/prod/main.tf": root("pushed")}))
+    assert rule == (2, ["bob", "cyd"])
+
+    daemon.cli("freeze", "start", "*", "--reason", "Incident 42")
+    for token in ("bob", "cyd"):
+        daemon.cli("run", "confirm", run.id, "--yes", token=token)
+    override = ("run", "confirm", run.id, "--yes", "--override-freeze", "The fix")
+    assert "only a member of owners" in daemon.cli(*override, token="bob", status=None).stderr
+    daemon.cli(*override)
+    wait_for("the apply", lambda: run.status() == "applied")
+    log = daemon.cli("audit").stdout
+    assert '"reason":"Incident 42"' in log
+    assert '"override-freeze":"The fix"' in log
