@@ -52,7 +52,7 @@ def test_authors_cannot_approve(daemon, repository):
     run, rule = rule_of(daemon, merge(repository, "medium", "maintainer", "squash"))
     assert rule == (1, ["bob", "cyd"])
     for token in ("ada", daemon.token):
-        assert "confirmation recorded" in daemon.cli("run", "confirm", run.id, "--yes", token=token).stdout
+        assert "this is no approval" in daemon.cli("run", "confirm", run.id, "--yes", token=token).stderr
     daemon.kill()
     daemon.start()
     daemon.cli("run", "confirm", run.id, "--yes", token="bob")
@@ -69,6 +69,7 @@ def test_authors_cannot_approve(daemon, repository):
 
     run, rule = rule_of(daemon, merge(repository, "tiny", "nobody", "merge"))
     assert rule == (2, ["bob", "cyd"])
+    assert "is not linked to a user" in daemon.cli("run", "show", run.id).stdout
     run.act("discard")
     run, rule = rule_of(daemon, repository.clone.reset().push({"envs/prod/main.tf": root("pushed")}))
     assert rule == (2, ["bob", "cyd"])

@@ -260,3 +260,18 @@ def test_old_versions_are_refused(daemon, files, scratch, tmp_path):
     assert "0.85.1 is older than 1.0" in daemon.run("network").expect("Plan Errored").show()["error"]
     assert "0.85.1 is older than 1.0" in daemon.admin("doctor", status=None).stdout
     assert not (scratch / "ran").exists()
+
+
+def test_the_destroy_of_a_deleted_unit_names_its_remaining_dependent(daemon, files, tmp_path):
+    atlantis = 'version: 3\nautodiscover: {mode: enabled, ignore_paths: ["live/sandbox"]}'
+    sandbox = {"atlantis.yaml": atlantis, "live/sandbox/main.tf": 'resource "terraform_data" "x" {}'}
+    clone = follow(daemon, tmp_path, files | sandbox)
+    daemon.cli("vcs", "sync")
+    assert "Atlantis would not plan it" in daemon.cli("config", "discovery", status=None).stdout
+    assert "sandbox" not in daemon.cli("workspace", "list").stdout
+    daemon.apply("live-network")
+    daemon.apply("live-app")
+    clone.git("rm", "-r", "live/network")
+    push(daemon, clone, {})
+    warning = "still have resources: live-app"
+    wait_for("the warning", lambda: warning in daemon.cli("run", "show", "live-network", status=None).stdout)

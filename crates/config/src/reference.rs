@@ -96,7 +96,7 @@ const SECTIONS: &[Section] = &[
         intro: "See [approvals and freezes](../guides/approvals-and-freezes.md).",
         schema: &schema::APPROVAL,
         server_prefix: None,
-        sample: "approval \"a\" {\n@\n}",
+        sample: "user \"a\" { email = \"a@example.com\" }\napproval \"a\" {\n@\n}",
     },
     Section {
         title: "freeze",

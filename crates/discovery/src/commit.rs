@@ -31,10 +31,12 @@ pub fn reads_text_of(path: &str) -> bool {
 /// If its `atlantis.yaml` is invalid.
 pub fn scan(commit: &Arc<vcs::Tree>, branch: &str) -> Result<Scan, InvalidAtlantis> {
     let (tree, mut notes) = (Tree::of_commit(commit), Notes::default());
-    let Found { mut workspaces, modules, units, .. } = find(&tree, false, &mut notes)?;
+    let Found { mut workspaces, modules, units, atlantis, .. } = find(&tree, false, &mut notes)?;
     let is_for_branch =
         |pattern: &String| regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(branch));
     workspaces.retain(|workspace| workspace.branch.as_ref().is_none_or(is_for_branch));
+    let unplanned: Vec<_> =
+        workspaces.extract_if(.., |one| one.order.is_none() && atlantis.ignores(&one.directory)).collect();
     let ids = identities(&workspaces);
     // Names only link the dependencies here.
     for (index, workspace) in workspaces.iter_mut().enumerate().filter(|(_, one)| !one.has_fixed_name) {
@@ -45,18 +47,25 @@ pub fn scan(commit: &Arc<vcs::Tree>, branch: &str) -> Result<Scan, InvalidAtlant
     let text = |path: &Path| path.to_string_lossy().into_owned();
 
     let mut scan = Scan::default();
+    let omitted = |one: &Workspace| {
+        (text(&one.directory), "it gets no workspace, because Atlantis would not plan it".to_owned())
+    };
+    scan.ignored.extend(unplanned.iter().map(omitted));
     for (workspace, id) in workspaces.iter().zip(&ids) {
         let ignored = Vec::from_iter(
             workspace.ignored_settings().into_iter().filter(|_| workspace.order.is_some()).map(str::to_owned),
         );
         if !ignored.is_empty() {
             let problem = format!(
-                "its {} in atlantis.yaml have no effect; use the block's settings",
+                "the block's settings replace its {} in atlantis.yaml",
                 ::text::listed(&ignored, "and")
             );
             scan.ignored.push((id.directory.clone(), problem));
         }
         let options = &workspace.options;
+        // The destroy plan of a deleted unit names those that still need it.
+        let named = units.found.get(&workspace.directory).into_iter().flat_map(|unit| &unit.dependencies);
+        let missing = named.filter(|path| !units.found.contains_key(*path));
         scan.roots.push(Root {
             id: id.clone(),
             var_files: options.var_files.clone(),
@@ -71,6 +80,7 @@ pub fn scan(commit: &Arc<vcs::Tree>, branch: &str) -> Result<Scan, InvalidAtlant
                 .depends_on
                 .iter()
                 .filter_map(|name| Some((*by_name.get(name)?).clone()))
+                .chain(missing.map(|path| RootId { directory: text(path), ..RootId::default() }))
                 .collect(),
             location: Location::digest(workspace).filter(|_| options.backend_config.is_empty()),
         });

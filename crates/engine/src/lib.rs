@@ -47,6 +47,7 @@ mod stage;
 mod start;
 mod state;
 mod upkeep;
+mod users;
 mod watcher_port;
 mod workspaces;
 

@@ -1,6 +1,6 @@
 //! Who has confirmed a plan, and whether that meets the approval rules (docs/guides/approvals-and-freezes.md).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -16,8 +16,8 @@ pub struct Approvals {
     pub authors: Option<Authors>,
     /// At most one for each principal, oldest first.
     pub confirmations: Vec<Confirmation>,
-    /// The names of the freezes that a user has overridden.
-    pub overridden: BTreeSet<String>,
+    /// The names of the freezes that are overridden, each with the user who did so.
+    pub overridden: BTreeMap<String, String>,
     /// Whether a freeze has kept the plan from being applied.
     pub was_frozen: bool,
 }
@@ -28,8 +28,8 @@ pub struct Approvals {
 pub struct Authors {
     /// Their user names.
     pub users: BTreeSet<String>,
-    /// Whether any other user may be an author.
-    pub has_unknown: bool,
+    /// Why any other user may be an author.
+    pub unknown: Option<String>,
 }
 
 /// A principal's confirmation of a plan.
@@ -51,12 +51,13 @@ impl Approvals {
 
     /// Records a confirmation, in place of that principal's earlier one.
     pub fn confirm(&mut self, by: &str) {
-        self.withdraw(by);
+        self.confirmations.retain(|one| one.by != by);
         self.confirmations.push(Confirmation { by: by.to_owned(), is_carried: false });
     }
 
-    /// Removes a confirmation, and returns whether it existed.
+    /// Removes a principal's confirmation and overrides, and returns whether the confirmation existed.
     pub fn withdraw(&mut self, by: &str) -> bool {
+        self.overridden.retain(|_, user| user != by);
         self.confirmations.extract_if(.., |one| one.by == by).count() > 0
     }
 
@@ -75,7 +76,7 @@ impl Approvals {
 pub struct Requirement {
     rule: String,
     count: usize,
-    has_unknown_author: bool,
+    unknown_author: Option<String>,
     approvers: BTreeSet<String>,
 }
 
@@ -85,8 +86,8 @@ impl Requirement {
         Self {
             rule: rule.to_owned(),
             // The unknown author may be one of the approvers.
-            count: count + usize::from(authors.has_unknown),
-            has_unknown_author: authors.has_unknown,
+            count: count + usize::from(authors.unknown.is_some()),
+            unknown_author: authors.unknown.clone(),
             approvers: &members - &authors.users,
         }
     }
@@ -95,8 +96,8 @@ impl Requirement {
     pub fn tally(&self, approvals: &Approvals) -> Tally {
         let has_confirmed = |user: &String| approvals.confirmations.iter().any(|one| one.by == *user);
         let (approved, remaining) = self.approvers.iter().cloned().partition(has_confirmed);
-        let Self { count: required, has_unknown_author, .. } = *self;
-        Tally { rule: self.rule.clone(), required, has_unknown_author, approved, remaining }
+        let (rule, unknown_author) = (self.rule.clone(), self.unknown_author.clone());
+        Tally { rule, required: self.count, unknown_author, approved, remaining }
     }
 }
 
@@ -107,8 +108,8 @@ pub struct Tally {
     pub rule: String,
     /// The number of approvals that it needs.
     pub required: usize,
-    /// Whether that includes one for an unknown author.
-    pub has_unknown_author: bool,
+    /// Why that includes one more, for an unknown author.
+    pub unknown_author: Option<String>,
     /// The users whose approvals count.
     pub approved: Vec<String>,
     /// The users who still can approve.
@@ -132,8 +133,8 @@ impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { rule, required, approved, remaining, .. } = self;
         write!(f, "the rule {rule} has {} of {}", approved.len(), text::count(*required, "approval"))?;
-        if self.has_unknown_author {
-            f.write_str(", one of them for an unknown author")?;
+        if let Some(cause) = &self.unknown_author {
+            write!(f, " (one more than usual, because {cause})")?;
         }
         if !approved.is_empty() {
             write!(f, "; {} approved", named(approved, "and"))?;
@@ -160,16 +161,22 @@ mod tests {
     fn each_member_other_than_an_author_counts_once() {
         let mut approvals = Approvals::default();
         ["author", "outsider", "bob", "bob"].iter().for_each(|user| approvals.confirm(user));
-        let tally = |count, has_unknown, approvals: &Approvals| {
-            let authors = Authors { users: users("author"), has_unknown };
+        let tally = |count, has_unknown: bool, approvals: &Approvals| {
+            let authors =
+                Authors { users: users("author"), unknown: has_unknown.then(|| "of a push".to_owned()) };
             Requirement::new("db", count, users("author bob eve"), &authors).tally(approvals)
         };
         assert!(tally(1, false, &approvals).is_met());
         assert_eq!(
             tally(2, true, &approvals).to_string(),
-            "the rule db has 1 of 3 approvals, one of them for an unknown author; bob approved; eve can approve; too few \
+            "the rule db has 1 of 3 approvals (one more than usual, because of a push); bob approved; eve can approve; too few \
              people other than the authors may approve"
         );
-        assert!(approvals.withdraw("bob") && !tally(1, false, &approvals).is_met());
+        approvals.overridden.insert("weekend".to_owned(), "bob".to_owned());
+        assert!(
+            approvals.withdraw("bob")
+                && !tally(1, false, &approvals).is_met()
+                && approvals.overridden.is_empty()
+        );
     }
 }

@@ -128,7 +128,7 @@ catalog! {
         WasWithheld: "was-withheld", User, "the plan could not be auto-applied when it finished",
             "The run's timeline has the reason. Review the plan, then use `signalbox run confirm {run}`.";
         Unapproved: "needs-approval", User, "an approval rule is not met",
-            "Each approver reviews the plan, then uses `signalbox run confirm {run}`. The last approval starts the apply.";
+            "Each approver uses `signalbox run confirm {run}`. If too few can approve, someone else must start a new run, or an owner must change the rule or its teams.";
         Restored: "restored", User, "a backup was restored, or the database was adopted",
             "Import what was applied after the backup. If nothing was, use `signalbox run confirm {run}`.";
         IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",

@@ -70,7 +70,7 @@ impl Controls {
 
     /// The freezes that no user has overridden. An override does not cover a freeze that began later.
     pub fn holding<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = &'a Freeze> {
-        self.freezes.iter().filter(|freeze| !approvals.overridden.contains(&freeze.name))
+        self.freezes.iter().filter(|freeze| !approvals.overridden.contains_key(&freeze.name))
     }
 
     /// Whether the plan's freezes have ended, and it is too old to be applied.

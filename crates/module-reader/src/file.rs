@@ -5,7 +5,7 @@ use hcl_reader::native::INVALID_TEMPLATE;
 use hcl_reader::{Block, Body};
 use serde_json::Value;
 
-use crate::paths::{may_name_path, may_read_files};
+use crate::hints::{may_name_path, may_read_files};
 use crate::source::{ModuleCall, Source, calls, literal};
 use crate::states::reads_state;
 

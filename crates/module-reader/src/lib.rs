@@ -4,6 +4,7 @@
 //! repository. [`paths`] and [`state_reads`] evaluate the summaries of one module.
 
 mod file;
+mod hints;
 mod module;
 mod paths;
 mod source;

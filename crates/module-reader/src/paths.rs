@@ -4,9 +4,10 @@ use std::collections::{BTreeSet, HashMap};
 
 use hcl_eval::{ANY, Budget, CallSite, Evaluator, Host, Value, display, glob_pattern};
 use hcl_reader::native::template_expression;
-use hcl_reader::{Attribute, Block, Body};
+use hcl_reader::{Block, Body};
 
 use crate::file::ModuleFile;
+use crate::hints::{FILE_FUNCTIONS, may_name_path, may_read_files};
 use crate::module::Joined;
 
 /// Stands for `path.module` in [`PathUse::text`]. No path contains it.
@@ -15,20 +16,6 @@ pub const MODULE_DIRECTORY: &str = "\0";
 const MODULE: &str = "\u{1}\u{4}";
 const WORKING_DIRECTORY: &str = "\u{1}\u{5}";
 const MAX_PATH_BYTES: usize = 16 << 10;
-
-/// The functions whose first argument is the path of a file.
-const FILE_FUNCTIONS: [&str; 10] = [
-    "file",
-    "filebase64",
-    "filebase64sha256",
-    "filebase64sha512",
-    "fileexists",
-    "filemd5",
-    "filesha1",
-    "filesha256",
-    "filesha512",
-    "templatefile",
-];
 
 /// How a module uses a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,21 +37,6 @@ pub struct PathUse {
     pub kind: PathKind,
     /// The path, with `*` and `**` for unknown text. It is relative to the working directory unless it has [`MODULE_DIRECTORY`].
     pub text: String,
-}
-
-/// Whether text appears to call a file function.
-pub(crate) fn may_read_files(text: &str) -> bool {
-    let mut calls = text.split('(').rev().skip(1).map(str::trim_end);
-    calls
-        .any(|before| before.ends_with("fileset") || FILE_FUNCTIONS.iter().any(|name| before.ends_with(name)))
-}
-
-/// Whether an attribute is worth evaluating. `text` is that of its file.
-pub(crate) fn may_name_path(attribute: &Attribute<'_>, text: &str) -> bool {
-    let (name, text) = (attribute.name.as_str(), &text[attribute.value.span.clone()]);
-    let is_literal = matches!(attribute.value.kind, hcl_reader::Kind::String(_));
-    let has_path = ["../", "/..", "path.", "dirname("].iter().any(|part| text.contains(part));
-    name != "description" && (has_path || !is_literal && may_read_files(text))
 }
 
 #[derive(Default)]

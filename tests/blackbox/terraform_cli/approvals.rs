@@ -61,8 +61,7 @@ async fn frozen_apply(block: Block) {
     let mut terminal = desk.at_terminal(&["apply", "-auto-approve"]);
     terminal.shows("Incident 42", 1).await;
     if matches!(block, Block::Cloud) {
-        terminal.shows("Waiting for the apply to start", 1).await;
-        world.cancel(&newest(&world).await).await;
+        world.cancel(&world.reaches(&newest(&world).await, "Applying").await).await;
     }
     assert!(!terminal.ends().await.success(), "{}", terminal.screen());
     freeze(&["end"]);

@@ -40,7 +40,10 @@ pub(super) async fn of(
     let uploader = configuration.and_then(|version| version.created_by.as_ref());
     let users =
         uploader.into_iter().chain([&run.created_by]).filter(|name| *name != DAEMON).cloned().collect();
-    let mut authors = Authors { users, has_unknown: configuration.is_none() };
+    let mut authors = Authors {
+        users,
+        unknown: configuration.is_none().then(|| "its configuration is not recorded".to_owned()),
+    };
     let fetched = configuration.and_then(|version| version.commit.as_ref()).map(|commit| commit.sha.as_str());
     let Some(commit) = run.pinned_key().or(fetched).filter(|_| uploader.is_none()) else {
         return Ok(authors);
@@ -56,21 +59,27 @@ pub(super) async fn of(
     if let Err(error) = &result {
         tracing::warn!(%error, "cannot identify the authors, so the plan needs one more approval");
     }
-    authors.has_unknown |= !matches!(result, Ok(true));
+    authors.unknown = result
+        .unwrap_or_else(|_| Some("the lookup of its authors failed; see the daemon's log".to_owned()))
+        .or(authors.unknown);
     Ok(authors)
 }
 
-/// Covers all commits since the last successful run, including those of discarded runs. Returns whether all authors are known.
+/// Covers all commits since the last successful run, including those of discarded runs. Returns why an author is unknown.
 async fn add_contributors(
     context: &Context,
     run: &Run,
     since: Option<&str>,
     commit: &str,
     authors: &mut Authors,
-) -> Result<bool, Error> {
+) -> Result<Option<String>, Error> {
     let registry = context.registry().await?;
-    let Some((repository, watch)) = registry.watch_of(run.workspace) else { return Ok(false) };
-    let Some(forge) = &repository.forge else { return Ok(false) };
+    let connected = registry
+        .watch_of(run.workspace)
+        .and_then(|(repository, watch)| Some((repository, watch, repository.forge.as_ref()?)));
+    let Some((repository, watch, forge)) = connected else {
+        return Ok(Some("no forge names its authors".to_owned()));
+    };
     // An excluded path starts no run, but its changes are applied all the same.
     let root =
         watch.root.clone().map(|root| vcs::Root { patterns: root.patterns.without_exclusions(), ..root });
@@ -80,17 +89,24 @@ async fn add_contributors(
         Some(since) => repository.live.mirror.merge_base(since, commit).await.as_deref() != Some(since),
         None => commits.is_empty(),
     };
-    let mut is_complete = !is_cut_off && !is_rewritten && commits.len() <= MAX_COMMITS;
+    let mut unknown =
+        is_rewritten.then(|| "the branch was rewritten since the last successful run".to_owned());
+    if is_cut_off || commits.len() > MAX_COMMITS {
+        unknown = Some(format!("it has over {MAX_COMMITS} new commits"));
+    }
     let users = linked_users(context, repository, &**forge).await?;
     for one in commits.iter().take(MAX_COMMITS) {
         let Some(found) = forge.contributors(&one.sha).await? else {
-            is_complete = false;
+            unknown.get_or_insert_with(|| format!("commit {:.7} has no pull request", one.sha));
             continue;
         };
-        is_complete &= !found.has_unknown && found.accounts.iter().all(|id| users.contains_key(id));
+        if found.has_unknown || found.accounts.iter().any(|id| !users.contains_key(id)) {
+            unknown
+                .get_or_insert_with(|| format!("an author of commit {:.7} is not linked to a user", one.sha));
+        }
         authors.users.extend(found.accounts.iter().filter_map(|id| users.get(id)).flatten().cloned());
     }
-    Ok(is_complete)
+    Ok(unknown)
 }
 
 /// The users of each account ID on the repository's forge.

@@ -1,7 +1,5 @@
 //! Confirmations that wait for further approvals, or for the end of a freeze.
 
-use std::collections::BTreeSet;
-
 use authz::Principal;
 use config::OWNERS;
 use lifecycle::access::{Action, DAEMON};
@@ -36,6 +34,13 @@ impl Engine {
             if !run.state.waits_for_person() {
                 return Ok(run);
             }
+        }
+        let queued_in =
+            self.context.freezes_of(&workspace).pop().filter(|_| run.state == State::Applying(Work::Queued));
+        if let Some(freeze) = queued_in {
+            return Err(Refusal::Conflict(format!(
+                "the apply is queued already, and waits for the end of {freeze}"
+            )));
         }
         let _ = step(run.state, run.facts, Event::Confirm)?;
         let controls = self.context.controls(&run, &workspace, run.plan.as_ref()).await?;
@@ -129,7 +134,7 @@ impl Engine {
         // The reason is stored first, so that no override lacks one.
         self.note(caller, run, workspace, &format!("Overrode the freeze {}", names.join(", ")), Some(reason))
             .await?;
-        let names = BTreeSet::from_iter(names);
+        let names = Vec::from_iter(names.into_iter().map(|freeze| (freeze, caller.name())));
         self.context
             .store
             .change_approvals(run, move |all| all.overridden.extend(names))

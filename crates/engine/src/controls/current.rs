@@ -129,10 +129,15 @@ fn approvers(authorizer: &Authorizer, rule: &ApprovalConfig, workspace: &Workspa
 /// The authors of a plan that is older than its rule were never looked up.
 fn authors(authorizer: &Authorizer, run: &Run, plan: &PlanSummary) -> Authors {
     let creator = || (run.created_by != DAEMON).then(|| run.created_by.clone());
-    let unknown = || Authors { users: creator().into_iter().collect(), has_unknown: true };
-    let Authors { users, mut has_unknown } = plan.approvals.authors.clone().unwrap_or_else(unknown);
-    let resolved: Vec<_> = users.iter().map(|user| authorizer.resolve_user(user)).collect();
+    let never_read = || Authors {
+        users: creator().into_iter().collect(),
+        unknown: Some("the plan is older than the rule".to_owned()),
+    };
+    let Authors { users, unknown } = plan.approvals.authors.clone().unwrap_or_else(never_read);
     // A token is no person, and a user who is gone may have been renamed.
-    has_unknown |= resolved.contains(&None);
-    Authors { users: resolved.into_iter().flatten().map(str::to_owned).collect(), has_unknown }
+    let stranger = users.iter().find(|user| authorizer.resolve_user(user).is_none());
+    Authors {
+        unknown: unknown.or_else(|| stranger.map(|name| format!("its author {name} is not a user"))),
+        users: users.iter().filter_map(|user| authorizer.resolve_user(user)).map(str::to_owned).collect(),
+    }
 }

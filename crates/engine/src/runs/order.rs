@@ -60,7 +60,7 @@ impl Context {
         }
         let dependencies = &self.registry().await?.dependencies;
         let before: Vec<_> = pending.iter().map(|run| preceding(dependencies, run)).collect();
-        let around: Vec<_> = planned
+        let mut around: Vec<_> = planned
             .iter()
             .map(|one| {
                 if one.code.is_some() || one.run.facts.destroy {
@@ -70,6 +70,9 @@ impl Context {
                 }
             })
             .collect();
+        for (one, ids) in planned.iter().zip(&mut around).filter(|(one, _)| one.run.facts.destroy) {
+            ids.extend(Box::pin(self.left_behind_by(one.run.workspace)).await?);
+        }
         let read = planned.iter().flat_map(|one| &one.plan.inputs).map(|input| input.workspace);
         let of_pending = Vec::from_iter(before.iter().flatten().copied().collect::<HashSet<_>>());
         let of_planned = Vec::from_iter(around.iter().flatten().copied().chain(read).collect::<HashSet<_>>());
@@ -106,6 +109,34 @@ impl Context {
             found.entry(released).and_modify(|one| (one.blockers, one.suspicions) = (Vec::new(), Vec::new()));
         }
         Ok(found)
+    }
+
+    /// The units that still depend on a workspace whose directory was deleted.
+    async fn left_behind_by(&self, id: WorkspaceId) -> Result<Vec<WorkspaceId>, store::Error> {
+        let (config, derived) = (self.config(), self.derived.borrow().clone());
+        if config.retired.is_empty() {
+            return Ok(Vec::new());
+        }
+        let name = self.store.workspace(id).await?.name;
+        let block = derived
+            .workspaces
+            .values()
+            .find(|block| config.retired.contains_key(&name) && block.contains_key(&name));
+        let Some(block) = block else { return Ok(Vec::new()) };
+        let needs_it = |one: &config::Discovered| {
+            one.root.after.iter().any(|other| other.directory == block[&name].root.id.directory)
+        };
+        let mut ids = Vec::new();
+        if block.values().any(needs_it) {
+            let all = self
+                .store
+                .workspaces()
+                .await?
+                .into_iter()
+                .filter(|one| one.origin == store::Origin::ConfigFile);
+            ids.extend(all.filter(|one| block.get(&one.name).is_some_and(needs_it)).map(|one| one.id));
+        }
+        Ok(ids)
     }
 
     async fn names_for(

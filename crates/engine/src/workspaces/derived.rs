@@ -44,24 +44,6 @@ impl store::Tracked for CreatedUser {
     }
 }
 
-impl crate::Engine {
-    /// The name of the user that single sign-on has created for this account.
-    pub fn created_user(&self, issuer: &str, subject: &str) -> Option<String> {
-        let derived = self.context.derived.borrow();
-        derived.users.iter().find(|(_, (i, s))| i == issuer && s == subject).map(|(name, _)| name.clone())
-    }
-
-    /// Stores a user, unless the name is taken. It has no permissions until a sign-in records its groups.
-    ///
-    /// # Errors
-    /// If the store fails.
-    pub async fn create_user(&self, user: CreatedUser) -> Result<(), SyncError> {
-        Box::pin(change(&self.context, DerivedChange { user: Some(user), ..DerivedChange::default() }))
-            .await
-            .map(drop)
-    }
-}
-
 /// The workspaces of a change that were omitted, because their block is invalid for them.
 #[derive(Debug, Default)]
 pub struct Omitted {

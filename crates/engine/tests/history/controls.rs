@@ -151,6 +151,7 @@ impl World {
             let outside = &mut *self.outside.lock();
             let key = outside.plan_key(run).unwrap();
             outside.settings.controls.confirmations.entry(key).or_default().remove(&person);
+            outside.settings.controls.overridden.retain(|other, _| *other != run || person != Person::Owner);
         }
     }
 

@@ -82,13 +82,23 @@ impl Readiness {
         self.confirmations.iter().filter(|reason| reason.is_warning())
     }
 
-    /// The first blocker or unexpected confirmation, phrased to follow "waiting for".
+    /// The first blocker and all missing approvals, or else an unexpected confirmation, phrased to follow "waiting for".
     pub fn waits_for(&self) -> Option<String> {
         let unexpected = || self.confirmations.iter().filter(|reason| reason.is_unexpected());
-        // Missing approvals matter most. What is wrong with the plan matters more than who may confirm it.
-        let reason = unexpected()
-            .min_by_key(|reason| (!matches!(reason, Reason::Unapproved(_)), !reason.is_warning()));
-        self.blockers.first().map(ToString::to_string).or_else(|| reason.map(confirmation))
+        // What is wrong with the plan matters more than who may confirm it.
+        let reason = unexpected().find(|reason| reason.is_warning()).or_else(|| unexpected().next());
+        self.obstacles().or_else(|| reason.map(confirmation))
+    }
+
+    /// What keeps a confirmation from starting the apply, phrased to follow "waiting for".
+    pub fn obstacles(&self) -> Option<String> {
+        let unmet = self
+            .approvals
+            .iter()
+            .filter(|tally| !tally.is_met())
+            .map(|tally| format!("approval, because {tally}"));
+        let all = self.blockers.first().map(ToString::to_string).into_iter().chain(unmet);
+        all.reduce(|first, second| format!("{first}; and for {second}"))
     }
 
     /// Every blocker and reason, each phrased to follow "waiting for", and its remedy for this run and workspace.
@@ -104,8 +114,5 @@ impl Readiness {
 }
 
 fn confirmation(reason: &Reason) -> String {
-    match reason {
-        Reason::Unapproved(tally) => format!("approval, because {tally}"),
-        _ => format!("confirmation, because {reason}"),
-    }
+    format!("confirmation, because {reason}")
 }

@@ -57,7 +57,8 @@ pub(crate) async fn run(
 /// The name of the one freeze that the argument selects.
 fn resolve(wanted: Option<String>, all: &[Freeze]) -> Result<String, Failure> {
     let is_selected = |freeze: &&Freeze| {
-        freeze.started_by.is_some() && wanted.as_ref().is_none_or(|wanted| freeze.workspaces.contains(wanted))
+        freeze.started_by.is_some()
+            && wanted.as_ref().is_none_or(|wanted| freeze.workspaces == [wanted.as_str()])
     };
     let selected: Vec<_> = all.iter().filter(is_selected).collect();
     match (&selected[..], wanted) {

@@ -173,13 +173,6 @@ fn row(
     let counts = plan_counts(run);
     let has_confirmed =
         run.approvals().confirmations.iter().any(|one| one.by == user.name && !one.is_carried);
-    let unmet = || {
-        readiness
-            .approvals
-            .iter()
-            .find(|tally| !tally.is_met())
-            .map(|tally| format!("approval, because {tally}"))
-    };
     ChangeRun {
         id: run.id.to_string(),
         workspace: workspace.name.clone(),
@@ -193,7 +186,7 @@ fn row(
         level,
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
         warnings,
-        waits_for: readiness.blockers.first().map(ToString::to_string).or_else(unmet),
+        waits_for: readiness.obstacles(),
         wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), &workspace.name),
         token,
         can_confirm: actions.is_confirmable && access.allows(Action::Apply) && !has_confirmed,

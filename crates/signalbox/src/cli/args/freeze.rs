@@ -16,15 +16,20 @@ pub(crate) enum FreezeCommand {
         #[arg(long)]
         reason: String,
         /// End it at this time, such as 2027-01-04T09:00Z
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", value_parser = time)]
         until: Option<Timestamp>,
     },
     /// End a freeze that was started with `freeze start`; needs an owner
     End {
-        /// The freeze's name or pattern. Default: the only one
+        /// The freeze's name, or its only pattern. Default: the only one
         #[arg(value_name = "FREEZE")]
         name: Option<String>,
     },
     /// List the current and future freezes
     List,
+}
+
+fn time(text: &str) -> Result<Timestamp, &'static str> {
+    text.parse()
+        .map_err(|_| "write a time with its offset, such as 2027-01-04T09:00Z or 2027-01-04T10:00+01:00")
 }

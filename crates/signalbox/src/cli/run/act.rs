@@ -60,6 +60,13 @@ pub(super) async fn confirm(
         context.output.document(&RunJson::new(&run), false)?;
     } else {
         let what = terminal::line(run.waits_for().unwrap_or("its turn"));
+        let wire::RunApprovals { confirmed_by, rules, .. } = context.client.approvals(&run.id).await?;
+        let counts =
+            |user: &String| rules.is_empty() || rules.iter().any(|rule| rule.approved_by.contains(user));
+        if let Some(user) = confirmed_by.last().filter(|user| !counts(user)) {
+            let why = "is an author of the plan, or in none of the rules' teams, so this is no approval";
+            context.output.note(&format!("{} {why}", terminal::line(user)));
+        }
         context.output.print(&format!("{}: confirmation recorded; the apply waits for {what}\n", run.id))?;
     }
     Ok(if follow { Exit::Waiting } else { Exit::Success })
