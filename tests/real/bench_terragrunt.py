@@ -74,6 +74,8 @@ def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
         meter = CpuMeter()
         daemon.start()
         daemon.cli("vcs", "sync")
+        # A first plan on an empty state needs a user's consent.
+        daemon.cli("run", "start", "*", "--auto-apply", "--follow")
         costs = []
         for number in range(rounds + 1):
             modules = ("modules/app", "modules/network", "live/dns")
@@ -84,7 +86,7 @@ def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:
             forge.clone.push(edit | locks)
             meter.lap()
             costs.append((*cost(by_daemon), *cost(by_hand)))
-        assert count_runs(daemon, "state = 'applied'") == count * len(costs)
+        assert count_runs(daemon, "state = 'applied'") == count * (len(costs) + 1)
         steps = step_seconds(
             daemon.data_dir, query(daemon, f"SELECT id FROM runs ORDER BY seq DESC LIMIT {count}")
         )
