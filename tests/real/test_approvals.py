@@ -43,7 +43,9 @@ def merge(repository, size, committer, style):
 
 def rule_of(daemon, sha):
     run = run_of(daemon, "prod", sha).expect_held()
-    [waiting] = daemon.json("run", "waiting") or json.loads(daemon.cli("--json", "run", "waiting", token="cyd").stdout)
+    [waiting] = daemon.json("run", "waiting") or json.loads(
+        daemon.cli("--json", "run", "waiting", token="cyd").stdout
+    )
     [rule] = waiting["rules"]
     return run, (rule["required"], rule["can_approve"])
 
