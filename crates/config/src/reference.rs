@@ -96,7 +96,7 @@ const SECTIONS: &[Section] = &[
         intro: "See [approvals and freezes](../guides/approvals-and-freezes.md).",
         schema: &schema::APPROVAL,
         server_prefix: None,
-        sample: "user \"a\" { email = \"a@example.com\" }\napproval \"a\" {\n@\n}",
+        sample: "user \"a\" { token_sha256 = \"0000000000000000000000000000000000000000000000000000000000000000\" }\napproval \"a\" {\n@\n}",
     },
     Section {
         title: "freeze",

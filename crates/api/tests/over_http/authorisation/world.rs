@@ -359,6 +359,9 @@ impl World {
             }
             path if path.starts_with("/uploads") => STATE.replace("\"serial\":3", "\"serial\":4"),
             path if path.contains("/changes/") => json!({ "runs": [] }).to_string(),
+            path if path.ends_with("/freezes") => json!({ "workspaces": ["*"], "reason": new }).to_string(),
+            path if path.contains("/freezes/") => json!({ "name": new }).to_string(),
+            path if path.ends_with("/actions/confirm") => "{}".to_owned(),
             "/api/v2/runs" => new_run(self.run.workspace, json!({})),
             path if path.ends_with("/state-versions") && operation.method == "PATCH" => {
                 let to = json!({ "data": { "type": "state-versions", "id": self.named("state_version") } });
