@@ -1,8 +1,9 @@
 //! Approvals and freezes.
 
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 use wire::{Comment, Freeze, NewConfirmation, NewFreeze, RunApprovals};
 
-use crate::{Client, ClientError, RunAction};
+use crate::{Client, ClientError, Run, RunAction};
 
 impl Client {
     /// Confirms a plan. Unlike [`RunAction::Apply`], this also succeeds if the apply has to wait for approvals or a freeze.
@@ -15,16 +16,16 @@ impl Client {
         comment: Option<&str>,
         override_freeze: Option<&str>,
     ) -> Result<(), ClientError> {
+        // Other confirmations keep the route that earlier releases serve, and that searches of the audit log expect.
+        let codes = [BlockerKind::Freeze.description().code, ReasonKind::Unapproved.description().code];
+        let is_held = |run: Run| run.signalbox.wait_reasons.iter().any(|one| codes.contains(&&*one.code));
+        if override_freeze.is_none() && !is_held(self.run(id).await?) {
+            return self.act_on_run(id, RunAction::Apply, comment).await;
+        }
         let mut body = NewConfirmation::default();
         (body.comment, body.override_freeze) =
             (comment.map(str::to_owned), override_freeze.map(str::to_owned));
-        match self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await {
-            // An earlier release lacks the route.
-            Err(ClientError::NotFound(_)) if override_freeze.is_none() => {
-                self.act_on_run(id, RunAction::Apply, comment).await
-            }
-            other => other,
-        }
+        self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await
     }
 
     /// Withdraws the caller's confirmation of a plan that still waits.

@@ -12,7 +12,7 @@ use lifecycle::{State, Work};
 use crate::OWNER;
 use crate::actions::{Action, run_request};
 use crate::oracle::facts::{Request, Verdict, require};
-use crate::process::now;
+use crate::process::{advance_now, now};
 use crate::settings::{Feature, Kind, Workspace};
 use crate::simulation::controls::{Person, Rule};
 use crate::world::World;
@@ -100,7 +100,11 @@ impl World {
                     .for_each(|name| self.call_engine(async |engine| engine.end_freeze(name).await.unwrap()));
                 self.reload(|settings| settings.controls.frozen_until = None);
             }
-            Control::Day => self.advance(Duration::from_hours(25)),
+            Control::Day => {
+                // Timers would make up for each tick that they have missed.
+                advance_now(Duration::from_hours(25));
+                self.advance(Duration::from_mins(1));
+            }
         }
         Some(())
     }
