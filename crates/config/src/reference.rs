@@ -103,7 +103,7 @@ const SECTIONS: &[Section] = &[
         intro: "At least one of `cron`, `from` and `until` is required.",
         schema: &schema::FREEZE,
         server_prefix: None,
-        sample: "freeze \"a\" {\ncron = \"* * * * *\"\n@\n}",
+        sample: "team \"owners\" { members = [] }\nfreeze \"a\" {\ncron = \"* * * * *\"\n@\n}",
     },
     Section {
         title: "policy_set",
