@@ -269,8 +269,8 @@ def test_the_destroy_of_a_deleted_unit_names_its_remaining_dependent(daemon, fil
     daemon.cli("vcs", "sync")
     assert "Atlantis would not plan it" in daemon.cli("config", "discovery", status=None).stdout
     assert "sandbox" not in daemon.cli("workspace", "list").stdout
-    daemon.apply("live-network")
-    daemon.apply("live-app")
+    for name in ("live-network", "live-app"):
+        daemon.run(name).expect("Needs Confirmation").confirm().expect("Applied")
     clone.git("rm", "-r", "live/network")
     push(daemon, clone, {})
     warning = "still have resources: live-app"
