@@ -23,16 +23,10 @@ fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
 }
 
 fn kind(service_provider: &str) -> Result<ForgeKind, Refusal> {
-    match service_provider {
-        "github" | "github_enterprise" => Ok(ForgeKind::GitHub),
-        "gitlab_hosted" | "gitlab_community_edition" | "gitlab_enterprise_edition" => Ok(ForgeKind::GitLab),
-        "gitea" | "forgejo" => Ok(ForgeKind::Gitea),
-        _ => Err(invalid(
-            "/data/attributes/service-provider",
-            "the supported service providers are github, github_enterprise, gitlab_hosted, gitlab_community_edition, \
-             gitlab_enterprise_edition, gitea and forgejo",
-        )),
-    }
+    ForgeKind::named(service_provider, |profile| profile.service_providers).map_err(|supported| {
+        let detail = format!("the supported service providers are {}", supported.join(", "));
+        invalid("/data/attributes/service-provider", detail)
+    })
 }
 
 fn checked_name(name: &str) -> Result<Option<String>, Refusal> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use vcs::{ForgeKind, Site};
+use vcs::{ForgeKind, Hosted, Site};
 
 /// A repository with a remote called `origin`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -59,10 +59,10 @@ impl Repository {
 
     /// The forge, if it is github.com or gitlab.com. No other host is trusted with those tokens.
     pub fn forge(&self) -> Option<Forge> {
-        let known =
-            [(ForgeKind::GitHub, "github", "GITHUB_TOKEN"), (ForgeKind::GitLab, "gitlab", "GITLAB_TOKEN")];
-        known.into_iter().find_map(|(kind, name, token_variable)| {
-            let site = Site::new(kind, Site::parse_url(&format!("https://{name}.com")).ok()?, None);
+        ForgeKind::ALL.into_iter().find_map(|kind| {
+            let (name, Hosted { url, token_variable }) =
+                (*kind.profile().labels.first()?, kind.profile().hosted?);
+            let site = Site::new(kind, Site::parse_url(url).ok()?, None);
             site.identifier(&self.url).map(|_| Forge { name, token_variable })
         })
     }

@@ -6,10 +6,9 @@ use std::time::Duration;
 use reqwest::header::HeaderValue;
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
-use vcs::{Connection, Credentials, ForgeKind, Secret};
+use vcs::{Connection, Credentials, Secret};
 use webhooks::EgressPolicy;
 
-use crate::documents::PullRequest;
 use crate::error::Error;
 use crate::quota::{Quota, lock};
 use crate::tokens::{Installation, Purpose};
@@ -19,18 +18,25 @@ const MAX_PAGES: usize = 100;
 /// How long a redirect is remembered. Another repository can take the old name, and git then fetches that one.
 const REDIRECT_TTL: Duration = Duration::from_mins(10);
 
-/// One repository on a forge.
+/// How an API divides its lists into pages.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Paging {
+    /// The query parameter that sets the size.
+    pub(crate) parameter: &'static str,
+    /// The largest size that the forge allows.
+    pub(crate) size: usize,
+}
+
+/// Sends the requests about one repository.
 #[derive(Debug)]
-pub struct Forge {
-    pub(crate) kind: ForgeKind,
+pub(crate) struct Client {
+    paging: Paging,
     /// The repository's API path under its configured name.
     root: String,
     /// The last redirect target of `root`, and when it was seen.
     moved: Mutex<Option<(String, Instant)>>,
     pub(crate) login: Login,
     transport: Transport,
-    /// The last list of open pull requests.
-    pub(crate) open: tokio::sync::Mutex<Vec<Page<PullRequest>>>,
 }
 
 #[derive(Debug)]
@@ -47,11 +53,14 @@ pub(crate) struct Page<T> {
     has_next: bool,
 }
 
-impl Forge {
-    /// Creates a client. `identifier` must have passed [`vcs::check_identifier`]. `reach` restricts the destinations of
-    /// a connection that the operator did not configure.
-    pub fn new(connection: &Connection, identifier: &str, reach: Option<EgressPolicy>) -> Self {
-        let kind = connection.site.kind;
+impl Client {
+    pub(crate) fn new(
+        connection: &Connection,
+        identifier: &str,
+        reach: Option<EgressPolicy>,
+        root: String,
+        paging: Paging,
+    ) -> Self {
         let transport =
             Transport::new(&connection.site.api_url, reach, Quota::of_repository(connection, identifier));
         let login = match &connection.credentials {
@@ -61,48 +70,14 @@ impl Forge {
                 Login::App(Box::new(Installation::new(app.clone(), identifier, transport)))
             }
         };
-        let root = match kind {
-            ForgeKind::GitLab => format!("projects/{}", identifier.replace('/', "%2F")),
-            ForgeKind::GitHub | ForgeKind::Gitea => format!("repos/{identifier}"),
-        };
-        Self { kind, root, moved: Mutex::default(), login, transport, open: tokio::sync::Mutex::default() }
+        Self { paging, root, moved: Mutex::default(), login, transport }
     }
 
-    /// The user name and password for git over HTTP.
-    ///
-    /// # Errors
-    /// If a GitHub App cannot obtain a token.
-    pub async fn git_login(&self) -> Result<(&'static str, Secret), Error> {
-        Ok((self.git_user(), self.token(Purpose::Git).await?))
-    }
-
-    /// Returns Git credentials for a commit with submodules. A GitHub App's token can then read all repositories of its
-    /// installation.
-    ///
-    /// # Errors
-    /// If a GitHub App cannot obtain a token.
-    pub async fn submodule_login(&self) -> Result<(&'static str, Secret), Error> {
-        Ok((self.git_user(), self.token(Purpose::Submodules).await?))
-    }
-
-    fn git_user(&self) -> &'static str {
-        if self.kind == ForgeKind::GitHub { "x-access-token" } else { "oauth2" }
-    }
-
-    /// Marks the Git tokens for renewal after a failure. They remain in use while the forge cannot issue new ones.
-    pub async fn forget_git_login(&self) {
-        if let Login::App(installation) = &self.login {
-            installation.suspect(Purpose::Git).await;
-            installation.suspect(Purpose::Submodules).await;
-        }
-    }
-
-    /// Returns how long to defer a low-priority write, to reserve quota for essential ones.
-    pub fn low_priority_delay(&self) -> Duration {
+    pub(crate) fn low_priority_delay(&self) -> Duration {
         self.transport.quota.low_priority_delay()
     }
 
-    async fn token(&self, purpose: Purpose) -> Result<Secret, Error> {
+    pub(crate) async fn token(&self, purpose: Purpose) -> Result<Secret, Error> {
         match &self.login {
             Login::Token(token) => Ok(token.clone()),
             Login::App(installation) => installation.token(purpose).await,
@@ -144,20 +119,8 @@ impl Forge {
         Ok(response)
     }
 
-    /// Sends a request to a path below a GitLab fork, or below the repository itself.
-    pub(crate) async fn send_in(
-        &self,
-        fork: Option<u64>,
-        request: Request<'_>,
-        path: &str,
-    ) -> Result<Response, Error> {
-        match fork {
-            Some(project) => self.send_to(request, &format!("projects/{project}{path}")).await,
-            None => self.send(request, path).await,
-        }
-    }
-
-    async fn send_to(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
+    /// Sends a request to a path below the API's root.
+    pub(crate) async fn send_to(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
         match (self.transport.send(request, path, &self.token(Purpose::Api).await?).await, &self.login) {
             (Err(error), Login::App(installation)) if error.has_status(401) => {
                 installation.suspect(Purpose::Api).await;
@@ -179,7 +142,7 @@ impl Forge {
         known: &[Page<T>],
         read: fn(D) -> Option<T>,
     ) -> Result<Vec<Page<T>>, Error> {
-        let (parameter, size) = if self.kind == ForgeKind::Gitea { ("limit", 50) } else { ("per_page", 100) };
+        let Paging { parameter, size } = self.paging;
         let mut pages = Vec::new();
         for index in 0..MAX_PAGES {
             let known = known.get(index);

@@ -1,6 +1,12 @@
-//! Pull requests, and the documents in which each forge describes them.
+//! What Signalbox reads from a forge and writes to it, in the same terms for all forges.
 
-use serde::Deserialize;
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use vcs::{Outcome, Pipeline};
+
+/// GitHub's limit.
+const MAX_DESCRIPTION_CHARS: usize = 140;
 
 /// A pull request or merge request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,109 +47,63 @@ pub enum PullRequestState {
     },
 }
 
+/// Those who opened a merged pull request, or committed to it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Contributors {
+    /// The IDs of their accounts.
+    pub accounts: BTreeSet<i64>,
+    /// Whether the forge does not identify all of them.
+    pub has_unknown: bool,
+}
+
+impl Contributors {
+    /// Adds an account. Forges give deleted accounts no ID, or a negative one.
+    pub(crate) fn add(&mut self, id: Option<i64>) {
+        let id = id.filter(|id| *id > 0);
+        self.has_unknown |= id.is_none();
+        self.accounts.extend(id);
+    }
+}
+
+/// A connection's access to a repository, as reported by the forge.
+#[derive(Debug, Default)]
+pub struct Permissions {
+    /// Whether the user's role can set statuses; `None` if unknown.
+    pub can_report: Option<bool>,
+    /// A protected branch on which the user cannot set statuses.
+    pub refused_branch: Option<String>,
+    /// Whether the repository was reached through a redirect.
+    pub is_renamed: bool,
+}
+
+/// A commit status.
+#[derive(Debug, Clone, Copy)]
+pub struct Status<'a> {
+    /// The commit.
+    pub commit: &'a str,
+    /// The commit's branch or tag, which GitLab uses to choose the pipeline.
+    pub reference: &'a str,
+    /// On GitLab, a pipeline that overrides `commit` and `reference`.
+    pub pipeline: Option<&'a Pipeline>,
+    /// The name of the check.
+    pub context: &'a str,
+    /// The state and description.
+    pub outcome: &'a Outcome,
+    /// The status's target URL.
+    pub url: &'a str,
+}
+
+impl Status<'_> {
+    /// The fields that all forges name alike.
+    pub(crate) fn body(&self, state: &str) -> Value {
+        let description: String = self.outcome.description.chars().take(MAX_DESCRIPTION_CHARS).collect();
+        json!({ "state": state, "description": description, "target_url": self.url })
+    }
+}
+
 /// A full object name, which is safe as an argument of git and in a URL.
 pub(crate) fn commit(text: Option<String>) -> Option<String> {
     text.filter(|text| {
         matches!(text.len(), 40 | 64) && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
     })
-}
-
-/// A pull request in the GitHub and Gitea APIs.
-#[derive(Deserialize)]
-pub(crate) struct Pull {
-    number: u64,
-    title: String,
-    state: String,
-    draft: Option<bool>,
-    merged_at: Option<String>,
-    merge_commit_sha: Option<String>,
-    user: Option<Login>,
-    head: Branch,
-    base: Branch,
-}
-
-#[derive(Deserialize)]
-struct Login {
-    login: String,
-}
-
-#[derive(Deserialize)]
-struct Branch {
-    r#ref: String,
-    sha: Option<String>,
-    repo: Option<Repository>,
-}
-
-#[derive(Deserialize, PartialEq)]
-struct Repository {
-    id: i64,
-}
-
-impl Pull {
-    pub(crate) fn read(self) -> Option<PullRequest> {
-        Some(PullRequest {
-            number: self.number,
-            title: self.title,
-            author: self.user.map(|user| user.login).unwrap_or_default(),
-            head: commit(self.head.sha)?,
-            head_branch: self.head.r#ref,
-            base: self.base.r#ref,
-            same_repository: self.head.repo.is_some() && self.head.repo == self.base.repo,
-            draft: self.draft.unwrap_or(false),
-            state: match (self.state.as_str(), self.merged_at) {
-                ("open", _) => PullRequestState::Open,
-                (_, Some(at)) => {
-                    PullRequestState::Merged { commit: commit(self.merge_commit_sha), at: at.parse().ok() }
-                }
-                (_, None) => PullRequestState::Closed,
-            },
-        })
-    }
-}
-
-/// A merge request in the GitLab API.
-#[derive(Deserialize)]
-pub(crate) struct MergeRequest {
-    iid: u64,
-    title: String,
-    state: String,
-    draft: Option<bool>,
-    sha: Option<String>,
-    merged_at: Option<String>,
-    merge_commit_sha: Option<String>,
-    squash_commit_sha: Option<String>,
-    author: Option<Username>,
-    source_branch: String,
-    target_branch: String,
-    source_project_id: Option<i64>,
-    target_project_id: i64,
-}
-
-#[derive(Deserialize)]
-struct Username {
-    username: String,
-}
-
-impl MergeRequest {
-    pub(crate) fn read(self) -> Option<PullRequest> {
-        Some(PullRequest {
-            number: self.iid,
-            title: self.title,
-            author: self.author.map(|author| author.username).unwrap_or_default(),
-            head: commit(self.sha)?,
-            head_branch: self.source_branch,
-            base: self.target_branch,
-            same_repository: self.source_project_id == Some(self.target_project_id),
-            draft: self.draft.unwrap_or(false),
-            state: match self.state.as_str() {
-                // A merge request is locked while it is being merged.
-                "opened" | "locked" => PullRequestState::Open,
-                "merged" => PullRequestState::Merged {
-                    commit: commit(self.merge_commit_sha.or(self.squash_commit_sha)),
-                    at: self.merged_at.and_then(|at| at.parse().ok()),
-                },
-                _ => PullRequestState::Closed,
-            },
-        })
-    }
 }

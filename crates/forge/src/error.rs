@@ -38,6 +38,11 @@ impl Error {
     }
 }
 
+/// Reads status 404 as an absent or empty result.
+pub(crate) fn or_absent<T: Default>(result: Result<T, Error>) -> Result<T, Error> {
+    result.or_else(|error| if error.has_status(404) { Ok(T::default()) } else { Err(error) })
+}
+
 const fn advice(status: u16) -> &'static str {
     match status {
         300..=399 | 405 => "; if the repository was renamed, update its URL",

@@ -8,21 +8,15 @@
 //!
 //! A request is repeated here only with a GitHub App's new token, or at a renamed repository's new path.
 
-mod authors;
 mod client;
+mod dialects;
 mod documents;
 mod error;
-mod permissions;
-mod pipelines;
-mod pull_requests;
+mod forge;
 mod quota;
-mod reports;
 mod tokens;
 mod transport;
 
-pub use authors::Contributors;
-pub use client::Forge;
-pub use documents::{PullRequest, PullRequestState};
+pub use documents::{Contributors, Permissions, PullRequest, PullRequestState, Status};
 pub use error::Error;
-pub use permissions::Permissions;
-pub use reports::Status;
+pub use forge::Forge;

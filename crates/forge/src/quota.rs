@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use reqwest::header::HeaderMap;
 use tokio::time::{Instant, sleep_until};
 use url::Url;
-use vcs::{Connection, Credentials, ForgeKind};
+use vcs::{Connection, Credentials};
 
 use crate::error::Error;
 
@@ -52,7 +52,7 @@ impl Quota {
     pub(crate) fn of_repository(connection: &Connection, identifier: &str) -> Arc<Self> {
         let is_app = matches!(connection.credentials, Credentials::App(_));
         let owner = identifier.split('/').next().filter(|_| is_app).map(str::to_lowercase);
-        Self::shared(connection, owner, connection.site.kind == ForgeKind::GitHub)
+        Self::shared(connection, owner, connection.site.kind.profile().limits_writes)
     }
 
     /// Returns the quota for requests signed with a GitHub App's key, which is separate from its installations' quotas.

@@ -8,6 +8,7 @@
 
 pub mod comment;
 mod credentials;
+mod forges;
 mod listing;
 mod module_calls;
 mod moves;
@@ -23,6 +24,7 @@ mod triggers;
 pub mod webhook;
 
 pub use credentials::{App, Credentials, Secret};
+pub use forges::{ForgeKind, Hosted, Profile};
 pub use listing::{is_unit_file, text_of};
 pub use module_calls::ModuleCalls;
 pub use module_reader::is_configuration_file;
@@ -30,7 +32,7 @@ pub use moves::{FileChange, FileVersion, Moves};
 pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
 pub use position::{Movement, Position};
 pub use refs::{GitName, Refs, Tip};
-pub use site::{Connection, ForgeKind, Site, check_identifier};
+pub use site::{Connection, Site, check_identifier};
 pub use status::{Outcome, Pipeline, StatusState};
 pub use tags::is_lower_version;
 pub use tree::Tree;

@@ -2,32 +2,10 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use url::Url;
 
 use crate::credentials::{Credentials, Secret};
-
-/// The supported forge APIs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ForgeKind {
-    /// GitHub and GitHub Enterprise.
-    GitHub,
-    /// GitLab.
-    GitLab,
-    /// Gitea and Forgejo.
-    Gitea,
-}
-
-impl ForgeKind {
-    /// The ref at which the forge publishes a pull request's head.
-    pub fn pull_request_ref(self, number: u64) -> String {
-        match self {
-            Self::GitHub | Self::Gitea => format!("refs/pull/{number}/head"),
-            Self::GitLab => format!("refs/merge-requests/{number}/head"),
-        }
-    }
-}
+use crate::forges::ForgeKind;
 
 /// A forge and the credentials for it.
 #[derive(Debug, Clone, PartialEq)]
@@ -59,15 +37,7 @@ impl Site {
     /// Creates a site. `api_url` defaults to the forge's standard location.
     pub fn new(kind: ForgeKind, url: Url, api_url: Option<Url>) -> Self {
         let api_url = api_url.unwrap_or_else(|| {
-            let host = url.host_str().unwrap_or_default();
-            let usual = match kind {
-                ForgeKind::GitHub if host == "github.com" || host.ends_with(".ghe.com") => {
-                    format!("https://api.{host}")
-                }
-                ForgeKind::GitHub => format!("{}/api/v3", base(&url)),
-                ForgeKind::GitLab => format!("{}/api/v4", base(&url)),
-                ForgeKind::Gitea => format!("{}/api/v1", base(&url)),
-            };
+            let usual = (kind.profile().api_url)(url.host_str().unwrap_or_default(), base(&url));
             usual.parse().unwrap_or_else(|_| url.clone())
         });
         Self { kind, url, api_url }
@@ -126,18 +96,12 @@ impl Site {
 
     /// A page of the repository, such as `commit/SHA`.
     pub fn page_url(&self, identifier: &str, page: &str) -> String {
-        let scope = if self.kind == ForgeKind::GitLab { "/-" } else { "" };
-        format!("{}{scope}/{page}", self.repository_url(identifier))
+        format!("{}{}{page}", self.repository_url(identifier), self.kind.profile().page_prefix)
     }
 
     /// A pull request's web page.
     pub fn pull_request_url(&self, identifier: &str, number: u64) -> String {
-        let list = match self.kind {
-            ForgeKind::GitHub => "pull",
-            ForgeKind::GitLab => "merge_requests",
-            ForgeKind::Gitea => "pulls",
-        };
-        self.page_url(identifier, &format!("{list}/{number}"))
+        self.page_url(identifier, &format!("{}/{number}", self.kind.profile().pull_request_page))
     }
 }
 

@@ -6,7 +6,7 @@ use ring::hmac;
 use serde::Deserialize;
 
 use crate::credentials::Secret;
-use crate::site::ForgeKind;
+use crate::forges::{ForgeKind, Scheme};
 
 /// The maximum payload size. Polling picks up the changes from larger deliveries.
 pub const MAX_BYTES: u64 = 5 << 20;
@@ -19,9 +19,9 @@ pub struct Signature(Proof);
 enum Proof {
     /// An HMAC of the body.
     Body(Vec<u8>),
-    /// GitLab's secret token.
+    /// The secret itself.
     Token(Secret),
-    /// GitLab's signing token: HMACs of `id.timestamp.body`.
+    /// HMACs of `id.timestamp.body`.
     Message { prefix: String, tags: Vec<Vec<u8>> },
 }
 
@@ -49,14 +49,12 @@ impl Signature {
             let tags = tags.filter_map(|tag| BASE64_STANDARD.decode(tag.strip_prefix("v1,")?).ok()).collect();
             Some(Proof::Message { prefix, tags })
         };
-        let proofs = match kind {
-            ForgeKind::GitHub => [of_body("x-hub-signature-256"), None],
-            ForgeKind::Gitea => [of_body("x-forgejo-signature"), of_body("x-gitea-signature")],
-            ForgeKind::GitLab => {
-                [header("x-gitlab-token").and_then(Secret::new).map(Proof::Token), of_message()]
-            }
-        };
-        proofs.into_iter().flatten().map(Self).collect()
+        let proofs = kind.profile().webhooks.signatures.iter().filter_map(|scheme| match *scheme {
+            Scheme::BodyHmac(name) => of_body(name),
+            Scheme::Token(name) => header(name).and_then(Secret::new).map(Proof::Token),
+            Scheme::Standard => of_message(),
+        });
+        proofs.map(Self).collect()
     }
 
     /// Verifies the signature against `secret`, in constant time.
@@ -85,7 +83,7 @@ fn decode_hex(text: &str) -> Option<Vec<u8>> {
 }
 
 /// Reads a delivery whose signature has been verified.
-pub fn hint<'h>(header: impl Fn(&str) -> Option<&'h str>, body: &[u8]) -> Hint {
+pub fn hint<'h>(kind: ForgeKind, header: impl Fn(&str) -> Option<&'h str>, body: &[u8]) -> Hint {
     #[derive(Deserialize)]
     struct Payload {
         repository: Option<Named>,
@@ -96,21 +94,9 @@ pub fn hint<'h>(header: impl Fn(&str) -> Option<&'h str>, body: &[u8]) -> Hint {
         #[serde(alias = "path_with_namespace")]
         full_name: Option<String>,
     }
-    const EVENTS: [&str; 10] = [
-        "push",
-        "create",
-        "delete",
-        "pull_request",
-        "merge_group",
-        "Push Hook",
-        "Tag Push Hook",
-        "Merge Request Hook",
-        "Pipeline Hook",
-        "System Hook",
-    ];
-    let event =
-        ["x-forgejo-event", "x-gitea-event", "x-github-event", "x-gitlab-event"].into_iter().find_map(header);
-    if event.is_some_and(|event| !EVENTS.contains(&event)) {
+    let webhooks = &kind.profile().webhooks;
+    let event = webhooks.event_headers.iter().copied().find_map(header);
+    if event.is_some_and(|event| !webhooks.events.contains(&event)) {
         return Hint::Nothing;
     }
     let named = serde_json::from_slice(body).ok().and_then(|Payload { repository, project }| {
@@ -162,11 +148,11 @@ mod tests {
 
     #[test]
     fn only_relevant_events_trigger_fetch() {
-        let of = |event: &'static str, body: &[u8]| hint(|_| Some(event), body);
+        let of = |kind, event: &'static str, body: &[u8]| hint(kind, |_| Some(event), body);
         let project = br#"{"project":{"path_with_namespace":"a/b/c"},"repository":{"name":"c"}}"#;
-        assert_eq!(of("push", BODY), Hint::Repository("acme/infra".into()));
-        assert_eq!(of("Merge Request Hook", project), Hint::Repository("a/b/c".into()));
-        assert_eq!(of("push", b"payload=%7B%7D"), Hint::Everything);
-        assert_eq!(of("issue_comment", BODY), Hint::Nothing);
+        assert_eq!(of(ForgeKind::GitHub, "push", BODY), Hint::Repository("acme/infra".into()));
+        assert_eq!(of(ForgeKind::GitLab, "Merge Request Hook", project), Hint::Repository("a/b/c".into()));
+        assert_eq!(of(ForgeKind::Gitea, "push", b"payload=%7B%7D"), Hint::Everything);
+        assert_eq!(of(ForgeKind::GitHub, "issue_comment", BODY), Hint::Nothing);
     }
 }

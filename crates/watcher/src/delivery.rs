@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::Tracked as _;
 use tokio::time::Instant;
-use vcs::{ForgeKind, StatusState};
+use vcs::StatusState;
 
 use crate::comments::{Comments, shown};
 use crate::head_pipelines::HeadPipelines;
@@ -76,7 +76,7 @@ impl Reporter {
         let posted = context.store().tracked::<PostedStatus>(key).await?;
         let posted: BTreeMap<_, _> = posted.into_iter().map(|status| (status.name(), status)).collect();
         let mut next_lookup = None;
-        if of.link.connection.site.kind == ForgeKind::GitLab {
+        if of.link.connection.site.kind.profile().has_pipelines {
             let listing = settled.listed.map_or(0, |(round, _)| round);
             next_lookup =
                 self.pipelines.refresh(of, &settled.records, listing, Instant::now() + PASS).await?;
@@ -232,7 +232,7 @@ impl Reporter {
 
 /// Whether the comment will change again, on a forge that allows few writes.
 fn is_throttled(of: &PullRequests<'_>, record: &PullRequest) -> bool {
-    of.link.connection.site.kind == ForgeKind::GitHub && !record.active_runs().is_empty()
+    of.link.connection.site.kind.profile().limits_writes && !record.active_runs().is_empty()
 }
 
 /// The comments to write. Deletes the comment records of pull requests that are no longer tracked.

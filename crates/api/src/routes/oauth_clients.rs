@@ -4,7 +4,6 @@ use admin::OAuthClientChange;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{self, Kind, OAuthTokenId};
 use store::{OAuthClient, Object, ObjectFilter};
-use vcs::ForgeKind;
 use wire::{
     Body, Identifier, Included, OAuthClientAttributes, OAuthClientRelationships, OAuthClientSettings,
     OAuthTokenAttributes, OAuthTokenRelationships, One, OrganizationAttributes, Patch, Relationship,
@@ -49,15 +48,10 @@ pub(super) fn operations() -> Vec<Operation> {
 
 fn document(reader: &Reader, client: &Object<OAuthClient>) -> wire::OAuthClient {
     let OAuthClient { service_provider, kind, http_url, api_url, webhook_secret, .. } = client.data.clone();
-    let display_name = match kind {
-        ForgeKind::GitHub => "GitHub",
-        ForgeKind::GitLab => "GitLab",
-        ForgeKind::Gitea => "Gitea",
-    };
     let attributes = OAuthClientAttributes {
         name: client.name.clone(),
         service_provider,
-        service_provider_display_name: display_name.to_owned(),
+        service_provider_display_name: kind.profile().display_name.to_owned(),
         http_url,
         api_url,
         webhook_url: webhook_secret

@@ -44,7 +44,9 @@ async fn receive(on: OnConnection, request: AuthorizedRequest<Upload>) -> Result
         let is_genuine = signatures
             .iter()
             .any(|signature| secrets.webhook_secrets.iter().any(|secret| signature.verify(secret, &body)));
-        Ok::<_, io::Error>(is_genuine.then(|| hint(|name| headers.get(name)?.to_str().ok(), &body)))
+        Ok::<_, io::Error>(
+            is_genuine.then(|| hint(secrets.site.kind, |name| headers.get(name)?.to_str().ok(), &body)),
+        )
     };
     let hint = tokio::task::spawn_blocking(verify).await.map_err(io::Error::other)??;
     let hint = hint.ok_or_else(|| {

@@ -36,9 +36,8 @@ pub(crate) fn connection(name: &str, block: &Block<'_>, context: &mut Context<'_
         Ok(kind) if fields.node("kind").is_none() => Some(kind),
         _ => fields.required("kind", context),
     };
-    let url = match (fields.node("url"), kind) {
-        (None, Some(ForgeKind::GitHub)) => Url::parse("https://github.com").ok(),
-        (None, Some(ForgeKind::GitLab)) => Url::parse("https://gitlab.com").ok(),
+    let url = match (fields.node("url"), kind.and_then(|kind| kind.profile().hosted)) {
+        (None, Some(hosted)) => Url::parse(hosted.url).ok(),
         _ => fields.required("url", context).map(|SiteUrl(url)| url),
     };
     let api_url = fields.optional("api_url", context).map(|SiteUrl(url)| url);
@@ -79,7 +78,7 @@ fn credentials(
     let Some(app) = fields.node("app_id").or(fields.node("app_private_key")) else {
         return fields.required("token", context).map(Credentials::Token);
     };
-    if fields.node("token").is_some() || kind? != ForgeKind::GitHub {
+    if fields.node("token").is_some() || !kind?.profile().has_apps {
         let issue = Issue::error(
             Code::InvalidValue,
             &app.span,
@@ -157,15 +156,9 @@ pub(super) fn forge_link(
 
 impl FromText for ForgeKind {
     fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
-        match text {
-            "github" => Ok(Self::GitHub),
-            "gitlab" => Ok(Self::GitLab),
-            "gitea" | "forgejo" => Ok(Self::Gitea),
-            _ => Err(ValueError::new(
-                "not a supported forge",
-                "write \"github\", \"gitlab\", \"gitea\" or \"forgejo\"",
-            )),
-        }
+        Self::named(text, |profile| profile.labels).map_err(|labels| {
+            ValueError::new("not a supported forge", format!("write {}", listed(labels, "or")))
+        })
     }
 }
 

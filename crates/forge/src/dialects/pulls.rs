@@ -1,0 +1,136 @@
+//! The part of GitHub's API that Gitea also implements.
+
+use reqwest::Method;
+use serde::Deserialize;
+use vcs::StatusState;
+
+use crate::client::{Client, Page, encoded};
+use crate::documents::{Contributors, PullRequest, PullRequestState, Status, commit};
+use crate::error::Error;
+use crate::transport::Request;
+
+/// GitHub lists no more commits of a pull request than this.
+const MAX_COMMITS: usize = 250;
+
+#[derive(Deserialize)]
+struct Pull {
+    number: u64,
+    title: String,
+    state: String,
+    draft: Option<bool>,
+    merged_at: Option<String>,
+    merge_commit_sha: Option<String>,
+    user: Option<Login>,
+    head: Branch,
+    base: Branch,
+}
+
+#[derive(Deserialize)]
+struct Login {
+    login: String,
+}
+
+#[derive(Deserialize)]
+struct Branch {
+    r#ref: String,
+    sha: Option<String>,
+    repo: Option<Repository>,
+}
+
+#[derive(Deserialize, PartialEq)]
+struct Repository {
+    id: i64,
+}
+
+impl Pull {
+    fn read(self) -> Option<PullRequest> {
+        Some(PullRequest {
+            number: self.number,
+            title: self.title,
+            author: self.user.map(|user| user.login).unwrap_or_default(),
+            head: commit(self.head.sha)?,
+            head_branch: self.head.r#ref,
+            base: self.base.r#ref,
+            same_repository: self.head.repo.is_some() && self.head.repo == self.base.repo,
+            draft: self.draft.unwrap_or(false),
+            state: match (self.state.as_str(), self.merged_at) {
+                ("open", _) => PullRequestState::Open,
+                (_, Some(at)) => {
+                    PullRequestState::Merged { commit: commit(self.merge_commit_sha), at: at.parse().ok() }
+                }
+                (_, None) => PullRequestState::Closed,
+            },
+        })
+    }
+}
+
+#[derive(Clone, Deserialize)]
+struct Account {
+    id: Option<i64>,
+    login: Option<String>,
+}
+
+/// A pull request that contains a commit.
+#[derive(Clone, Deserialize)]
+pub(super) struct Related {
+    number: u64,
+    merged_at: Option<String>,
+    user: Option<Account>,
+}
+
+#[derive(Clone, Deserialize)]
+struct Commit {
+    author: Option<Account>,
+    committer: Option<Account>,
+}
+
+pub(super) async fn open(
+    client: &Client,
+    known: &[Page<PullRequest>],
+) -> Result<Vec<Page<PullRequest>>, Error> {
+    client.pages("/pulls?state=open&", known, Pull::read).await
+}
+
+pub(super) async fn one(client: &Client, number: u64) -> Result<Option<PullRequest>, Error> {
+    client.get(&format!("/pulls/{number}")).await.map(Pull::read)
+}
+
+/// Collects the contributors of those pull requests that are merged. `web_committer` is the forge's own login, which commits
+/// what users do in its web interface.
+pub(super) async fn contributors(
+    client: &Client,
+    related: Vec<Related>,
+    web_committer: Option<&str>,
+) -> Result<Option<Contributors>, Error> {
+    let id = |account: Option<Account>| account?.id;
+    let mut found: Option<Contributors> = None;
+    for Related { number, user, .. } in related.into_iter().filter(|one| one.merged_at.is_some()) {
+        let all = found.get_or_insert_default();
+        all.add(id(user));
+        let commits: Vec<Commit> = client.list(&format!("/pulls/{number}/commits?")).await?;
+        all.has_unknown |= commits.len() >= MAX_COMMITS;
+        for Commit { author, committer } in commits {
+            all.add(id(author));
+            let login = committer.as_ref().and_then(|account| account.login.as_deref());
+            if web_committer.is_none() || login != web_committer {
+                all.add(id(committer));
+            }
+        }
+    }
+    Ok(found)
+}
+
+pub(super) async fn account_id(client: &Client, login: &str) -> Result<Option<i64>, Error> {
+    Ok(client.get_from_site::<Account>(&format!("users/{}", encoded(login))).await?.id)
+}
+
+pub(super) async fn set_status(client: &Client, status: Status<'_>) -> Result<(), Error> {
+    let mut body = status.body(match status.outcome.state {
+        StatusState::Success => "success",
+        StatusState::Pending => "pending",
+        StatusState::Canceled => "error",
+        StatusState::Failure => "failure",
+    });
+    body["context"] = status.context.into();
+    client.send(Request::Write(&Method::POST, &body), &format!("/statuses/{}", status.commit)).await.map(drop)
+}
