@@ -4,10 +4,9 @@
 //! decisions.
 //!
 //! ```text
-//!            T1            T6/T7/T8                T16/T17
 //!  Pending ──────> Planning ──────> Policy Check ──────────> Applying ──> Applied
-//!     │T2             │T3 T4 T5     Policy Override │           │T19 T20
-//!     v               v             Policy Checked  │T10 T14 T17v
+//!     │               │             Policy Override │           │
+//!     v               v             Policy Checked  │           v
 //!  Discarded      Plan Errored      Needs Confirm.  v       Apply Errored
 //!  Canceled       Canceled                      Discarded   Canceled
 //!                 No Changes

@@ -58,7 +58,7 @@ pub fn holder(entries: &[Entry]) -> Option<RunId> {
         .map(|e| e.run)
 }
 
-/// Returns the runs that may leave Pending (T1), ignoring slots: the head of the queue if the workspace is neither held
+/// Returns the runs that may leave Pending, ignoring slots: the head of the queue if the workspace is neither held
 /// nor locked, and every run that bypasses the queue.
 ///
 /// `entries` must be in queue order. Finished runs are skipped.

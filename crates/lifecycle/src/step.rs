@@ -1,57 +1,53 @@
 //! The transition table, and the work that each state requires.
 
-use std::fmt;
-
 use crate::{
     ApplyOutcome, Event, Execution, Facts, PlanOutcome, PolicyOutcome, Stage, State, TaskStage, Work,
 };
 
 /// The row of the transition table that a change of state belongs to.
-///
-/// `T…` are the rows of the run lifecycle; the rest are rows that the table implies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[rustfmt::skip]
 pub enum Rule {
     /// Pending → Planning: first in its queue, unlocked workspace, free slot.
-    T1,
+    Started,
     /// Pending → Discarded or Canceled: before it started.
-    T2,
+    EndedBeforeStart,
     /// Planning → Plan Errored.
-    T3,
+    PlanFailed,
     /// Planning → Canceled.
-    T4,
+    PlanCanceled,
     /// Planning → No Changes.
-    T5,
+    PlanEmpty,
     /// Planning → Policy Check.
-    T6,
+    PolicyCheckDue,
     /// Planning → Applying, by auto-apply.
-    T7,
+    PlanAutoApplied,
     /// Planning → Needs Confirmation.
-    T8,
+    ConfirmationDue,
     /// Needs Confirmation → Applying.
-    T9,
+    PlanConfirmed,
     /// Needs Confirmation → Discarded.
-    T10,
+    PlanDiscarded,
     /// Policy Check → Plan Errored.
-    T11,
+    PolicyHardFailed,
     /// Policy Check → Policy Override.
-    T12,
+    OverrideDue,
     /// Policy Override → Policy Checked.
-    T13,
+    Overridden,
     /// Policy Override → Discarded.
-    T14,
+    OverrideDeclined,
     /// Policy Check → Policy Checked.
-    T15,
+    PolicyPassed,
     /// Policy Checked → Applying, by auto-apply.
-    T16,
+    CheckedAutoApplied,
     /// Policy Checked → Applying or Discarded, by a user.
-    T17,
+    CheckedDecided,
     /// Applying → Applied.
-    T18,
+    ApplySucceeded,
     /// Applying → Apply Errored.
-    T19,
+    ApplyFailed,
     /// Applying → Canceled.
-    T20,
+    ApplyCanceled,
     /// A stage leaves its queue: recorded before anything is started.
     Launched,
     /// The configuration of a plan was fetched.
@@ -82,17 +78,51 @@ impl Rule {
     /// Every rule. A test in `store` checks this list against the table.
     #[rustfmt::skip]
     pub const ALL: [Self; 32] = [
-        Self::T1, Self::T2, Self::T3, Self::T4, Self::T5, Self::T6, Self::T7, Self::T8, Self::T9, Self::T10,
-        Self::T11, Self::T12, Self::T13, Self::T14, Self::T15, Self::T16, Self::T17, Self::T18, Self::T19, Self::T20,
+        Self::Started, Self::EndedBeforeStart, Self::PlanFailed, Self::PlanCanceled, Self::PlanEmpty,
+        Self::PolicyCheckDue, Self::PlanAutoApplied, Self::ConfirmationDue, Self::PlanConfirmed, Self::PlanDiscarded,
+        Self::PolicyHardFailed, Self::OverrideDue, Self::Overridden, Self::OverrideDeclined, Self::PolicyPassed,
+        Self::CheckedAutoApplied, Self::CheckedDecided, Self::ApplySucceeded, Self::ApplyFailed, Self::ApplyCanceled,
         Self::Launched, Self::Fetched, Self::CancelRequested, Self::ForceCancelRequested, Self::PlanOnlyEnded,
-        Self::PolicyCheckCanceled, Self::CanceledAtRest, Self::PlanSaved, Self::SavedPlanConfirmed,
-        Self::TasksDue, Self::TasksPassed, Self::TasksFailed,
+        Self::PolicyCheckCanceled, Self::CanceledAtRest, Self::PlanSaved, Self::SavedPlanConfirmed, Self::TasksDue,
+        Self::TasksPassed, Self::TasksFailed,
     ];
-}
 
-impl fmt::Display for Rule {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("{self:?}"))
+    /// The name in the journal. Stored data depends on it.
+    pub const fn stored_name(self) -> &'static str {
+        match self {
+            Self::Started => "T1",
+            Self::EndedBeforeStart => "T2",
+            Self::PlanFailed => "T3",
+            Self::PlanCanceled => "T4",
+            Self::PlanEmpty => "T5",
+            Self::PolicyCheckDue => "T6",
+            Self::PlanAutoApplied => "T7",
+            Self::ConfirmationDue => "T8",
+            Self::PlanConfirmed => "T9",
+            Self::PlanDiscarded => "T10",
+            Self::PolicyHardFailed => "T11",
+            Self::OverrideDue => "T12",
+            Self::Overridden => "T13",
+            Self::OverrideDeclined => "T14",
+            Self::PolicyPassed => "T15",
+            Self::CheckedAutoApplied => "T16",
+            Self::CheckedDecided => "T17",
+            Self::ApplySucceeded => "T18",
+            Self::ApplyFailed => "T19",
+            Self::ApplyCanceled => "T20",
+            Self::Launched => "Launched",
+            Self::Fetched => "Fetched",
+            Self::CancelRequested => "CancelRequested",
+            Self::ForceCancelRequested => "ForceCancelRequested",
+            Self::PlanOnlyEnded => "PlanOnlyEnded",
+            Self::PolicyCheckCanceled => "PolicyCheckCanceled",
+            Self::CanceledAtRest => "CanceledAtRest",
+            Self::PlanSaved => "PlanSaved",
+            Self::SavedPlanConfirmed => "SavedPlanConfirmed",
+            Self::TasksDue => "TasksDue",
+            Self::TasksPassed => "TasksPassed",
+            Self::TasksFailed => "TasksFailed",
+        }
     }
 }
 
@@ -117,14 +147,14 @@ pub enum Due {
 /// use lifecycle::{Event, Facts, Rule, State, Transition, step};
 ///
 /// let transition: Transition = step(State::Pending, Facts::default(), Event::Discard)?;
-/// assert_eq!(transition.rule, Rule::T2);
+/// assert_eq!(transition.rule, Rule::EndedBeforeStart);
 /// # Ok::<(), lifecycle::Illegal>(())
 /// ```
 ///
 /// ```compile_fail,E0639
 /// use lifecycle::{Event, Facts, Rule, State, Transition, step};
 ///
-/// let transition: Transition = Transition { to: State::Applied, rule: Rule::T18 };
+/// let transition: Transition = Transition { to: State::Applied, rule: Rule::ApplySucceeded };
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -219,8 +249,10 @@ pub fn step(state: State, facts: Facts, event: Event) -> Result<Transition, Ille
 fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     use Event::{ApplyEnded, AutoApply, Cancel, Confirm, Discard, Fetched, ForceCancel, Launch, Override, PlanEnded, PolicyCheckEnded, Start, TasksEnded};
     use Execution::{Canceling, ForceCanceling, Running};
-    use Rule::{CancelRequested, CanceledAtRest, ForceCancelRequested, Launched, PlanOnlyEnded, PlanSaved, PolicyCheckCanceled,
-        SavedPlanConfirmed, TasksFailed, TasksPassed, T1, T2, T4, T9, T10, T11, T12, T13, T14, T15, T16, T17, T18, T19, T20};
+    use Rule::{ApplyCanceled, ApplyFailed, ApplySucceeded, CancelRequested, CanceledAtRest, CheckedAutoApplied, CheckedDecided,
+        EndedBeforeStart, ForceCancelRequested, Launched, Overridden, OverrideDeclined, OverrideDue, PlanCanceled,
+        PlanConfirmed, PlanDiscarded, PlanOnlyEnded, PlanSaved, PolicyCheckCanceled, PolicyHardFailed, PolicyPassed,
+        SavedPlanConfirmed, Started, TasksFailed, TasksPassed};
     use State::{Applied, ApplyErrored, Applying, Canceled, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
         PlannedAndFinished, PlannedAndSaved, Planning, PolicyCheck, PolicyChecked, PolicyOverride, PolicySoftFailed, Tasks};
     use TaskStage::{PostApply, PostPlan, PreApply, PrePlan};
@@ -233,13 +265,13 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     Some(match (state, event) {
         // 1 Pending
         (Pending, Start) if facts.tasks.has(PrePlan) && !facts.fetches
-                                                           => (T1, Tasks(PrePlan)),
-        (Pending, Start)                                   => (T1, Planning(Queued)),
+                                                           => (Started, Tasks(PrePlan)),
+        (Pending, Start)                                   => (Started, Planning(Queued)),
         (Tasks(PrePlan), TasksEnded { stage: PrePlan, passed: true, .. })  => (TasksPassed, Planning(Queued)),
         (Tasks(PrePlan), TasksEnded { stage: PrePlan, passed: false, .. }) => (TasksFailed, PlanErrored(Stage::Pending)),
-        (Tasks(PrePlan), Cancel)                           => (T2, Canceled(Stage::Pending)),
-        (Pending, Discard)                                 => (T2, Discarded(Stage::Pending)),
-        (Pending, Cancel)                                  => (T2, Canceled(Stage::Pending)),
+        (Tasks(PrePlan), Cancel)                           => (EndedBeforeStart, Canceled(Stage::Pending)),
+        (Pending, Discard)                                 => (EndedBeforeStart, Discarded(Stage::Pending)),
+        (Pending, Cancel)                                  => (EndedBeforeStart, Canceled(Stage::Pending)),
 
         // 2 Plan
         (Planning(Queued), Launch)                         => (Launched, Planning(Executing(Running))),
@@ -250,55 +282,55 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
                                                            => (Rule::Fetched, Planning(Queued)),
         (Planning(Executing(Running)), Fetched) if facts.fetches
                                                            => (Rule::Fetched, Planning(Executing(Running))),
-        (Planning(Queued), Cancel)                         => (T4, Canceled(Stage::Plan)),
+        (Planning(Queued), Cancel)                         => (PlanCanceled, Canceled(Stage::Plan)),
         (Planning(Executing(Running)), Cancel)             => (CancelRequested, Planning(Executing(Canceling))),
         (Planning(Executing(e)), PlanEnded { .. }) if stopping(e)
-                                                           => (T4, Canceled(Stage::Plan)),
+                                                           => (PlanCanceled, Canceled(Stage::Plan)),
         (Planning(Executing(_)), PlanEnded { outcome, policies }) => after_plan(outcome, policies, facts),
         (Tasks(PostPlan), TasksEnded { stage: PostPlan, passed: true, policies }) => after_tasks(policies, facts),
         (Tasks(PostPlan), TasksEnded { stage: PostPlan, passed: false, .. }) => (TasksFailed, PlanErrored(Stage::Tasks)),
         (Tasks(PostPlan), Cancel)                          => (CanceledAtRest, Canceled(Stage::Tasks)),
-        (NeedsConfirmation, Confirm)                       => (T9, to_apply),
-        (NeedsConfirmation | PlannedAndSaved, Discard)     => (T10, Discarded(Stage::Plan)),
+        (NeedsConfirmation, Confirm)                       => (PlanConfirmed, to_apply),
+        (NeedsConfirmation | PlannedAndSaved, Discard)     => (PlanDiscarded, Discarded(Stage::Plan)),
         (PlannedAndSaved, Confirm)                         => (SavedPlanConfirmed, to_apply),
 
         // 3 Policy check
         (PolicyCheck(Running), Cancel)                     => (CancelRequested, PolicyCheck(Canceling)),
         (PolicyCheck(e), PolicyCheckEnded(_)) if stopping(e)
                                                            => (PolicyCheckCanceled, Canceled(Stage::PolicyCheck)),
-        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::HardFailed)) => (T11, PlanErrored(Stage::PolicyCheck)),
+        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::HardFailed)) => (PolicyHardFailed, PlanErrored(Stage::PolicyCheck)),
         (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::SoftFailed)) if facts.plan_only
                                                            => (PlanOnlyEnded, PolicySoftFailed),
-        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::SoftFailed)) => (T12, PolicyOverride),
+        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::SoftFailed)) => (OverrideDue, PolicyOverride),
         (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::Passed)) if facts.plan_only
                                                            => (PlanOnlyEnded, PlannedAndFinished),
         (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::Passed)) if facts.save_plan
                                                            => (PlanSaved, PlannedAndSaved),
-        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::Passed)) => (T15, PolicyChecked),
+        (PolicyCheck(_), PolicyCheckEnded(PolicyOutcome::Passed)) => (PolicyPassed, PolicyChecked),
         (PolicyOverride, Override) if facts.save_plan      => (PlanSaved, PlannedAndSaved),
-        (PolicyOverride, Override)                         => (T13, PolicyChecked),
-        (PolicyOverride, Discard)                          => (T14, Discarded(Stage::Plan)),
+        (PolicyOverride, Override)                         => (Overridden, PolicyChecked),
+        (PolicyOverride, Discard)                          => (OverrideDeclined, Discarded(Stage::Plan)),
         (PolicyChecked, AutoApply) if facts.can_be_auto_applied()
-                                                           => (T16, to_apply),
-        (PolicyChecked, Confirm)                           => (T17, to_apply),
-        (PolicyChecked, Discard)                           => (T17, Discarded(Stage::Plan)),
+                                                           => (CheckedAutoApplied, to_apply),
+        (PolicyChecked, Confirm)                           => (CheckedDecided, to_apply),
+        (PolicyChecked, Discard)                           => (CheckedDecided, Discarded(Stage::Plan)),
 
         // 4 Apply
         (Tasks(PreApply), TasksEnded { stage: PreApply, passed: true, .. }) => (TasksPassed, Applying(Queued)),
         (Tasks(PreApply), TasksEnded { stage: PreApply, passed: false, .. }) => (TasksFailed, PlanErrored(Stage::Apply)),
-        (Tasks(PreApply), Cancel)                          => (T20, Canceled(Stage::Apply)),
+        (Tasks(PreApply), Cancel)                          => (ApplyCanceled, Canceled(Stage::Apply)),
         (Applying(Queued), Launch)                         => (Launched, Applying(Executing(Running))),
-        (Applying(Queued), Cancel)                         => (T20, Canceled(Stage::Apply)),
+        (Applying(Queued), Cancel)                         => (ApplyCanceled, Canceled(Stage::Apply)),
         (Applying(Executing(Running)), Cancel)             => (CancelRequested, Applying(Executing(Canceling))),
         // An apply that succeeds before the interrupt takes effect counts as applied.
         (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Succeeded)) if facts.tasks.has(PostApply)
-                                                           => (T18, Tasks(PostApply)),
-        (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Succeeded)) => (T18, Applied),
+                                                           => (ApplySucceeded, Tasks(PostApply)),
+        (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Succeeded)) => (ApplySucceeded, Applied),
         // Neither a failed task nor a cancel can undo the apply.
         (Tasks(PostApply), TasksEnded { stage: PostApply, .. } | Cancel)     => (TasksPassed, Applied),
         (Applying(Executing(e)), ApplyEnded(ApplyOutcome::Failed)) if stopping(e)
-                                                           => (T20, Canceled(Stage::Apply)),
-        (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Failed)) => (T19, ApplyErrored),
+                                                           => (ApplyCanceled, Canceled(Stage::Apply)),
+        (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Failed)) => (ApplyFailed, ApplyErrored),
 
         // In any stage.
         (Planning(Executing(Canceling)), ForceCancel { cool_off_over: true }) => (ForceCancelRequested, Planning(Executing(ForceCanceling))),
@@ -314,11 +346,13 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     })
 }
 
-/// Returns the transition after a plan that was not canceled: T3, T5, T6, T7 or T8.
+/// Returns the transition after a plan that was not canceled.
 fn after_plan(outcome: PlanOutcome, policies: bool, facts: Facts) -> (Rule, State) {
     match outcome {
-        PlanOutcome::Failed => (Rule::T3, State::PlanErrored(Stage::Plan)),
-        PlanOutcome::NoChanges if facts.plan_only || !facts.allow_empty_apply => (Rule::T5, State::NoChanges),
+        PlanOutcome::Failed => (Rule::PlanFailed, State::PlanErrored(Stage::Plan)),
+        PlanOutcome::NoChanges if facts.plan_only || !facts.allow_empty_apply => {
+            (Rule::PlanEmpty, State::NoChanges)
+        }
         PlanOutcome::NoChanges | PlanOutcome::Changes if facts.tasks.has(TaskStage::PostPlan) => {
             (Rule::TasksDue, State::Tasks(TaskStage::PostPlan))
         }
@@ -326,16 +360,18 @@ fn after_plan(outcome: PlanOutcome, policies: bool, facts: Facts) -> (Rule, Stat
     }
 }
 
-/// Returns the transition once a plan has passed its post-plan tasks: T6, T7 or T8.
+/// Returns the transition once a plan has passed its post-plan tasks.
 fn after_tasks(policies: bool, facts: Facts) -> (Rule, State) {
     match (policies, facts.plan_only) {
-        (true, _) => (Rule::T6, State::PolicyCheck(Execution::Running)),
+        (true, _) => (Rule::PolicyCheckDue, State::PolicyCheck(Execution::Running)),
         (false, true) => (Rule::PlanOnlyEnded, State::PlannedAndFinished),
         (false, false) if facts.save_plan => (Rule::PlanSaved, State::PlannedAndSaved),
         (false, false) if facts.can_be_auto_applied() && facts.tasks.has(TaskStage::PreApply) => {
-            (Rule::T7, State::Tasks(TaskStage::PreApply))
+            (Rule::PlanAutoApplied, State::Tasks(TaskStage::PreApply))
         }
-        (false, false) if facts.can_be_auto_applied() => (Rule::T7, State::Applying(Work::Queued)),
-        (false, false) => (Rule::T8, State::NeedsConfirmation),
+        (false, false) if facts.can_be_auto_applied() => {
+            (Rule::PlanAutoApplied, State::Applying(Work::Queued))
+        }
+        (false, false) => (Rule::ConfirmationDue, State::NeedsConfirmation),
     }
 }

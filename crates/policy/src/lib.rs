@@ -5,7 +5,7 @@
 //!                                                             │ evaluate: one guarded thread per policy
 //!  plan JSON + run ── Input ──────────────────────────────────┤
 //!                                                             ▼
-//!            outcome (T11, T12, T15) ◄── PolicyResult* ── PolicyReport ──► render_text, JSON
+//!            outcome ◄── PolicyResult* ── PolicyReport ──► render_text, JSON
 //! ```
 //!
 //! # Invariants

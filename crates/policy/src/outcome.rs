@@ -1,4 +1,4 @@
-//! Derives a check's outcome from its policy results (run transitions T11, T12 and T15).
+//! Derives a check's outcome from its policy results.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +8,11 @@ use crate::{EnforcementLevel, PolicyResult};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PolicyOutcome {
-    /// No mandatory policy failed: the run moves to Policy Checked (T15).
+    /// No mandatory policy failed: the run moves to Policy Checked.
     Passed,
-    /// A soft-mandatory policy failed and no hard-mandatory one: Policy Override (T12).
+    /// A soft-mandatory policy failed and no hard-mandatory one: Policy Override.
     SoftFailed,
-    /// A hard-mandatory policy failed: Plan Errored (T11).
+    /// A hard-mandatory policy failed: Plan Errored.
     HardFailed,
 }
 
@@ -38,7 +38,7 @@ const fn of_failure_at(level: EnforcementLevel) -> PolicyOutcome {
 
 /// Returns the worst outcome of `results`, or [`PolicyOutcome::Passed`] if there are none.
 ///
-/// An errored policy counts as failed (T11).
+/// An errored policy counts as failed.
 pub fn outcome<'a>(results: impl IntoIterator<Item = &'a PolicyResult>) -> PolicyOutcome {
     results
         .into_iter()

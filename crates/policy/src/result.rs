@@ -14,9 +14,9 @@ pub enum EnforcementLevel {
     /// A failure is reported, but does not block the run.
     #[default]
     Advisory,
-    /// A failure stops the run until a member of the owners team overrides it (T12, T13).
+    /// A failure stops the run until a member of the owners team overrides it.
     SoftMandatory,
-    /// A failure ends the run (T11).
+    /// A failure ends the run.
     HardMandatory,
 }
 

@@ -273,7 +273,7 @@ pub enum RecordError {
     /// The event is illegal in the run's current state.
     #[error(transparent)]
     Illegal(#[from] Illegal),
-    /// The run cannot start (T1), because other runs are ahead or the workspace is locked. Retry when the workspace
+    /// The run cannot start, because other runs are ahead or the workspace is locked. Retry when the workspace
     /// changes.
     #[error("{0} has to wait for its turn")]
     NotNextInQueue(RunId),

@@ -21,7 +21,7 @@
 //! * A run's state changes only through an event ([`Store::record`]), which `lifecycle::step` validates inside the
 //!   transaction that also writes the journal. Setting a state directly does not compile (`does_not_compile.rs`).
 //!   Database triggers make final runs and the journal immutable.
-//! * One run holds a workspace at a time. A start (T1) is checked against the queue in its transaction, and a unique
+//! * One run holds a workspace at a time. A start is checked against the queue in its transaction, and a unique
 //!   index rejects a second holder.
 //! * A state's serial never decreases, and its lineage changes only on a forced push.
 //! * An acknowledged blob is complete and immutable.

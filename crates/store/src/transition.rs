@@ -97,7 +97,7 @@ pub(crate) fn verdict(run: &Run, rule: Rule) -> Option<Verdict> {
         _ if !covers_all => None,
         State::Applying(Work::Queued) => Some(Verdict::Accepted),
         // there is nothing to confirm, so only the user who chose the configuration can have accepted it
-        _ if rule == Rule::T5 && facts.queued_with_apply_right && !facts.reuses_upload => {
+        _ if rule == Rule::PlanEmpty && facts.queued_with_apply_right && !facts.reuses_upload => {
             Some(Verdict::Accepted)
         }
         _ => None,
@@ -120,7 +120,7 @@ fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
 /// Whether the transition is a user's confirmation of the plan.
 pub(crate) fn is_confirmation(to: State, rule: Rule) -> bool {
     let is_on_its_way = matches!(to, State::Applying(Work::Queued) | State::Tasks(TaskStage::PreApply));
-    is_on_its_way && matches!(rule, Rule::T9 | Rule::T17 | Rule::SavedPlanConfirmed)
+    is_on_its_way && matches!(rule, Rule::PlanConfirmed | Rule::CheckedDecided | Rule::SavedPlanConfirmed)
 }
 
 /// Returns the `status-timestamps` keys that a transition sets (docs/reference/api.md, "Run attributes"). A cancel

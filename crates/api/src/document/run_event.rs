@@ -118,9 +118,11 @@ fn action(entry: &JournalEntry) -> &'static str {
         Some(Rule::CancelRequested) => "cancel_requested",
         Some(Rule::ForceCancelRequested) => "force_cancel_requested",
         Some(Rule::Fetched) => "fetched",
-        Some(Rule::T13) => "overridden",
-        Some(Rule::T9) => "confirmed",
-        Some(Rule::T17) if entry.to == lifecycle::State::Applying(lifecycle::Work::Queued) => "confirmed",
+        Some(Rule::Overridden) => "overridden",
+        Some(Rule::PlanConfirmed) => "confirmed",
+        Some(Rule::CheckedDecided) if entry.to == lifecycle::State::Applying(lifecycle::Work::Queued) => {
+            "confirmed"
+        }
         Some(_) => status::run_status(entry.to),
     }
 }
@@ -182,7 +184,7 @@ mod tests {
                     Actor::System,
                     Some(State::Pending),
                     State::Planning(Work::Queued),
-                    Some(Rule::T1),
+                    Some(Rule::Started),
                     None,
                 ),
                 "plan_queued",
@@ -204,7 +206,7 @@ mod tests {
                     Actor::System,
                     Some(planning(running)),
                     State::PlanErrored(lifecycle::Stage::Plan),
-                    Some(Rule::T3),
+                    Some(Rule::PlanFailed),
                     Some("init exited 1"),
                 ),
                 "errored",
@@ -226,7 +228,7 @@ mod tests {
                     user(),
                     Some(State::PolicyOverride),
                     State::PolicyChecked,
-                    Some(Rule::T13),
+                    Some(Rule::Overridden),
                     Some("agreed"),
                 ),
                 "overridden",
@@ -237,7 +239,7 @@ mod tests {
                     user(),
                     Some(State::PolicyChecked),
                     State::Applying(Work::Queued),
-                    Some(Rule::T17),
+                    Some(Rule::CheckedDecided),
                     None,
                 ),
                 "confirmed",
@@ -248,7 +250,7 @@ mod tests {
                     user(),
                     Some(State::PolicyChecked),
                     State::Discarded(lifecycle::Stage::Plan),
-                    Some(Rule::T17),
+                    Some(Rule::CheckedDecided),
                     None,
                 ),
                 "discarded",
@@ -263,8 +265,13 @@ mod tests {
     #[test]
     fn override_with_comment_matches_snapshot() {
         let by = Actor::User("owner".into());
-        let entry =
-            entry(by, Some(State::PolicyOverride), State::PolicyChecked, Some(Rule::T13), Some("agreed"));
+        let entry = entry(
+            by,
+            Some(State::PolicyOverride),
+            State::PolicyChecked,
+            Some(Rule::Overridden),
+            Some("agreed"),
+        );
         let moment = from_journal(&entry);
         fixture::snapshot("run_event_overridden", &moment.event);
         fixture::snapshot("comment", &moment.comment.unwrap());

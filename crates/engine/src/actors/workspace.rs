@@ -16,7 +16,7 @@ use crate::context::Context;
 use crate::drive::driver::Mode;
 use crate::fault;
 
-/// Owns one workspace's queue: starts runs (T1) and spawns an actor for each active run. Lives while the workspace has
+/// Owns one workspace's queue: starts runs and spawns an actor for each active run. Lives while the workspace has
 /// unfinished runs.
 pub(crate) struct Workspace;
 
@@ -140,7 +140,7 @@ impl WorkspaceState {
         Ok(())
     }
 
-    /// Starts runs that were granted a slot (T1), and launches their queued stage.
+    /// Starts runs that were granted a slot, and launches their queued stage.
     #[tracing::instrument(name = "workspace", parent = None, skip_all, fields(workspace = %self.workspace))]
     async fn start_granted(
         &mut self,

@@ -98,7 +98,7 @@ pub(super) fn note(
     let transition = step(run.state, run.facts.under(decision), event).ok()?;
     match (decision, transition.rule, transition.to) {
         _ if run.facts.consent == Consent::None => None,
-        (Decision::Allowed, Rule::T7 | Rule::T16, _) => {
+        (Decision::Allowed, Rule::PlanAutoApplied | Rule::CheckedAutoApplied, _) => {
             let matched = plan.and_then(|plan| plan.reviewed.as_ref()).filter(|reviewed| reviewed.matches());
             let review = matched
                 .map(|one| format!("; the plan matches that of pull request #{}", one.pull_request.number));

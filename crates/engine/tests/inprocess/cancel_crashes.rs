@@ -137,7 +137,7 @@ fn cancel_before_launch_cleans_up() {
             daemon.crash();
             daemon = world.start_daemon();
         }
-        daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::T1, Rule::T4]);
+        daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::Started, Rule::PlanCanceled]);
         assert_eq!(world.executor().started(run), []);
         world.assert_finished(&daemon, run);
     }

@@ -12,7 +12,15 @@ use policy::EnforcementLevel::HardMandatory;
 use crate::support::{Action, End, Point, Script, TestDaemon, World, auto, plain};
 
 /// The transitions of an auto-applied run with policies. Each is one commit, after the one that queues it.
-pub const ALL: [Rule; 7] = [Rule::T1, Launched, Rule::T6, Rule::T15, Rule::T16, Launched, Rule::T18];
+pub const ALL: [Rule; 7] = [
+    Rule::Started,
+    Launched,
+    Rule::PolicyCheckDue,
+    Rule::PolicyPassed,
+    Rule::CheckedAutoApplied,
+    Launched,
+    Rule::ApplySucceeded,
+];
 
 /// Asserts that the run is applied, and that each stage started once.
 pub fn assert_applied(world: &World, daemon: &TestDaemon, run: RunId) {
@@ -175,9 +183,9 @@ fn execution_finished_during_downtime_is_recorded() {
 #[test]
 fn lost_execution_errors_run_and_stores_state() {
     for (stage, state, rule) in [
-        (Stage::Plan, State::PlanErrored(Stage::Plan), Rule::T3),
-        (Stage::PolicyCheck, State::PlanErrored(Stage::PolicyCheck), Rule::T11),
-        (Stage::Apply, State::ApplyErrored, Rule::T19),
+        (Stage::Plan, State::PlanErrored(Stage::Plan), Rule::PlanFailed),
+        (Stage::PolicyCheck, State::PlanErrored(Stage::PolicyCheck), Rule::PolicyHardFailed),
+        (Stage::Apply, State::ApplyErrored, Rule::ApplyFailed),
     ] {
         for dies in [false, true] {
             let world = World::new();
@@ -238,10 +246,10 @@ fn cleanup_resumes_after_crash() {
 
 #[test]
 fn user_action_survives_crash() {
-    let applied = [Rule::T17, Launched, Rule::T18];
+    let applied = [Rule::CheckedDecided, Launched, Rule::ApplySucceeded];
     let cases: [(RunAction, State, &[Rule]); 3] = [
         (RunAction::Apply, State::Applied, &applied),
-        (RunAction::Discard, State::Discarded(Stage::Plan), &[Rule::T17]),
+        (RunAction::Discard, State::Discarded(Stage::Plan), &[Rule::CheckedDecided]),
         (RunAction::Cancel, State::Canceled(Stage::PolicyCheck), &[Rule::CanceledAtRest]),
     ];
     for (action, state, after) in cases {

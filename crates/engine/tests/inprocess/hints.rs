@@ -50,7 +50,11 @@ fn restored_permission_resumes_auto_apply() {
     daemon.until("its policies are checked", |executor| executor.is_running(run, Stage::PolicyCheck));
     daemon.reconfigure(world.config(&TestConfig { operator_writes: false, ..TestConfig::default() }));
     world.executor().end(run, Stage::PolicyCheck);
-    daemon.ends_as(run, State::PolicyChecked, &[Rule::T1, Launched, Rule::T6, Rule::T15]);
+    daemon.ends_as(
+        run,
+        State::PolicyChecked,
+        &[Rule::Started, Launched, Rule::PolicyCheckDue, Rule::PolicyPassed],
+    );
     daemon.reconfigure(world.config(&TestConfig::default()));
     daemon.reaches(run, State::Applied);
 }

@@ -223,7 +223,8 @@ fn assert_invariants(world: &World, daemon: &TestDaemon, runs: &[RunId]) {
         let rules = daemon.rules(run.id);
         let apply = world.executor().observed(run.id, Stage::Apply);
         if world.executor().started(run.id).contains(&Stage::Apply) {
-            let approved = [Rule::T7, Rule::T9, Rule::T16, Rule::T17];
+            let approved =
+                [Rule::PlanAutoApplied, Rule::PlanConfirmed, Rule::CheckedAutoApplied, Rule::CheckedDecided];
             assert!(approved.iter().any(|rule| rules.contains(rule)), "{rules:?}");
             assert!(!run.facts.plan_only);
         }

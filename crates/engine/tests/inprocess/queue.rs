@@ -67,7 +67,7 @@ fn plan_only_run_bypasses_queue() {
     daemon.reaches(holder, State::NeedsConfirmation);
     let behind = daemon.queue("net", &plain());
     let beside = daemon.queue("net", &plan_only());
-    daemon.ends_as(beside, State::PlannedAndFinished, &[Rule::T1, Launched, Rule::PlanOnlyEnded]);
+    daemon.ends_as(beside, State::PlannedAndFinished, &[Rule::Started, Launched, Rule::PlanOnlyEnded]);
     assert!(daemon.try_act("owner", beside, RunAction::Apply).is_err());
     let spec = world.executor().spec(beside, Stage::Plan);
     assert!(spec.steps.iter().any(|step| step.arguments.contains(&"-lock=false".to_owned())));
@@ -148,7 +148,7 @@ fn workspace_removal_cancels_only_pending_runs() {
     let pending = daemon.queue("net", &auto());
     daemon
         .reconfigure(world.config(&TestConfig { workspaces: vec!["other".into()], ..TestConfig::default() }));
-    daemon.ends_as(pending, State::Canceled(Stage::Pending), &[Rule::T2]);
+    daemon.ends_as(pending, State::Canceled(Stage::Pending), &[Rule::EndedBeforeStart]);
     let entry = daemon.journal(pending).pop().unwrap();
     assert_eq!(entry.by, Actor::System);
     assert_eq!(entry.why.as_deref(), Some("the workspace was removed from the configuration"));
@@ -182,7 +182,7 @@ fn queued_plan_awaits_slot_after_restart() {
         assert_eq!((daemon.run(run).state, world.executor().started(run)), (queued, vec![]));
         if canceled {
             daemon.act(run, RunAction::Cancel);
-            daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::T1, Rule::T4]);
+            daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::Started, Rule::PlanCanceled]);
             world.assert_finished(&daemon, run);
         } else {
             world.executor().end(holds, Stage::Plan);

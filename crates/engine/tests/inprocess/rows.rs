@@ -15,26 +15,26 @@ const TESTS: [&str; 5] = [
 /// Returns the name prefix of a transition's tests. Such a test fails unless it records that transition.
 const fn name(rule: Rule) -> &'static str {
     match rule {
-        Rule::T1 => "t01_",
-        Rule::T2 => "t02_",
-        Rule::T3 => "t03_",
-        Rule::T4 => "t04_",
-        Rule::T5 => "t05_",
-        Rule::T6 => "t06_",
-        Rule::T7 => "t07_",
-        Rule::T8 => "t08_",
-        Rule::T9 => "t09_",
-        Rule::T10 => "t10_",
-        Rule::T11 => "t11_",
-        Rule::T12 => "t12_",
-        Rule::T13 => "t13_",
-        Rule::T14 => "t14_",
-        Rule::T15 => "t15_",
-        Rule::T16 => "t16_",
-        Rule::T17 => "t17_",
-        Rule::T18 => "t18_",
-        Rule::T19 => "t19_",
-        Rule::T20 => "t20_",
+        Rule::Started => "t01_",
+        Rule::EndedBeforeStart => "t02_",
+        Rule::PlanFailed => "t03_",
+        Rule::PlanCanceled => "t04_",
+        Rule::PlanEmpty => "t05_",
+        Rule::PolicyCheckDue => "t06_",
+        Rule::PlanAutoApplied => "t07_",
+        Rule::ConfirmationDue => "t08_",
+        Rule::PlanConfirmed => "t09_",
+        Rule::PlanDiscarded => "t10_",
+        Rule::PolicyHardFailed => "t11_",
+        Rule::OverrideDue => "t12_",
+        Rule::Overridden => "t13_",
+        Rule::OverrideDeclined => "t14_",
+        Rule::PolicyPassed => "t15_",
+        Rule::CheckedAutoApplied => "t16_",
+        Rule::CheckedDecided => "t17_",
+        Rule::ApplySucceeded => "t18_",
+        Rule::ApplyFailed => "t19_",
+        Rule::ApplyCanceled => "t20_",
         Rule::Launched => "launched_",
         Rule::Fetched => "fetched_",
         Rule::CancelRequested => "cancel_requested_",
@@ -77,7 +77,7 @@ pub fn of_this_test() -> Option<Rule> {
 fn every_transition_has_test() {
     for rule in table() {
         let test = format!("#[test]\nfn {}", name(rule));
-        assert!(TESTS.iter().any(|tests| tests.contains(&test)), "no test is named after {rule}");
+        assert!(TESTS.iter().any(|tests| tests.contains(&test)), "no test is named after {rule:?}");
     }
 }
 

@@ -9,7 +9,7 @@ use crate::support::{End, Script, TestConfig, TestDaemon, World, auto, plain};
 
 /// Returns the transitions up to the apply's launch, followed by `more`.
 fn rules(more: &[Rule]) -> Vec<Rule> {
-    [&[Rule::T1, Launched, Rule::T7, Launched], more].concat()
+    [&[Rule::Started, Launched, Rule::PlanAutoApplied, Launched], more].concat()
 }
 
 /// Queues a run, and waits until its apply is running.
@@ -37,7 +37,7 @@ fn t18_successful_apply_stores_state() {
         let approved = daemon.run(run).plan.unwrap().plan_digest.to_string();
         assert_eq!(spec.steps[0].require[0].sha256, approved, "only the plan that was approved");
         world.executor().end(run, Stage::Apply);
-        daemon.ends_as(run, State::Applied, &rules(&[Rule::T18]));
+        daemon.ends_as(run, State::Applied, &rules(&[Rule::ApplySucceeded]));
         assert_eq!(state(&daemon, run), (serial, true));
         world.assert_finished(&daemon, run);
     }
@@ -49,7 +49,7 @@ fn t19_failed_apply_stores_state() {
     let daemon = world.start_daemon();
     let run = daemon.queue("net", &auto());
     world.executor().script_of(run, Stage::Apply, Script::ends(End::Fails("terraform apply")));
-    let ended = daemon.ends_as(run, State::ApplyErrored, &rules(&[Rule::T19]));
+    let ended = daemon.ends_as(run, State::ApplyErrored, &rules(&[Rule::ApplyFailed]));
     assert_eq!(ended.error.as_deref(), Some("terraform apply exited with 1"));
     assert_eq!(state(&daemon, run), (1, true));
     world.assert_finished(&daemon, run);
@@ -78,7 +78,7 @@ fn t20_cancel_interrupts_once_and_stores_state() {
     let daemon = world.start_daemon();
     let run = applying(&world, &daemon, Script::gated());
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Canceled(Stage::Apply), &rules(&[CancelRequested, Rule::T20]));
+    daemon.ends_as(run, State::Canceled(Stage::Apply), &rules(&[CancelRequested, Rule::ApplyCanceled]));
     assert_eq!(world.executor().stops(run, Stage::Apply), (1, 0));
     assert_eq!(state(&daemon, run), (1, true));
     assert_eq!(daemon.run(run).error, None);
@@ -100,7 +100,7 @@ fn t20_apply_ignoring_interrupt_is_killed() {
         } else {
             world.executor().expire_grace(run, Stage::Apply);
         }
-        after.push(Rule::T20);
+        after.push(Rule::ApplyCanceled);
         let ended = daemon.ends_as(run, State::Canceled(Stage::Apply), &rules(&after));
         assert_eq!(ended.error.as_deref(), Some("its processes were killed"));
         assert_eq!(world.executor().stops(run, Stage::Apply), (1, u32::from(forced)));
@@ -117,7 +117,7 @@ fn t18_apply_succeeding_despite_cancel_is_applied() {
     let daemon = world.start_daemon();
     let run = applying(&world, &daemon, Script::succeeds_on_interrupt());
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Applied, &rules(&[CancelRequested, Rule::T18]));
+    daemon.ends_as(run, State::Applied, &rules(&[CancelRequested, Rule::ApplySucceeded]));
     world.assert_finished(&daemon, run);
 }
 
@@ -133,7 +133,11 @@ fn t20_canceled_queued_apply_never_starts() {
     daemon.act(run, RunAction::Apply);
     daemon.wait_idle();
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Canceled(Stage::Apply), &[Rule::T1, Launched, Rule::T8, Rule::T9, Rule::T20]);
+    daemon.ends_as(
+        run,
+        State::Canceled(Stage::Apply),
+        &[Rule::Started, Launched, Rule::ConfirmationDue, Rule::PlanConfirmed, Rule::ApplyCanceled],
+    );
     assert_eq!(world.executor().started(run), [Stage::Plan]);
     world.assert_finished(&daemon, run);
 }
@@ -145,7 +149,11 @@ fn canceled_at_rest_while_awaiting_confirmation() {
     let run = daemon.queue("net", &plain());
     daemon.reaches(run, State::NeedsConfirmation);
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Canceled(Stage::Apply), &[Rule::T1, Launched, Rule::T8, CanceledAtRest]);
+    daemon.ends_as(
+        run,
+        State::Canceled(Stage::Apply),
+        &[Rule::Started, Launched, Rule::ConfirmationDue, CanceledAtRest],
+    );
     assert_eq!(world.executor().started(run), [Stage::Plan]);
     world.assert_finished(&daemon, run);
 }

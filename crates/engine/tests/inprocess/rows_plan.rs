@@ -17,7 +17,7 @@ fn t01_first_queued_run_starts_automatically() {
     let run = daemon.queue("net", &plain());
     daemon.until("its plan runs", |executor| executor.is_running(run, Stage::Plan));
     daemon.wait_idle();
-    assert_eq!((daemon.run(run).state, daemon.rules(run)), (PLANNING, vec![Rule::T1, Launched]));
+    assert_eq!((daemon.run(run).state, daemon.rules(run)), (PLANNING, vec![Rule::Started, Launched]));
     assert!(daemon.journal(run)[1..].iter().all(|entry| entry.by == Actor::System));
 }
 
@@ -33,7 +33,7 @@ fn t02_pending_run_ends_without_launch() {
     ] {
         let run = daemon.queue("net", &plain());
         daemon.try_act("operator", run, action).unwrap();
-        daemon.ends_as(run, state, &[Rule::T2]);
+        daemon.ends_as(run, state, &[Rule::EndedBeforeStart]);
         assert_eq!(daemon.journal(run)[1].by, Actor::User("operator".into()));
         assert_eq!(world.executor().started(run), []);
         world.assert_finished(&daemon, run);
@@ -54,7 +54,11 @@ fn t03_plan_failure_errors_run_with_reason() {
     ] {
         let run = daemon.queue("guarded", &auto());
         world.executor().script_of(run, Stage::Plan, Script::ends(end));
-        let ended = daemon.ends_as(run, State::PlanErrored(Stage::Plan), &[Rule::T1, Launched, Rule::T3]);
+        let ended = daemon.ends_as(
+            run,
+            State::PlanErrored(Stage::Plan),
+            &[Rule::Started, Launched, Rule::PlanFailed],
+        );
         assert_eq!(ended.error.as_deref(), Some(why));
         assert_eq!(world.executor().started(run), [Stage::Plan]);
         world.assert_finished(&daemon, run);
@@ -69,7 +73,11 @@ fn t04_cancel_interrupts_plan_once() {
     world.executor().script_of(run, Stage::Plan, Script::gated());
     daemon.until("its plan runs", |executor| executor.is_running(run, Stage::Plan));
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::T1, Launched, CancelRequested, Rule::T4]);
+    daemon.ends_as(
+        run,
+        State::Canceled(Stage::Plan),
+        &[Rule::Started, Launched, CancelRequested, Rule::PlanCanceled],
+    );
     assert_eq!(world.executor().stops(run, Stage::Plan), (1, 0));
     assert_eq!(daemon.run(run).error, None);
     world.assert_finished(&daemon, run);
@@ -83,7 +91,11 @@ fn t04_plan_succeeding_after_cancel_is_canceled() {
     world.executor().script_of(run, Stage::Plan, Script::succeeds_on_interrupt());
     daemon.until("its plan runs", |executor| executor.is_running(run, Stage::Plan));
     daemon.act(run, RunAction::Cancel);
-    daemon.ends_as(run, State::Canceled(Stage::Plan), &[Rule::T1, Launched, CancelRequested, Rule::T4]);
+    daemon.ends_as(
+        run,
+        State::Canceled(Stage::Plan),
+        &[Rule::Started, Launched, CancelRequested, Rule::PlanCanceled],
+    );
     world.assert_finished(&daemon, run);
 }
 
@@ -100,7 +112,7 @@ fn t04_force_cancel_kills_plan() {
     daemon.wait_idle();
     assert_eq!(daemon.run(run).state, State::Planning(Work::Executing(Execution::Canceling)));
     daemon.act(run, RunAction::ForceCancel);
-    let rules = [Rule::T1, Launched, CancelRequested, ForceCancelRequested, Rule::T4];
+    let rules = [Rule::Started, Launched, CancelRequested, ForceCancelRequested, Rule::PlanCanceled];
     daemon.ends_as(run, State::Canceled(Stage::Plan), &rules);
     assert_eq!(world.executor().stops(run, Stage::Plan), (1, 1));
     world.assert_finished(&daemon, run);
@@ -113,7 +125,7 @@ fn t05_plan_without_changes_finishes_run() {
     let daemon = world.start_daemon();
     for workspace in ["net", "guarded"] {
         let run = daemon.queue(workspace, &auto());
-        daemon.ends_as(run, State::NoChanges, &[Rule::T1, Launched, Rule::T5]);
+        daemon.ends_as(run, State::NoChanges, &[Rule::Started, Launched, Rule::PlanEmpty]);
         assert_eq!(world.executor().started(run), [Stage::Plan]);
         world.assert_finished(&daemon, run);
     }
@@ -130,7 +142,7 @@ fn t06_plan_with_changes_starts_policy_check() {
     daemon.until("its policies are checked", |executor| executor.is_running(run, Stage::PolicyCheck));
     daemon.wait_idle();
     assert_eq!(daemon.run(run).state, State::PolicyCheck(Execution::Running));
-    assert_eq!(daemon.rules(run), [Rule::T1, Launched, Rule::T6]);
+    assert_eq!(daemon.rules(run), [Rule::Started, Launched, Rule::PolicyCheckDue]);
     assert_eq!(world.executor().started(run), [Stage::Plan, Stage::PolicyCheck]);
 }
 
@@ -140,7 +152,11 @@ fn t07_auto_apply_skips_confirmation() {
     let daemon = world.start_daemon();
     for request in [plain(), auto()] {
         let run = daemon.queue("net", &request);
-        daemon.ends_as(run, State::Applied, &[Rule::T1, Launched, Rule::T7, Launched, Rule::T18]);
+        daemon.ends_as(
+            run,
+            State::Applied,
+            &[Rule::Started, Launched, Rule::PlanAutoApplied, Launched, Rule::ApplySucceeded],
+        );
         assert_eq!(world.executor().started(run), [Stage::Plan, Stage::Apply]);
         assert_eq!(daemon.run(run).confirmed_by, None);
         world.assert_finished(&daemon, run);
@@ -159,7 +175,7 @@ fn t08_plan_without_auto_apply_needs_confirmation() {
         let world = World::of(TestConfig { auto_apply, ..TestConfig::default() });
         let daemon = world.start_daemon();
         let run = daemon.queue_as(user, "net", &request);
-        daemon.ends_as(run, State::NeedsConfirmation, &[Rule::T1, Launched, Rule::T8]);
+        daemon.ends_as(run, State::NeedsConfirmation, &[Rule::Started, Launched, Rule::ConfirmationDue]);
         assert_eq!(world.executor().started(run), [Stage::Plan]);
     }
 }
@@ -173,7 +189,18 @@ fn t09_confirm_applies_and_records_user() {
     assert!(daemon.try_act("planner", run, RunAction::Apply).is_err());
     daemon.try_act("operator", run, RunAction::Apply).unwrap();
     assert!(daemon.try_act("operator", run, RunAction::Apply).is_err(), "once");
-    daemon.ends_as(run, State::Applied, &[Rule::T1, Launched, Rule::T8, Rule::T9, Launched, Rule::T18]);
+    daemon.ends_as(
+        run,
+        State::Applied,
+        &[
+            Rule::Started,
+            Launched,
+            Rule::ConfirmationDue,
+            Rule::PlanConfirmed,
+            Launched,
+            Rule::ApplySucceeded,
+        ],
+    );
     assert_eq!(daemon.run(run).confirmed_by.as_deref(), Some("operator"));
     assert_eq!(world.executor().started(run), [Stage::Plan, Stage::Apply]);
     world.assert_finished(&daemon, run);
@@ -186,7 +213,11 @@ fn t10_discarded_plan_is_never_applied() {
     let run = daemon.queue("net", &plain());
     daemon.reaches(run, State::NeedsConfirmation);
     daemon.try_act("operator", run, RunAction::Discard).unwrap();
-    daemon.ends_as(run, State::Discarded(Stage::Plan), &[Rule::T1, Launched, Rule::T8, Rule::T10]);
+    daemon.ends_as(
+        run,
+        State::Discarded(Stage::Plan),
+        &[Rule::Started, Launched, Rule::ConfirmationDue, Rule::PlanDiscarded],
+    );
     assert!(daemon.try_act("operator", run, RunAction::Apply).is_err());
     assert_eq!(world.executor().started(run), [Stage::Plan]);
     world.assert_finished(&daemon, run);
@@ -199,7 +230,7 @@ fn fetched_configuration_is_recorded_before_plan() {
     let daemon = world.start_daemon();
     let run = daemon.queue("fetched", &plain());
     daemon.until_held();
-    assert_eq!(daemon.rules(run), [Rule::T1, Rule::Launched, Rule::Fetched]);
+    assert_eq!(daemon.rules(run), [Rule::Started, Rule::Launched, Rule::Fetched]);
     let fetched = daemon.run(run);
     assert_eq!(fetched.state, State::Planning(Work::Executing(Execution::Running)));
     assert!(fetched.configuration_version.is_some());
@@ -212,8 +243,8 @@ fn plan_saved_does_not_block_queue() {
     let daemon = world.start_daemon();
     let request = RunRequest { save_plan: true, ..plain() };
     for (workspace, rules) in [
-        ("net", vec![Rule::T1, Launched, Rule::PlanSaved]),
-        ("guarded", vec![Rule::T1, Launched, Rule::T6, Rule::PlanSaved]),
+        ("net", vec![Rule::Started, Launched, Rule::PlanSaved]),
+        ("guarded", vec![Rule::Started, Launched, Rule::PolicyCheckDue, Rule::PlanSaved]),
     ] {
         let saved = daemon.queue(workspace, &request);
         daemon.ends_as(saved, State::PlannedAndSaved, &rules);
@@ -239,11 +270,16 @@ fn saved_plan_confirmed_only_on_current_state() {
     daemon.act(holder, RunAction::Discard);
 
     daemon.act(first, RunAction::Apply);
-    let rules = [Rule::T1, Launched, Rule::PlanSaved, Rule::SavedPlanConfirmed, Launched, Rule::T18];
+    let rules =
+        [Rule::Started, Launched, Rule::PlanSaved, Rule::SavedPlanConfirmed, Launched, Rule::ApplySucceeded];
     daemon.ends_as(first, State::Applied, &rules);
     assert_eq!(daemon.run(first).confirmed_by.as_deref(), Some("owner"));
     // The second plan is now stale.
-    daemon.ends_as(second, State::Discarded(Stage::Plan), &[Rule::T1, Launched, Rule::PlanSaved, Rule::T10]);
+    daemon.ends_as(
+        second,
+        State::Discarded(Stage::Plan),
+        &[Rule::Started, Launched, Rule::PlanSaved, Rule::PlanDiscarded],
+    );
     let why = daemon.journal(second).last().and_then(|entry| entry.why.clone());
     assert_eq!(why.as_deref(), Some("the state has changed since the plan was made"));
     world.assert_finished(&daemon, second);

@@ -13,7 +13,7 @@ const CHECKED: [Stage; 2] = [Stage::Plan, Stage::PolicyCheck];
 
 /// Returns the transitions up to the policy check, followed by `more`.
 fn rules(more: &[Rule]) -> Vec<Rule> {
-    [&[Rule::T1, Launched, Rule::T6], more].concat()
+    [&[Rule::Started, Launched, Rule::PolicyCheckDue], more].concat()
 }
 
 /// A run that a soft-mandatory policy stopped.
@@ -34,7 +34,8 @@ fn t11_hard_failure_or_check_error_fails_run() {
     ] {
         let run = daemon.queue("guarded", &auto());
         world.executor().script_of(run, Stage::PolicyCheck, Script::ends(end));
-        let ended = daemon.ends_as(run, State::PlanErrored(Stage::PolicyCheck), &rules(&[Rule::T11]));
+        let ended =
+            daemon.ends_as(run, State::PlanErrored(Stage::PolicyCheck), &rules(&[Rule::PolicyHardFailed]));
         assert_eq!(ended.error.as_deref(), Some(why));
         assert_eq!(world.executor().started(run), CHECKED);
         world.assert_finished(&daemon, run);
@@ -46,7 +47,7 @@ fn t12_soft_failure_blocks_auto_apply() {
     let world = World::new();
     let daemon = world.start_daemon();
     let run = soft_failed(&world, &daemon, &auto());
-    daemon.ends_as(run, State::PolicyOverride, &rules(&[Rule::T12]));
+    daemon.ends_as(run, State::PolicyOverride, &rules(&[Rule::OverrideDue]));
     assert!(daemon.try_act("owner", run, RunAction::Apply).is_err(), "an override comes first");
     assert_eq!(daemon.run(run).policy.unwrap().counts.soft_failed, 1);
     assert_eq!(world.executor().started(run), CHECKED);
@@ -65,7 +66,7 @@ fn t13_override_records_user_and_reason() {
             daemon.engine().act(Principal::User("owner"), run, RunAction::OverridePolicies, why.clone()),
         )
         .unwrap();
-    daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::T12, Rule::T13]));
+    daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::OverrideDue, Rule::Overridden]));
     let entry = daemon.journal(run).pop().unwrap();
     assert_eq!((entry.by, entry.why), (Actor::User("owner".into()), why));
 }
@@ -78,7 +79,11 @@ fn t14_writer_discards_soft_failed_run() {
         let run = soft_failed(&world, &daemon, &plain());
         assert!(daemon.try_act("planner", run, RunAction::Discard).is_err());
         daemon.try_act(user, run, RunAction::Discard).unwrap();
-        daemon.ends_as(run, State::Discarded(Stage::Plan), &rules(&[Rule::T12, Rule::T14]));
+        daemon.ends_as(
+            run,
+            State::Discarded(Stage::Plan),
+            &rules(&[Rule::OverrideDue, Rule::OverrideDeclined]),
+        );
         assert_eq!(world.executor().started(run), CHECKED);
         world.assert_finished(&daemon, run);
     }
@@ -91,7 +96,7 @@ fn t15_advisory_failure_passes_check() {
     for (end, advisory_failed) in [(End::Success, 0), (End::PolicyFails(Advisory), 1)] {
         let run = daemon.queue("guarded", &plain());
         world.executor().script_of(run, Stage::PolicyCheck, Script::ends(end));
-        let checked = daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::T15]));
+        let checked = daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::PolicyPassed]));
         assert_eq!(checked.policy.unwrap().counts.advisory_failed, advisory_failed);
         assert_eq!(checked.error, None);
         daemon.act(run, RunAction::Discard);
@@ -104,12 +109,17 @@ fn t16_auto_applies_after_pass_or_override() {
     let world = World::new();
     let daemon = world.start_daemon();
     let run = daemon.queue("guarded", &auto());
-    daemon.ends_as(run, State::Applied, &rules(&[Rule::T15, Rule::T16, Launched, Rule::T18]));
+    daemon.ends_as(
+        run,
+        State::Applied,
+        &rules(&[Rule::PolicyPassed, Rule::CheckedAutoApplied, Launched, Rule::ApplySucceeded]),
+    );
     world.assert_finished(&daemon, run);
 
     let run = soft_failed(&world, &daemon, &auto());
     daemon.act(run, RunAction::OverridePolicies);
-    let after = [Rule::T12, Rule::T13, Rule::T16, Launched, Rule::T18];
+    let after =
+        [Rule::OverrideDue, Rule::Overridden, Rule::CheckedAutoApplied, Launched, Rule::ApplySucceeded];
     daemon.ends_as(run, State::Applied, &rules(&after));
     assert_eq!(world.executor().started(run), Stage::EXECUTED);
     world.assert_finished(&daemon, run);
@@ -120,11 +130,15 @@ fn t17_checked_plan_awaits_confirm_or_discard() {
     let world = World::new();
     let daemon = world.start_daemon();
     for (action, state, after) in [
-        (RunAction::Apply, State::Applied, &[Rule::T15, Rule::T17, Launched, Rule::T18][..]),
-        (RunAction::Discard, State::Discarded(Stage::Plan), &[Rule::T15, Rule::T17]),
+        (
+            RunAction::Apply,
+            State::Applied,
+            &[Rule::PolicyPassed, Rule::CheckedDecided, Launched, Rule::ApplySucceeded][..],
+        ),
+        (RunAction::Discard, State::Discarded(Stage::Plan), &[Rule::PolicyPassed, Rule::CheckedDecided]),
     ] {
         let run = daemon.queue("guarded", &plain());
-        daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::T15]));
+        daemon.ends_as(run, State::PolicyChecked, &rules(&[Rule::PolicyPassed]));
         assert!(daemon.try_act("planner", run, action).is_err());
         daemon.try_act("operator", run, action).unwrap();
         daemon.ends_as(run, state, &rules(after));

@@ -94,7 +94,7 @@ fn tasks_due_run_waits_for_all_results() {
     );
     // An advisory failure does not block the run.
     daemon.reaches_in_time(run, State::NeedsConfirmation);
-    assert_eq!(daemon.rules(run), [Rule::T1, Launched, TasksDue, Rule::T8]);
+    assert_eq!(daemon.rules(run), [Rule::Started, Launched, TasksDue, Rule::ConfirmationDue]);
 }
 
 #[test]
@@ -113,8 +113,8 @@ fn tasks_passed_every_stage_survives_restart() {
     }
     daemon.reaches_in_time(run, State::Applied);
     let rules = [
-        &[Rule::T1, Launched, Rule::Fetched, TasksPassed, Launched, TasksDue, Rule::T7][..],
-        &[TasksPassed, Launched, Rule::T18, TasksPassed],
+        &[Rule::Started, Launched, Rule::Fetched, TasksPassed, Launched, TasksDue, Rule::PlanAutoApplied][..],
+        &[TasksPassed, Launched, Rule::ApplySucceeded, TasksPassed],
     ];
     assert_eq!(daemon.rules(run), rules.concat());
     assert_eq!(world.executor().started(run), [FETCH, Stage::Plan, Stage::Apply]);

@@ -1,4 +1,4 @@
-//! T1–T20, row by row, and every pair of state and event.
+//! The transition table, row by row, and every pair of state and event.
 
 use std::collections::BTreeSet;
 
@@ -26,37 +26,37 @@ fn transitions_match_table() {
     use PlanOutcome::{Changes, NoChanges};
     let person = Facts::default();
     let rows = [
-        (Rule::T1,  person, State::Pending,                Event::Start,                                 State::Planning(QUEUED)),
-        (Rule::T2,  person, State::Pending,                Event::Discard,                               State::Discarded(Stage::Pending)),
-        (Rule::T2,  person, State::Pending,                Event::Cancel,                                State::Canceled(Stage::Pending)),
-        (Rule::T3,  person, State::Planning(EXECUTING),    plan(PlanOutcome::Failed, true),              State::PlanErrored(Stage::Plan)),
-        (Rule::T4,  person, State::Planning(STOPPING),     plan(PlanOutcome::Failed, false),             State::Canceled(Stage::Plan)),
-        (Rule::T4,  auto(), State::Planning(STOPPING),     plan(Changes, false),                         State::Canceled(Stage::Plan)),
-        (Rule::T4,  person, State::Planning(QUEUED),       Event::Cancel,                                State::Canceled(Stage::Plan)),
-        (Rule::T5,  auto(), State::Planning(EXECUTING),    plan(NoChanges, true),                        State::NoChanges),
-        (Rule::T5,  auto(), State::Planning(EXECUTING),    plan(NoChanges, false),                       State::NoChanges),
-        (Rule::T6,  auto(), State::Planning(EXECUTING),    plan(Changes, true),                          State::PolicyCheck(RUNNING)),
-        (Rule::T7,  auto(), State::Planning(EXECUTING),    plan(Changes, false),                         State::Applying(QUEUED)),
-        (Rule::T8,  person, State::Planning(EXECUTING),    plan(Changes, false),                         State::NeedsConfirmation),
-        (Rule::T9,  person, State::NeedsConfirmation,      Event::Confirm,                               State::Applying(QUEUED)),
-        (Rule::T10, person, State::NeedsConfirmation,      Event::Discard,                               State::Discarded(Stage::Plan)),
-        (Rule::T11, person, State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::HardFailed), State::PlanErrored(Stage::PolicyCheck)),
-        (Rule::T12, auto(), State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::SoftFailed), State::PolicyOverride),
-        (Rule::T13, person, State::PolicyOverride,         Event::Override,                              State::PolicyChecked),
-        (Rule::T14, person, State::PolicyOverride,         Event::Discard,                               State::Discarded(Stage::Plan)),
-        (Rule::T15, person, State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::Passed), State::PolicyChecked),
-        (Rule::T16, auto(), State::PolicyChecked,          Event::AutoApply,                             State::Applying(QUEUED)),
-        (Rule::T17, person, State::PolicyChecked,          Event::Confirm,                               State::Applying(QUEUED)),
-        (Rule::T17, person, State::PolicyChecked,          Event::Discard,                               State::Discarded(Stage::Plan)),
-        (Rule::T18, person, State::Applying(EXECUTING),    Event::ApplyEnded(ApplyOutcome::Succeeded),   State::Applied),
-        (Rule::T18, person, State::Applying(STOPPING),     Event::ApplyEnded(ApplyOutcome::Succeeded),   State::Applied),
-        (Rule::T19, person, State::Applying(EXECUTING),    Event::ApplyEnded(ApplyOutcome::Failed),      State::ApplyErrored),
-        (Rule::T20, person, State::Applying(STOPPING),     Event::ApplyEnded(ApplyOutcome::Failed),      State::Canceled(Stage::Apply)),
-        (Rule::T20, person, State::Applying(QUEUED),       Event::Cancel,                                State::Canceled(Stage::Apply)),
+        (Rule::Started,            person, State::Pending,                Event::Start,                                 State::Planning(QUEUED)),
+        (Rule::EndedBeforeStart,   person, State::Pending,                Event::Discard,                               State::Discarded(Stage::Pending)),
+        (Rule::EndedBeforeStart,   person, State::Pending,                Event::Cancel,                                State::Canceled(Stage::Pending)),
+        (Rule::PlanFailed,         person, State::Planning(EXECUTING),    plan(PlanOutcome::Failed, true),              State::PlanErrored(Stage::Plan)),
+        (Rule::PlanCanceled,       person, State::Planning(STOPPING),     plan(PlanOutcome::Failed, false),             State::Canceled(Stage::Plan)),
+        (Rule::PlanCanceled,       auto(), State::Planning(STOPPING),     plan(Changes, false),                         State::Canceled(Stage::Plan)),
+        (Rule::PlanCanceled,       person, State::Planning(QUEUED),       Event::Cancel,                                State::Canceled(Stage::Plan)),
+        (Rule::PlanEmpty,          auto(), State::Planning(EXECUTING),    plan(NoChanges, true),                        State::NoChanges),
+        (Rule::PlanEmpty,          auto(), State::Planning(EXECUTING),    plan(NoChanges, false),                       State::NoChanges),
+        (Rule::PolicyCheckDue,     auto(), State::Planning(EXECUTING),    plan(Changes, true),                          State::PolicyCheck(RUNNING)),
+        (Rule::PlanAutoApplied,    auto(), State::Planning(EXECUTING),    plan(Changes, false),                         State::Applying(QUEUED)),
+        (Rule::ConfirmationDue,    person, State::Planning(EXECUTING),    plan(Changes, false),                         State::NeedsConfirmation),
+        (Rule::PlanConfirmed,      person, State::NeedsConfirmation,      Event::Confirm,                               State::Applying(QUEUED)),
+        (Rule::PlanDiscarded,      person, State::NeedsConfirmation,      Event::Discard,                               State::Discarded(Stage::Plan)),
+        (Rule::PolicyHardFailed,   person, State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::HardFailed), State::PlanErrored(Stage::PolicyCheck)),
+        (Rule::OverrideDue,        auto(), State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::SoftFailed), State::PolicyOverride),
+        (Rule::Overridden,         person, State::PolicyOverride,         Event::Override,                              State::PolicyChecked),
+        (Rule::OverrideDeclined,   person, State::PolicyOverride,         Event::Discard,                               State::Discarded(Stage::Plan)),
+        (Rule::PolicyPassed,       person, State::PolicyCheck(RUNNING),   Event::PolicyCheckEnded(PolicyOutcome::Passed), State::PolicyChecked),
+        (Rule::CheckedAutoApplied, auto(), State::PolicyChecked,          Event::AutoApply,                             State::Applying(QUEUED)),
+        (Rule::CheckedDecided,     person, State::PolicyChecked,          Event::Confirm,                               State::Applying(QUEUED)),
+        (Rule::CheckedDecided,     person, State::PolicyChecked,          Event::Discard,                               State::Discarded(Stage::Plan)),
+        (Rule::ApplySucceeded,     person, State::Applying(EXECUTING),    Event::ApplyEnded(ApplyOutcome::Succeeded),   State::Applied),
+        (Rule::ApplySucceeded,     person, State::Applying(STOPPING),     Event::ApplyEnded(ApplyOutcome::Succeeded),   State::Applied),
+        (Rule::ApplyFailed,        person, State::Applying(EXECUTING),    Event::ApplyEnded(ApplyOutcome::Failed),      State::ApplyErrored),
+        (Rule::ApplyCanceled,      person, State::Applying(STOPPING),     Event::ApplyEnded(ApplyOutcome::Failed),      State::Canceled(Stage::Apply)),
+        (Rule::ApplyCanceled,      person, State::Applying(QUEUED),       Event::Cancel,                                State::Canceled(Stage::Apply)),
     ];
     for (rule, facts, from, event, to) in rows {
-        let transition = step(from, facts, event).unwrap_or_else(|illegal| panic!("{rule}: {illegal}"));
-        assert_eq!((transition.rule, transition.to), (rule, to), "{rule}");
+        let transition = step(from, facts, event).unwrap_or_else(|illegal| panic!("{rule:?}: {illegal}"));
+        assert_eq!((transition.rule, transition.to), (rule, to), "{rule:?}");
     }
     let shown: BTreeSet<Rule> = rows.iter().map(|row| row.0).collect();
     assert_eq!(shown.len(), 20, "a row of the table is missing here");
@@ -71,25 +71,25 @@ fn run_task_transitions_match_table() {
     let ended = |stage, passed, policies| Event::TasksEnded { stage, passed, policies };
     let changes = plan(PlanOutcome::Changes, false);
     let rows = [
-        (asks, State::Pending,              Event::Start,                 Rule::T1,           State::Tasks(PrePlan)),
-        (asks, State::Tasks(PrePlan),       ended(PrePlan, true, false),  Rule::TasksPassed,  State::Planning(QUEUED)),
-        (asks, State::Tasks(PrePlan),       ended(PrePlan, false, false), Rule::TasksFailed,  State::PlanErrored(Stage::Pending)),
-        (asks, State::Planning(EXECUTING),  changes,                      Rule::TasksDue,     State::Tasks(PostPlan)),
-        (asks, State::Planning(EXECUTING),  plan(PlanOutcome::NoChanges, true), Rule::T5,     State::NoChanges),
-        (asks, State::Tasks(PostPlan),      ended(PostPlan, true, true),  Rule::T6,           State::PolicyCheck(RUNNING)),
-        (asks, State::Tasks(PostPlan),      ended(PostPlan, true, false), Rule::T8,           State::NeedsConfirmation),
-        (auto, State::Tasks(PostPlan),      ended(PostPlan, true, false), Rule::T7,           State::Tasks(PreApply)),
-        (asks, State::Tasks(PostPlan),      ended(PostPlan, false, true), Rule::TasksFailed,  State::PlanErrored(Stage::Tasks)),
-        (asks, State::NeedsConfirmation,    Event::Confirm,               Rule::T9,           State::Tasks(PreApply)),
-        (auto, State::PolicyChecked,        Event::AutoApply,             Rule::T16,          State::Tasks(PreApply)),
-        (asks, State::PolicyChecked,        Event::Confirm,               Rule::T17,          State::Tasks(PreApply)),
-        (asks, State::Tasks(PreApply),      ended(PreApply, true, false), Rule::TasksPassed,  State::Applying(QUEUED)),
-        (asks, State::Tasks(PreApply),      ended(PreApply, false, false), Rule::TasksFailed, State::PlanErrored(Stage::Apply)),
-        (asks, State::Applying(EXECUTING),  Event::ApplyEnded(ApplyOutcome::Succeeded), Rule::T18, State::Tasks(PostApply)),
-        (asks, State::Applying(EXECUTING),  Event::ApplyEnded(ApplyOutcome::Failed),    Rule::T19, State::ApplyErrored),
-        (asks, State::Tasks(PostApply),     ended(PostApply, false, false), Rule::TasksPassed, State::Applied),
-        (asks, State::Tasks(PostApply),     Event::Cancel,                Rule::TasksPassed,  State::Applied),
-        (asks, State::Tasks(PostPlan),      Event::Cancel,                Rule::CanceledAtRest, State::Canceled(Stage::Tasks)),
+        (asks, State::Pending,              Event::Start,                 Rule::Started,            State::Tasks(PrePlan)),
+        (asks, State::Tasks(PrePlan),       ended(PrePlan, true, false),  Rule::TasksPassed,        State::Planning(QUEUED)),
+        (asks, State::Tasks(PrePlan),       ended(PrePlan, false, false), Rule::TasksFailed,        State::PlanErrored(Stage::Pending)),
+        (asks, State::Planning(EXECUTING),  changes,                      Rule::TasksDue,           State::Tasks(PostPlan)),
+        (asks, State::Planning(EXECUTING),  plan(PlanOutcome::NoChanges, true), Rule::PlanEmpty,          State::NoChanges),
+        (asks, State::Tasks(PostPlan),      ended(PostPlan, true, true),  Rule::PolicyCheckDue,     State::PolicyCheck(RUNNING)),
+        (asks, State::Tasks(PostPlan),      ended(PostPlan, true, false), Rule::ConfirmationDue,    State::NeedsConfirmation),
+        (auto, State::Tasks(PostPlan),      ended(PostPlan, true, false), Rule::PlanAutoApplied,    State::Tasks(PreApply)),
+        (asks, State::Tasks(PostPlan),      ended(PostPlan, false, true), Rule::TasksFailed,        State::PlanErrored(Stage::Tasks)),
+        (asks, State::NeedsConfirmation,    Event::Confirm,               Rule::PlanConfirmed,      State::Tasks(PreApply)),
+        (auto, State::PolicyChecked,        Event::AutoApply,             Rule::CheckedAutoApplied, State::Tasks(PreApply)),
+        (asks, State::PolicyChecked,        Event::Confirm,               Rule::CheckedDecided,     State::Tasks(PreApply)),
+        (asks, State::Tasks(PreApply),      ended(PreApply, true, false), Rule::TasksPassed,        State::Applying(QUEUED)),
+        (asks, State::Tasks(PreApply),      ended(PreApply, false, false), Rule::TasksFailed,        State::PlanErrored(Stage::Apply)),
+        (asks, State::Applying(EXECUTING),  Event::ApplyEnded(ApplyOutcome::Succeeded), Rule::ApplySucceeded,     State::Tasks(PostApply)),
+        (asks, State::Applying(EXECUTING),  Event::ApplyEnded(ApplyOutcome::Failed),    Rule::ApplyFailed,        State::ApplyErrored),
+        (asks, State::Tasks(PostApply),     ended(PostApply, false, false), Rule::TasksPassed,        State::Applied),
+        (asks, State::Tasks(PostApply),     Event::Cancel,                Rule::TasksPassed,        State::Applied),
+        (asks, State::Tasks(PostPlan),      Event::Cancel,                Rule::CanceledAtRest,     State::Canceled(Stage::Tasks)),
     ];
     for (facts, from, event, rule, to) in rows {
         let transition = step(from, facts, event).unwrap_or_else(|illegal| panic!("{from:?}: {illegal}"));
@@ -111,7 +111,7 @@ fn unlisted_transitions_are_rejected() {
                         "{:<28}{:<62}{:<22}{}\n",
                         state.as_str(),
                         format!("{event:?}"),
-                        t.rule,
+                        t.rule.stored_name(),
                         t.to.as_str()
                     )
                 }
@@ -151,7 +151,7 @@ fn saved_plan_never_auto_applies() {
     assert_eq!(due(State::PlannedAndSaved, facts), None);
     let confirmed = Ok((Rule::SavedPlanConfirmed, State::Applying(QUEUED)));
     assert_eq!(after(State::PlannedAndSaved, Event::Confirm), confirmed);
-    let discarded = Ok((Rule::T10, State::Discarded(Stage::Plan)));
+    let discarded = Ok((Rule::PlanDiscarded, State::Discarded(Stage::Plan)));
     assert_eq!(after(State::PlannedAndSaved, Event::Discard), discarded);
     for state in State::all() {
         let queued =
@@ -187,6 +187,6 @@ fn cancel_interrupts_and_force_cancel_kills() {
 fn destroy_plan_ignores_auto_apply_setting() {
     let facts = Facts { destroy: true, ..auto() };
     let planned = step(State::Planning(EXECUTING), facts, plan(PlanOutcome::Changes, false)).unwrap();
-    assert_eq!((planned.rule, planned.to), (Rule::T8, State::NeedsConfirmation));
+    assert_eq!((planned.rule, planned.to), (Rule::ConfirmationDue, State::NeedsConfirmation));
     assert!(step(State::PolicyChecked, facts, Event::AutoApply).is_err());
 }

@@ -1,4 +1,4 @@
-//! The outcome of each kind of policy result at each enforcement level (T11, T12 and T15).
+//! The outcome of each kind of policy result at each enforcement level.
 #![cfg(feature = "rego")]
 
 use std::time::{Duration, Instant};

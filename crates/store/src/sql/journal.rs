@@ -19,7 +19,7 @@ pub(super) fn read(row: &Row) -> Result<JournalEntry, Error> {
         Some(name) => Some(
             Rule::ALL
                 .into_iter()
-                .find(|rule| rule.to_string() == name)
+                .find(|rule| rule.stored_name() == name)
                 .ok_or_else(|| record.damaged("rule", format_args!("unknown: {name:?}")))?,
         ),
         None => None,
@@ -96,7 +96,7 @@ pub(crate) async fn insert(
     .bind(by.user())
     .bind(from.map(State::as_str))
     .bind(run.state.as_str())
-    .bind(rule.map(|rule| rule.to_string()))
+    .bind(rule.map(Rule::stored_name))
     .bind(why)
     .execute(db)
     .await?;
@@ -114,12 +114,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn stored_rule_names_are_stable() {
+        let names = Rule::ALL.map(Rule::stored_name);
+        assert_eq!(names[..20], Vec::from_iter((1..=20).map(|row| format!("T{row}"))));
+        assert_eq!(
+            names[20..].join(" "),
+            "Launched Fetched CancelRequested ForceCancelRequested PlanOnlyEnded PolicyCheckCanceled CanceledAtRest \
+             PlanSaved SavedPlanConfirmed TasksDue TasksPassed TasksFailed"
+        );
+    }
+
+    #[test]
     fn every_transition_rule_is_decodable() {
         for facts in Facts::all() {
             for state in State::all() {
                 for transition in Event::all().into_iter().filter_map(|event| step(state, facts, event).ok())
                 {
-                    assert!(Rule::ALL.contains(&transition.rule), "{}", transition.rule);
+                    assert!(Rule::ALL.contains(&transition.rule), "{:?}", transition.rule);
                 }
             }
         }

@@ -205,8 +205,8 @@ fn is_accepted(run: &Run, rule: Rule) -> bool {
     let facts = run.facts;
     // A destroy plan has no changes exactly if the state is empty. A user's own variables can also hide changes.
     let has_no_changes =
-        rule == Rule::T5 && !facts.destroy && !facts.plan_only && facts.queued_with_apply_right;
-    !run.is_partial() && (rule == Rule::T18 || has_no_changes)
+        rule == Rule::PlanEmpty && !facts.destroy && !facts.plan_only && facts.queued_with_apply_right;
+    !run.is_partial() && (rule == Rule::ApplySucceeded || has_no_changes)
 }
 
 /// Whether a plan-only run found that the whole configuration matches the state, as after a correct migration. That counts as the

@@ -61,7 +61,7 @@ impl Store {
     /// Records a run event. [`lifecycle::step`](fn@lifecycle::step) computes the new state inside the transaction, so
     /// it never sees stale data. The run and its journal change atomically.
     ///
-    /// A start (T1) is also checked against the queue and the workspace's lock. A confirmation and the launch of an
+    /// A start is also checked against the queue and the workspace's lock. A confirmation and the launch of an
     /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead, unless only a freeze is in its way.
     ///
     /// # Errors
@@ -136,7 +136,7 @@ pub(super) async fn record(
     {
         return Err(RecordError::Held(reason.to_owned()));
     }
-    if rule == Rule::T1 {
+    if rule == Rule::Started {
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
         let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
         if !queue::startable(&entries, locked).contains(&run.id) {
@@ -165,7 +165,7 @@ pub(super) async fn record(
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     rollout::update(tx.sql(), &run, &happened).await?;
     // No other transition changes the workspace's current run.
-    if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
+    if matches!(rule, Rule::Started | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
     }
     let RunEvent { by, why, .. } = happened;

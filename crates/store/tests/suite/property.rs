@@ -142,16 +142,16 @@ async fn record(
     let may_start = queue::startable(&entries, model.locked[place]).contains(&run.id);
     match (store.record(happened).await, expected) {
         (Ok(changed), Ok(transition)) => {
-            assert!(transition.rule != Rule::T1 || may_start);
+            assert!(transition.rule != Rule::Started || may_start);
             assert_eq!((changed.state, changed.version), (transition.to, run.version + 1));
             assert_eq!((changed.state_changed_at, changed.updated_at), (now, now));
             let (kept, told) = &mut model.runs[chosen];
             told.push((Some(run.state), transition.to, Some(transition.rule), by));
             *kept = changed;
-            transition.rule == Rule::T1
+            transition.rule == Rule::Started
         }
         (Err(RecordError::NotNextInQueue(_)), Ok(transition)) => {
-            assert!(transition.rule == Rule::T1 && !may_start);
+            assert!(transition.rule == Rule::Started && !may_start);
             false
         }
         (Err(RecordError::WorkspaceInUse(_)), Ok(transition)) => {

@@ -158,10 +158,16 @@ pub(crate) async fn journal_records_every_transition(store: Store) {
     let (system, grace) = (Actor::System, Actor::User("grace".into()));
     let expected = [
         (None, State::Pending, None, &Actor::User("ada".into()), at(1)),
-        (Some(State::Pending), State::Planning(Work::Queued), Some(Rule::T1), &system, at(2)),
+        (Some(State::Pending), State::Planning(Work::Queued), Some(Rule::Started), &system, at(2)),
         (Some(State::Planning(Work::Queued)), executing, Some(Rule::Launched), &system, at(3)),
-        (Some(executing), State::NeedsConfirmation, Some(Rule::T8), &system, at(4)),
-        (Some(State::NeedsConfirmation), State::Applying(Work::Queued), Some(Rule::T9), &grace, at(5)),
+        (Some(executing), State::NeedsConfirmation, Some(Rule::ConfirmationDue), &system, at(4)),
+        (
+            Some(State::NeedsConfirmation),
+            State::Applying(Work::Queued),
+            Some(Rule::PlanConfirmed),
+            &grace,
+            at(5),
+        ),
     ];
     let seen: Vec<_> = journal.iter().map(|e| (e.from, e.to, e.rule, &e.by, e.at)).collect();
     assert_eq!(seen, expected);

@@ -48,7 +48,7 @@ pub struct World {
 impl Drop for World {
     fn drop(&mut self) {
         if let (Some(row), false) = (rows::of_this_test(), std::thread::panicking()) {
-            assert!(self.rows.lock().unwrap().contains(&row), "{row} was never recorded");
+            assert!(self.rows.lock().unwrap().contains(&row), "{row:?} was never recorded");
         }
     }
 }
