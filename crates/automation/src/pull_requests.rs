@@ -37,7 +37,7 @@ pub struct PlanningWorkspace<'a> {
 #[derive(Debug)]
 pub struct Observed<'a> {
     /// The workspaces that plan pull requests.
-    pub reviewers: HashMap<WorkspaceId, PlanningWorkspace<'a>>,
+    pub workspaces: HashMap<WorkspaceId, PlanningWorkspace<'a>>,
     /// The workspace dependency graph.
     pub dependencies: &'a Dependencies,
     /// Retries not yet linked to a pull request's record.
@@ -84,14 +84,14 @@ impl PullRequest {
         for (id, entry) in &mut plans {
             let is_affected = entry.is_requested
                 || analysis.map_or(entry.is_affected(), |analysis| analysis.affected.contains_key(id));
-            let Some(reviewer) =
-                observed.reviewers.get(id).filter(|reviewer| is_affected && reviewer.branch == self.base)
+            let Some(planning) =
+                observed.workspaces.get(id).filter(|planning| is_affected && planning.branch == self.base)
             else {
                 self.outdated.extend(entry.replace(Progress::Held(Hold::Unaffected)));
                 continue;
             };
-            reviewer.name.clone_into(&mut entry.workspace);
-            entry.has_unapplied_base = reviewer.has_unapplied_base;
+            planning.name.clone_into(&mut entry.workspace);
+            entry.has_unapplied_base = planning.has_unapplied_base;
             for retry in observed
                 .retries
                 .iter()
@@ -99,14 +99,17 @@ impl PullRequest {
             {
                 entry.adopt_retry(retry);
             }
-            let is_current = match entry.progress {
+            let has_current_code = match entry.progress {
+                // Other holds are derived again below. Repeating a refused request is futile until the merge changes.
                 Progress::Held(hold) => hold == Hold::Refused && analysis.is_none(),
                 // The run may have been queued with either merge result.
                 Progress::Requested { .. } => entry.commit.is_none() || analysis.is_none(),
                 Progress::Started(_) => analysis.is_none_or(|analysis| !analysis.changed.contains(id)),
             };
-            let is_current = is_current && *entry.inputs.get_or_insert(reviewer.inputs) == reviewer.inputs;
-            self.reconcile_entry(entry, reviewer, is_current, &mut new_id);
+            // Records of earlier releases have no inputs. Adopting them avoids planning everything again after an upgrade.
+            let is_current =
+                has_current_code && *entry.inputs.get_or_insert(planning.inputs) == planning.inputs;
+            self.reconcile_entry(entry, planning, is_current, &mut new_id);
         }
         self.plans = plans;
         self.mark_provisional(observed.dependencies);
@@ -115,20 +118,22 @@ impl PullRequest {
     fn reconcile_entry(
         &mut self,
         entry: &mut Entry,
-        reviewer: &PlanningWorkspace<'_>,
+        planning: &PlanningWorkspace<'_>,
         is_current: bool,
         new_id: impl FnOnce() -> RunId,
     ) {
-        let untrusted = self.provenance().hold(reviewer.config, entry.is_approved);
+        let untrusted = self.provenance().hold(planning.config, entry.is_approved);
         let progress = match (&self.merge, untrusted) {
             (Merge::Conflict, _) => Progress::Held(Hold::Conflict),
+            // Lost trust stops a running plan and prevents new ones. A finished plan of the same code executes nothing more.
             (_, Some(hold)) if !is_current || entry.progress.active_run().is_some() => Progress::Held(hold),
+            // Without a merge result there is nothing to plan, and no evidence that the last plan is outdated.
             (Merge::Unknown | Merge::Skipped, _) => return,
             _ if is_current => return,
             _ if self.dormant => Progress::Held(Hold::Dormant),
-            _ if self.draft && !reviewer.config.drafts && !entry.is_requested => Progress::Held(Hold::Draft),
+            _ if self.draft && !planning.config.drafts && !entry.is_requested => Progress::Held(Hold::Draft),
             (Merge::Clean { commit, .. }, _) => {
-                (entry.commit, entry.inputs) = (Some(commit.clone()), Some(reviewer.inputs));
+                (entry.commit, entry.inputs) = (Some(commit.clone()), Some(planning.inputs));
                 Progress::Requested {
                     run: new_id(),
                     by: DAEMON.to_owned(),

@@ -144,8 +144,11 @@ impl Progress {
             return Some(Blocker::Abandoned(run.id));
         }
         let precedes = |run: &&OrderedRun| match run.initiator {
+            // Only a destroy removes the dependents that stand in a destroy's way.
             _ if waiting.is_destroy => run.is_destroy && run.seq < waiting.seq,
+            // A triggered run is queued when its own upstream is applied, so it can belong to an earlier push.
             Initiator::Trigger if waits_for_later_runs => true,
+            // The runs of one command can be queued in any order.
             Initiator::Command(_) if waits_for_later_runs && run.initiator == waiting.initiator => true,
             _ => run.seq < waiting.seq,
         };
@@ -165,9 +168,12 @@ impl Progress {
 impl Rollout {
     /// Records a run that failed, or was discarded or canceled.
     pub fn record_failure(&mut self, run: OrderedRun) {
+        // A user's own run is no part of a rollout, so its failure holds nothing.
         if run.initiator == Initiator::Other {
             return;
         }
+        // Each failed push holds the runs queued after it. Other failures hold only runs that were due with them, so the
+        // newest of each kind is enough.
         self.failures.retain(|old| {
             old.initiator == Initiator::Push
                 || (old.initiator, old.is_destroy) != (run.initiator, run.is_destroy)
@@ -186,6 +192,8 @@ impl Rollout {
     pub fn record_success(&mut self, run: OrderedRun) {
         let resolves =
             |failure: &mut OrderedRun| failure.seq <= run.seq && (failure.is_destroy || !run.is_destroy);
+        // Resolving these must not release the runs that waited: they would continue a command or a teardown that this
+        // workspace no longer reflects.
         let is_abandoned = |failure: &OrderedRun| match failure.initiator {
             Initiator::Command(_) => true,
             _ => failure.is_destroy && !run.is_destroy,

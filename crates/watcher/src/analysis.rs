@@ -19,7 +19,7 @@ impl PullRequests<'_> {
         observed: &Observed<'_>,
     ) -> Result<Analysis, Error> {
         let follows_base =
-            |id| observed.reviewers.get(id).is_some_and(|reviewer| reviewer.branch == record.base);
+            |id| observed.workspaces.get(id).is_some_and(|planning| planning.branch == record.base);
         let watches: Vec<_> =
             self.repository.watches.values().filter(|watch| follows_base(&watch.workspace)).collect();
         let Some(base) = base.filter(|_| !watches.is_empty() || !self.repository.blocks.is_empty()) else {

@@ -51,12 +51,16 @@ pub(crate) fn shows_notes(repository: &Repository, record: &PullRequest) -> bool
     let of_blocks =
         repository.blocks.iter().filter_map(|block| block.template.vcs.as_ref()?.pull_requests.as_ref());
     record.roots.has_notes()
-        && repository.reviewers().map(|(_, config)| config).chain(of_blocks).any(|config| config.comment)
+        && repository
+            .planning_workspaces()
+            .map(|(_, config)| config)
+            .chain(of_blocks)
+            .any(|config| config.comment)
 }
 
 /// `None` if the workspace does not plan the repository's pull requests.
 fn allows_comment(repository: &Repository, id: WorkspaceId) -> Option<bool> {
-    repository.reviewer(id).map(|(_, config)| config.comment)
+    repository.planning_workspace(id).map(|(_, config)| config.comment)
 }
 
 impl Comments {

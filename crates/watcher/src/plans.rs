@@ -106,9 +106,11 @@ impl PullRequests<'_> {
         }
         // A reload may have added credentials together with their restrictions, so these must be at least as new.
         let registry = self.context.registry().await?;
-        let reviewer =
-            registry.repositories.get(&self.repository.key).and_then(|repository| repository.reviewer(id));
-        let (watch, config) = reviewer
+        let planning = registry
+            .repositories
+            .get(&self.repository.key)
+            .and_then(|repository| repository.planning_workspace(id));
+        let (watch, config) = planning
             .filter(|(_, config)| record.provenance().hold(config, merge.is_approved).is_none())
             .ok_or_else(|| Refusal::Conflict("the workspace no longer plans this pull request".to_owned()))?;
         engine::restrict_for_pull_request(&mut settings, config);

@@ -147,7 +147,8 @@ impl<'a> PullRequests<'a> {
             outdated: Vec::new(),
         };
 
-        let cancels = |id| self.repository.reviewer(id).is_none_or(|(_, config)| config.cancel_outdated);
+        let cancels =
+            |id| self.repository.planning_workspace(id).is_none_or(|(_, config)| config.cancel_outdated);
         self.change(listed.number, |old| Some(new.supersede(old, cancels))).await
     }
 

@@ -35,11 +35,11 @@ impl PullRequests<'_> {
         let registry = self.context.registry().await?;
         let refs =
             self.repository.live.refs().filter(|_| pairs.iter().any(|(record, _)| record.closed.is_none()));
-        let reviewers = match &refs {
-            Some(refs) => self.reviewers(refs, &registry.dependencies, &pushes).await?,
+        let workspaces = match &refs {
+            Some(refs) => self.planning_workspaces(refs, &registry.dependencies, &pushes).await?,
             None => HashMap::new(),
         };
-        let observed = Observed { reviewers, dependencies: &registry.dependencies, retries: &retries };
+        let observed = Observed { workspaces, dependencies: &registry.dependencies, retries: &retries };
         let settings = self.trigger_settings(&observed);
 
         let (mut records, mut result) = (Vec::new(), Ok(()));
@@ -109,7 +109,7 @@ impl PullRequests<'_> {
             |(id, watch)| {
                 let root =
                     watch.root.as_ref().map(|root| (&root.directory, &root.files, root.patterns.as_slice()));
-                Some((id, &observed.reviewers.get(id)?.branch, root))
+                Some((id, &observed.workspaces.get(id)?.branch, root))
             },
         );
         let settings: Vec<_> = settings.collect();
@@ -129,28 +129,31 @@ impl PullRequests<'_> {
         }
     }
 
-    async fn reviewers(
+    async fn planning_workspaces(
         &self,
         refs: &Refs,
         dependencies: &Dependencies,
         pushes: &[Pushed],
     ) -> Result<HashMap<WorkspaceId, PlanningWorkspace<'_>>, store::Error> {
         let with_parents = |id: WorkspaceId| dependencies.parents(id).iter().copied().chain([id]);
-        let ids: HashSet<_> =
-            self.repository.reviewers().flat_map(|(watch, _)| with_parents(watch.workspace)).collect();
+        let ids: HashSet<_> = self
+            .repository
+            .planning_workspaces()
+            .flat_map(|(watch, _)| with_parents(watch.workspace))
+            .collect();
         let standings = self.context.store().baselines(&Vec::from_iter(ids)).await?;
         let unfinished: HashSet<_> = pushes
             .iter()
             .filter(|push| !(push.followed.ended || push.is_repeat || push.is_triggered))
             .map(|push| push.workspace)
             .collect();
-        let reviewers = self.repository.reviewers().filter_map(|(watch, config)| {
+        let workspaces = self.repository.planning_workspaces().filter_map(|(watch, config)| {
             let id = watch.workspace;
             let states: Vec<_> = with_parents(id)
                 .filter_map(|id| standings.get(&id))
                 .map(|one| (one.state, one.baseline.rollout.last_apply))
                 .collect();
-            let reviewer = PlanningWorkspace {
+            let planning = PlanningWorkspace {
                 name: &watch.name,
                 branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
                 config,
@@ -158,9 +161,9 @@ impl PullRequests<'_> {
                 has_unapplied_base: unfinished.contains(&id)
                     || standings.get(&id)?.baseline.rollout.has_failed_push(),
             };
-            Some((id, reviewer))
+            Some((id, planning))
         });
-        Ok(reviewers.collect())
+        Ok(workspaces.collect())
     }
 
     /// Copies the states of a record's runs into it.

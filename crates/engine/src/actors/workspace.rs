@@ -167,7 +167,9 @@ impl WorkspaceState {
                 // The driver offers the stage, and an agent launches it.
                 _ if run.entry().awaits_agent().is_some() => return Ok(true),
                 State::Planning(Work::Queued) | State::Applying(Work::Queued) => Event::Launch,
-                state => return Ok(state.execution().is_some() || state == State::Canceled(Stage::Apply)),
+                // The run was canceled after it got its slot, and its saved plan remains to be removed.
+                State::Canceled(Stage::Apply) => return Ok(true),
+                state => return Ok(state.execution().is_some()),
             };
             let by = store::Actor::System;
             run = match self.context.record(&run, event, by, None, RunUpdate::default()).await {

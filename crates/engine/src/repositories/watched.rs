@@ -153,7 +153,7 @@ impl Repository {
     }
 
     /// The workspaces that plan pull requests.
-    pub fn reviewers(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
+    pub fn planning_workspaces(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
         self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
     }
 
@@ -162,11 +162,11 @@ impl Repository {
         let plans = |block: &DiscoverBlock| {
             block.template.vcs.as_ref().is_some_and(|vcs| vcs.pull_requests.is_some())
         };
-        self.reviewers().next().is_some() || self.blocks.iter().any(plans)
+        self.planning_workspaces().next().is_some() || self.blocks.iter().any(plans)
     }
 
     /// `None` if the workspace does not plan this repository's pull requests.
-    pub fn reviewer(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
+    pub fn planning_workspace(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
         let watch = self.watches.get(&workspace)?;
         Some((watch, watch.pull_requests.as_ref()?))
     }
