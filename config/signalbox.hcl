@@ -297,6 +297,8 @@ workspace "network-prod" {
   #}
 
   auto_apply = false # if true, plans are applied without confirmation, except destroy plans
+  #auto_apply_run_trigger = true # overrides auto_apply for triggered runs
+  #allow_destroy_plan     = false
 
   # These override the server's settings.
   terraform_version = "1.11.4"

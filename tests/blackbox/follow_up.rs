@@ -83,6 +83,32 @@ async fn run_trigger_fires_once_across_restarts() {
     assert_eq!(runs(&world, "app").await.len(), 1);
 }
 
+#[tokio::test]
+async fn config_file_sets_trigger_auto_apply_and_forbids_destroys() {
+    let triggered = |setup: Setup, name, settings: &str| {
+        setup.workspace_with(name, terraform::SIMPLE, |one| {
+            one.with("run_triggers = [\"net\"]").with(settings)
+        })
+    };
+    let setup = Setup::new().workspace("net", terraform::SIMPLE);
+    let setup = triggered(setup, "follows", "auto_apply_run_trigger = true\nallow_destroy_plan = false");
+    let world = triggered(setup, "asks", "auto_apply = true\nauto_apply_run_trigger = false").start();
+    world.queue_as("operator", "net", auto_apply()).await;
+    for (name, state) in [("follows", "Applied"), ("asks", "Needs Confirmation")] {
+        let run = wait_for("a triggered run", async || runs(&world, name).await.pop()).await;
+        world.reaches(&run, state).await;
+    }
+
+    let id = world.workspace("follows").await.resource.id;
+    let workspace = json!({ "workspace": { "data": { "type": "workspaces", "id": id } } });
+    let destroy = json!({ "data": { "attributes": { "is-destroy": true }, "relationships": workspace } });
+    let (status, answer) = world.api("operator", "POST", "runs", destroy).await;
+    assert!(
+        status == 422 && answer.to_string().contains("does not allow destroy plans"),
+        "{status} {answer}"
+    );
+}
+
 /// Queues a run of `net` that belongs to a change.
 async fn queue_in_change(world: &World) -> client::Run {
     let (id, mut extras) = (world.workspace("net").await.resource.id, client::RunExtras::default());

@@ -195,8 +195,9 @@ fn complete(
     options.terraform_workspace =
         options.terraform_workspace.take().or_else(|| root.terraform_workspace.clone());
     options.terragrunt |= root.terragrunt;
-    let needs_review =
-        !workspace.auto_apply && workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed);
+    let needs_review = !workspace.auto_apply
+        && workspace.auto_apply_run_trigger != Some(true)
+        && workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed);
     options.confirm_first_plan |= !needs_review;
     let engine = &mut workspace.engine;
     if engine.terraform.is_none()
@@ -212,6 +213,7 @@ fn complete(
     if one.presence != Presence::Present {
         (workspace.auto_apply, workspace.run_on_changed_outputs, workspace.drift_detection) =
             (false, false, None);
+        workspace.auto_apply_run_trigger = None;
         (workspace.schedules, workspace.run_triggers) = (Vec::new(), Vec::new());
     }
     workspace.discovery = Some(Discovery {

@@ -274,6 +274,10 @@ pub struct WorkspaceConfig {
     pub agent_pool: Option<String>,
     /// Whether eligible runs are applied without confirmation.
     pub auto_apply: bool,
+    /// Overrides [`Self::auto_apply`] for triggered runs.
+    pub auto_apply_run_trigger: Option<bool>,
+    /// Whether destroy runs are accepted.
+    pub allow_destroy_plan: bool,
     /// Terraform variables.
     pub variables: IndexMap<String, serde_json::Value>,
     /// Sensitive Terraform variables. The keys are disjoint from `variables`.
@@ -351,7 +355,8 @@ impl PartialEq for WorkspaceConfig {
             }};
         }
         equal! {
-            name, description, source, working_directory, engine, agent_pool, auto_apply, variables,
+            name, description, source, working_directory, engine, agent_pool, auto_apply, auto_apply_run_trigger,
+            allow_destroy_plan, variables,
             sensitive_variables, environment, sensitive_environment, command_options,
             sensitive_backend_config, access, renamed_from, adopt, run_triggers, depends_on, run_on_changed_outputs, discovery,
             remote_state_consumers, retention, vcs, schedules, drift_detection, project, tags, tag_names,

@@ -488,6 +488,16 @@ const BEFORE_OPTIONS: &[Entry] = &[
         "The engine's binary",
     ),
     entry("auto_apply", "false").doc("bool", "`false`", "[Auto-apply](../guides/workspaces.md#auto-apply)"),
+    entry("auto_apply_run_trigger", "true").doc(
+        "bool",
+        "as `auto_apply`",
+        "Auto-apply of [triggered runs](../guides/connecting-workspaces.md#run-triggers)",
+    ),
+    entry("allow_destroy_plan", "false").doc(
+        "bool",
+        "`true`",
+        "Whether [destroy runs](../guides/workspaces.md#remove-a-workspace) are accepted",
+    ),
     entry("variables", "{ region = \"eu-west-1\" }").doc(
         "map",
         "`{}`",

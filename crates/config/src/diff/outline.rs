@@ -172,6 +172,8 @@ impl Block<'_> {
             engine: Default::default(),
             agent_pool: None,
             auto_apply: false,
+            auto_apply_run_trigger: None,
+            allow_destroy_plan: true,
             sensitive_variables: IndexMap::new(),
             sensitive_environment: IndexMap::new(),
             command_options: CommandOptions {

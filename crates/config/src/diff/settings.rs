@@ -558,6 +558,8 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         engine,
         agent_pool,
         auto_apply,
+        auto_apply_run_trigger,
+        allow_destroy_plan,
         variables,
         sensitive_variables,
         environment,
@@ -614,6 +616,8 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     block.engine(engine);
     block.show("agent_pool", agent_pool);
     block.show("auto_apply", auto_apply);
+    block.show("auto_apply_run_trigger", auto_apply_run_trigger);
+    block.show("allow_destroy_plan", (!allow_destroy_plan).then_some(false));
     block.map("variables", variables);
     block.sensitive("sensitive_variables", sensitive_variables);
     block.map("environment", environment);

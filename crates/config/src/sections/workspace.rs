@@ -138,6 +138,8 @@ fn workspace(
     let engine = choice(fields, context);
     let agent_pool = selected_pool(fields, context);
     let auto_apply = fields.optional("auto_apply", context).unwrap_or(false);
+    let auto_apply_run_trigger = fields.optional("auto_apply_run_trigger", context);
+    let allow_destroy_plan = fields.optional("allow_destroy_plan", context).unwrap_or(true);
     let access = access(fields, context);
     let renamed_from = fields.optional("renamed_from", context);
     let adopt = fields.optional("adopt", context).unwrap_or(false);
@@ -159,6 +161,8 @@ fn workspace(
         engine,
         agent_pool,
         auto_apply,
+        auto_apply_run_trigger,
+        allow_destroy_plan,
         access,
         renamed_from,
         adopt,

@@ -325,6 +325,8 @@ pub(super) fn from_config(config: &Config, workspace: &WorkspaceConfig) -> Setti
         engine: _,
         agent_pool: _,
         auto_apply: _,
+        auto_apply_run_trigger: _,
+        allow_destroy_plan: _,
         variables,
         sensitive_variables,
         environment,
@@ -390,7 +392,8 @@ pub(super) fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Se
             .map(|name| (name.clone(), Value::Null))
             .collect(),
         auto_apply: workspace.auto_apply,
-        auto_apply_run_trigger: workspace.auto_apply,
+        auto_apply_run_trigger: workspace.auto_apply_run_trigger.unwrap_or(workspace.auto_apply),
+        forbid_destroy: !workspace.allow_destroy_plan,
         auto_apply_reviewed: workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed),
         assessments_enabled: workspace.drift_detection.is_some(),
         execution_mode: Some(
