@@ -337,14 +337,17 @@ impl Reader {
         let store = self.api.store();
         let (current, settings) =
             (store.current_runs(&ids).await?, self.api.engine().public_settings(workspaces).await?);
-        let mut configurations = HashMap::new();
-        for id in &ids {
-            let version = match settings.get(id).is_some_and(|settings| settings.source.is_none()) {
-                true => store.current_configuration_version(*id).await?.map(|version| version.id),
-                false => current.get(id).and_then(|run| run.configuration_version),
-            };
-            configurations.extend(version.map(|version| (*id, version)));
-        }
+        let (of_uploads, of_sources): (Vec<_>, Vec<_>) = ids
+            .iter()
+            .copied()
+            .partition(|id| settings.get(id).is_some_and(|settings| settings.source.is_none()));
+        let mut configurations = match of_uploads.is_empty() {
+            true => HashMap::new(),
+            false => store.current_configuration_versions(&of_uploads).await?,
+        };
+        configurations.extend(
+            of_sources.into_iter().filter_map(|id| Some((id, current.get(&id)?.configuration_version?))),
+        );
         let assessments = match settings.values().any(|settings| settings.assessments_enabled) {
             true => self.api.watcher().assessments(Some(&ids)).await?,
             false => HashMap::new(),

@@ -105,6 +105,21 @@ pub(crate) async fn current(
     row.as_ref().map(read).transpose()
 }
 
+pub(crate) async fn current_of(
+    db: &mut Db,
+    workspaces: &[WorkspaceId],
+) -> Result<Vec<(WorkspaceId, ConfigurationVersionId)>, Error> {
+    let current = CURRENT.replace("$1", "w.id");
+    let mut select = Statement::new(format!(
+        "SELECT v.id, v.workspace FROM workspaces w JOIN configuration_versions v ON v.seq = ({current}) WHERE w.id"
+    ));
+    super::push_in(&mut select, workspaces);
+    super::all(&select.fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        Ok((record.parse("workspace")?, record.parse("id")?))
+    })
+}
+
 pub(crate) async fn verdicts(
     db: &mut Db,
     ids: &[ConfigurationVersionId],

@@ -123,6 +123,17 @@ impl Records {
         sql::configurations::current(&mut self.reader().await?, workspace).await
     }
 
+    /// Returns the ID of each workspace's [current version](Self::current_configuration_version), in one query.
+    pub async fn current_configuration_versions(
+        &self,
+        workspaces: &[WorkspaceId],
+    ) -> Result<HashMap<WorkspaceId, ConfigurationVersionId>, Error> {
+        Ok(sql::configurations::current_of(&mut self.reader().await?, workspaces)
+            .await?
+            .into_iter()
+            .collect())
+    }
+
     /// The configuration versions with these IDs.
     pub async fn configuration_versions_with(
         &self,

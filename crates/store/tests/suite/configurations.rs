@@ -88,7 +88,10 @@ pub(crate) async fn current_configuration_is_newest_non_speculative_upload(store
     let errored = ConfigurationResult::Errored { message: "cut off".into() };
     store.finish_configuration_version(ids[3], errored, at(1)).await.unwrap();
     assert_eq!(current().await, Some(ids[1]));
-    assert_eq!(store.current_configuration_version(workspace(&store, "other").await.id).await, Ok(None));
+    let other = workspace(&store, "other").await.id;
+    assert_eq!(store.current_configuration_version(other).await, Ok(None));
+    let all = store.current_configuration_versions(&[other, network.id]).await.unwrap();
+    assert_eq!(all, [(network.id, ids[1])].into());
 }
 
 pub(crate) async fn run_rejects_other_workspaces_configuration(store: Store) {
