@@ -1,4 +1,4 @@
-"""Upgrades from format 3. .ci/test-upgrade builds that release, and names this file."""
+"""Upgrades from formats 3 and 4. .ci/test-upgrade builds those releases, and names this file."""
 
 from pathlib import Path
 
@@ -8,17 +8,22 @@ from harness.daemon import Daemon, Run
 from harness.samples import FIRST, SIMPLE, gated
 from harness.util import wait_for
 
-OLD = Path.home().parent / "format-3"
+
+@pytest.fixture(params=["format-3", "format-4"])
+def old(request):
+    """The directory of an earlier release's binary."""
+    directory = Path.home().parent / request.param
+    assert (directory / "signalbox").exists()
+    return directory
 
 
-def use_old(*accounts):
-    assert (OLD / "signalbox").exists()
+def use_old(old, *accounts):
     for account in accounts:
-        account.env["PATH"] = f"{OLD}:{account.env['PATH']}"
+        account.env["PATH"] = f"{old}:{account.env['PATH']}"
 
 
-def use_new(account):
-    account.env["PATH"] = account.env["PATH"].removeprefix(f"{OLD}:")
+def use_new(old, account):
+    account.env["PATH"] = account.env["PATH"].removeprefix(f"{old}:")
 
 
 def start_runs(daemon, scratch):
@@ -41,16 +46,16 @@ def finish_runs(daemon, scratch, finished, waiting, applying):
 
 
 @pytest.mark.parametrize("storage", ["daemon", "remote"], ids=["sqlite", "postgres"])
-def test_daemon_and_backup(request, storage, scratch, tmp_path):
+def test_daemon_and_backup(request, old, storage, scratch, tmp_path):
     daemon = request.getfixturevalue(storage)
-    use_old(daemon)
+    use_old(old, daemon)
     source = daemon.workspace("app", SIMPLE)
     daemon.workspace("slow", gated(scratch))
     daemon.start()
     runs = start_runs(daemon, scratch)
     daemon.admin("backup", tmp_path / "backup")
     daemon.kill()
-    use_new(daemon)
+    use_new(old, daemon)
     daemon.serve()
     finish_runs(daemon, scratch, *runs)
 
@@ -63,8 +68,8 @@ def test_daemon_and_backup(request, storage, scratch, tmp_path):
     restored.run("app").expect("No Changes")
 
 
-def test_rolling_upgrade_with_an_older_agent(cluster, scratch):
-    use_old(cluster, *cluster.nodes, *cluster.machines)
+def test_rolling_upgrade_with_an_older_agent(old, cluster, scratch):
+    use_old(old, cluster, *cluster.nodes, *cluster.machines)
     cluster.workspace("app", SIMPLE)
     cluster.workspace("slow", gated(scratch))
     cluster.start()
@@ -74,7 +79,7 @@ def test_rolling_upgrade_with_an_older_agent(cluster, scratch):
     for node in (cluster.follower(), cluster.leader()):
         node.stop()
         cluster.leader(other_than=node)
-        use_new(node)
+        use_new(old, node)
         node.serve()
     wait_for("the migration", lambda: cluster.sql(migrations) != before)
     finish_runs(cluster, scratch, *runs)
