@@ -121,6 +121,6 @@ sentinel-corpus DIR *OPTIONS:
 snapshots:
     INSTA_UPDATE=always cargo test --workspace
 
-# Fuzzes a parser: hcl, openpgp, compile, evaluate, config or regexp
+# Fuzzes a parser: hcl, expressions, openpgp, compile, evaluate, config or regexp
 fuzz TARGET SECONDS="600":
     .ci/fuzz {{TARGET}} {{SECONDS}}
