@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use authz::{Authorizer, AuthorizerCache, Principal};
-use config::{Config, Derived};
+use config::{ChangeFilter, Config, Derived};
 use executor::Executor;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
@@ -109,7 +109,8 @@ pub(crate) struct Context {
     /// A copy of the stored freezes.
     pub(crate) freezes: watch::Sender<Vec<lifecycle::controls::Freeze>>,
     pub(crate) changing_freezes: Arc<tokio::sync::Mutex<()>>,
-    pub(crate) matches: crate::controls::Matches,
+    /// Whether each plan has a change that an approval rule's filter selects.
+    pub(crate) matches: Mutex<HashMap<(store::Digest, ChangeFilter), bool>>,
     /// The execution slots, which the workspaces supervisor assigns.
     pub(crate) slots: watch::Sender<Slots>,
 }

@@ -5,9 +5,8 @@ use hcl_reader::native::INVALID_TEMPLATE;
 use hcl_reader::{Block, Body};
 use serde_json::Value;
 
-use crate::hints::{may_name_path, may_read_files};
+use crate::hints::{may_name_path, may_read_files, reads_state};
 use crate::source::{ModuleCall, Source, calls, literal};
-use crate::states::reads_state;
 
 /// Values by name. An unknown value is null.
 pub type Values = serde_json::Map<String, Value>;

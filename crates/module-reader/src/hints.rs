@@ -1,6 +1,6 @@
 //! Cheap tests of whether text can name a path.
 
-use hcl_reader::Attribute;
+use hcl_reader::{Attribute, Block};
 
 /// The functions whose first argument is the path of a file.
 pub(crate) const FILE_FUNCTIONS: [&str; 10] = [
@@ -21,6 +21,12 @@ pub(crate) fn may_read_files(text: &str) -> bool {
     let mut calls = text.split('(').rev().skip(1).map(str::trim_end);
     calls
         .any(|before| before.ends_with("fileset") || FILE_FUNCTIONS.iter().any(|name| before.ends_with(name)))
+}
+
+/// Whether a block is a data source that reads another configuration's state.
+pub(crate) fn reads_state(block: &Block<'_>) -> bool {
+    let source = block.labels.first().map(|label| label.as_str());
+    block.kind.as_str() == "data" && matches!(source, Some("terraform_remote_state" | "tfe_outputs"))
 }
 
 /// Whether an attribute is worth evaluating. `text` is that of its file.

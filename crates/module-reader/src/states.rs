@@ -1,9 +1,9 @@
 //! The states that a module reads.
 
 use hcl_eval::{Budget, Evaluator, Host, Value};
-use hcl_reader::Block;
 
 use crate::file::{ModuleFile, Values};
+use crate::hints::reads_state;
 use crate::module::Joined;
 
 /// What a run supplies to a module.
@@ -39,11 +39,6 @@ impl Host for Scope<'_> {
         };
         self.1.spend(value.weight()).then_some(value)
     }
-}
-
-pub(crate) fn reads_state(block: &Block<'_>) -> bool {
-    let source = block.labels.first().map(|label| label.as_str());
-    block.kind.as_str() == "data" && matches!(source, Some("terraform_remote_state" | "tfe_outputs"))
 }
 
 /// Evaluates the data sources of a module that read states.

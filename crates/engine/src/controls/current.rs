@@ -1,7 +1,7 @@
 //! Finds the rules and freezes that bind a run now.
 
-use std::collections::{BTreeSet, HashMap};
-use std::sync::{Mutex, PoisonError};
+use std::collections::BTreeSet;
+use std::sync::PoisonError;
 
 use authz::{Authorizer, Principal};
 use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
@@ -10,15 +10,11 @@ use lifecycle::approvals::{Authors, Requirement};
 use lifecycle::controls::{Controls, Freeze};
 use lifecycle::id::OrganizationId;
 use review::Review;
-use store::{Digest, PlanSummary, Run, Workspace};
+use store::{PlanSummary, Run, Workspace};
 
 use crate::context::Context;
 
 const MAX_CACHED: usize = 20_000;
-
-/// Whether each plan has a change that a filter selects.
-#[derive(Default)]
-pub(crate) struct Matches(Mutex<HashMap<(Digest, ChangeFilter), bool>>);
 
 /// The rules that cover a workspace, whatever its plan.
 pub(super) fn rules_of<'c>(
@@ -81,7 +77,7 @@ impl Context {
             return Ok(true);
         };
         let (key, cache) =
-            ((json, filter.clone()), || self.matches.0.lock().unwrap_or_else(PoisonError::into_inner));
+            ((json, filter.clone()), || self.matches.lock().unwrap_or_else(PoisonError::into_inner));
         if let Some(known) = cache().get(&key) {
             return Ok(*known);
         }

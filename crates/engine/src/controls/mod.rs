@@ -7,6 +7,5 @@ mod freezes;
 mod of_plan;
 
 pub use authors::ACCOUNTS;
-pub(crate) use current::Matches;
 pub use freezes::ListedFreeze;
 pub(crate) use of_plan::approvals_of;
