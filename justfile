@@ -44,6 +44,10 @@ sentinel-core:
 sentinel-api:
     cargo test -p sentinel --test '*' -- --ignored
 
+# The unit tests and the suites that start no daemon. It shares the build of `just test`.
+test-quick:
+    cargo test --workspace --lib --test integration --test inprocess --test discovery --test docs
+
 test:
     cargo test --workspace
 

@@ -1,10 +1,9 @@
 # shellcheck shell=bash
 # Sourced by run and release-check. `step NAME COMMAND...` times a command and stops the script if it fails.
 
-# Panics still report their line, and backtraces their function names.
-export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
-# Tests start the debug binary thousands of times; see crates/signalbox/build.rs.
-export SIGNALBOX_DEBUG_NO_PIE=1
+export CARGO_INCREMENTAL=0
+# A test that needs a missing kernel feature fails, instead of being skipped.
+export SIGNALBOX_TEST_FORBID_SKIPS=1
 
 timings=()
 step() {

@@ -8,10 +8,11 @@ fn main() {
     if is_linux && std::env::var_os("CARGO_FEATURE_DAEMON").is_some() {
         println!("cargo::rustc-cfg=daemon");
     }
-    // A position-independent debug binary spends most of its startup on relocations. Release builds always keep ASLR.
-    println!("cargo::rerun-if-env-changed=SIGNALBOX_DEBUG_NO_PIE");
+    // Tests start the debug binary thousands of times, and a position-independent one spends most of its startup on
+    // relocations. Release builds always keep ASLR.
+    let is_gnu = std::env::var("CARGO_CFG_TARGET_ENV").is_ok_and(|library| library == "gnu");
     let is_debug = std::env::var("PROFILE").is_ok_and(|profile| profile == "debug");
-    if is_linux && is_debug && std::env::var_os("SIGNALBOX_DEBUG_NO_PIE").is_some() {
+    if is_linux && is_gnu && is_debug {
         println!("cargo::rustc-link-arg-bins=-no-pie");
     }
 }

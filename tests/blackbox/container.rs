@@ -57,6 +57,9 @@ async fn ready(directory: &Path, times: usize) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn container_shutdown_waits_for_apply() {
+    if !test_host::has_namespaces() {
+        return;
+    }
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let mut world = setup.workspace("net", &terraform::gated_apply(&gate)).build();

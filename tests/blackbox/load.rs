@@ -68,6 +68,7 @@ async fn read_response(mut stream: TcpStream) -> String {
 }
 
 #[tokio::test]
+#[ignore = "takes a minute: `just release-check`"]
 async fn large_state_streams_with_bounded_memory() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let state = state_with_resource(1, 100 * MIB);

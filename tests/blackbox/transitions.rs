@@ -1,4 +1,6 @@
 //! T1–T20: each row of the run lifecycle against the real binary and the real terraform.
+//!
+//! `crates/engine/tests/inprocess` tests every row too. Cases that add nothing about Terraform run only before a release.
 
 use client::{NewRun, RunAction, Stage};
 
@@ -36,6 +38,7 @@ async fn wait_for_queue_pass(world: &World) {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t1_locked_workspace_blocks_runs() {
     let world = simple();
     let workspace = world.workspace("net").await;
@@ -49,6 +52,7 @@ async fn t1_locked_workspace_blocks_runs() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t1_runs_respect_concurrency_limit() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let gate = setup.gate("plan");
@@ -70,6 +74,7 @@ async fn t1_runs_respect_concurrency_limit() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t2_pending_run_can_be_discarded_or_canceled() {
     let world = simple();
     let holder = world.queue("net").await;
@@ -145,6 +150,7 @@ async fn t5_output_only_change_needs_confirmation() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t5_no_changes_skips_policy_check() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
@@ -158,6 +164,7 @@ async fn t5_no_changes_skips_policy_check() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t6_changes_trigger_policy_check() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
@@ -171,6 +178,7 @@ async fn t6_changes_trigger_policy_check() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t7_auto_apply_skips_confirmation() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
@@ -191,6 +199,7 @@ async fn t7_run_overrides_workspace_auto_apply() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t8_changes_need_confirmation() {
     let world = simple();
     let run = world.queue("net").await;
@@ -246,6 +255,7 @@ async fn t9_confirmed_plan_is_applied() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t10_discarded_plan_cannot_be_applied() {
     let world = simple();
     let run = world.queue("net").await;
@@ -269,6 +279,7 @@ async fn t11_hard_mandatory_failure_ends_run() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t12_soft_mandatory_failure_awaits_override() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
@@ -293,6 +304,7 @@ async fn t13_override_requires_owner_and_is_journaled() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t14_run_awaiting_override_can_be_discarded() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
@@ -303,6 +315,7 @@ async fn t14_run_awaiting_override_can_be_discarded() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t15_advisory_failure_does_not_block() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
@@ -332,6 +345,7 @@ async fn t16_auto_applies_after_pass_or_override() {
 }
 
 #[tokio::test]
+#[ignore = "a variation: `just release-check`"]
 async fn t17_checked_run_awaits_confirmation() {
     let world = Setup::new()
         .workspace("one", terraform::SIMPLE)

@@ -3,6 +3,7 @@
 mod access;
 mod faults;
 mod held;
+#[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod module_cache;
 mod recovery;

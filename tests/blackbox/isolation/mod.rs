@@ -3,11 +3,10 @@
 mod attempts;
 mod targets;
 
-use std::io::Write as _;
 use std::path::Path;
 
 use client::Stage;
-use executor::Isolation;
+use test_host::has_full_landlock;
 
 use crate::support::{Gate, Setup, World, auto_apply, terraform};
 use targets::{SECRET, Targets, succeeds};
@@ -15,26 +14,12 @@ use targets::{SECRET, Targets, succeeds};
 /// Ordinary users' `PATH` may lack these.
 const WITH_SYSTEM_PROGRAMS: &str = "export PATH=$PATH:/usr/sbin:/sbin";
 
-/// Bypasses the test harness, which hides the output of a test that passes.
-fn report_skip(what: &str) {
-    std::io::stderr().write_all(format!("skipped: {what}\n").as_bytes()).unwrap();
-}
-
 fn require_programs(programs: &[&str]) {
     for program in programs {
         let script = format!("{WITH_SYSTEM_PROGRAMS}; command -v {program}");
         let found = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
         assert!(found.status.success(), "the isolation tests need {program}; install it");
     }
-}
-
-/// Whether the kernel can enforce the whole sandbox. Reports a skip if not.
-fn has_full_isolation() -> bool {
-    let is_full = Isolation::detect() == Isolation::Full;
-    if !is_full {
-        report_skip("this isolation test needs Landlock of Linux 6.12");
-    }
-    is_full
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,9 +109,7 @@ async fn try_to_escape(setup: Setup, daemon: Daemon) -> Outcome {
     let attacker = world.queue_as("operator", "attacker", auto_apply()).await;
     ready.reached().await;
     let targets = Targets::create(&world, &run, &attacker, daemon != Daemon::WithoutMounts);
-    if targets.system.is_none() {
-        report_skip("attempts on system files need a writable directory outside /tmp, such as /run/lock");
-    }
+    test_host::has("a writable directory outside /tmp, such as /run/lock", targets.system.is_some());
     let attempts = attempts::all(&targets);
     let mut script = format!("{WITH_SYSTEM_PROGRAMS}\n");
     for (number, attempt) in attempts.iter().enumerate() {
@@ -158,7 +141,7 @@ async fn try_to_escape(setup: Setup, daemon: Daemon) -> Outcome {
 }
 
 async fn assert_no_escape(daemon: Daemon) {
-    if has_full_isolation() {
+    if has_full_landlock() {
         let Outcome { succeeded, .. } = Box::pin(try_to_escape(Setup::new(), daemon)).await;
         assert!(succeeded.is_empty(), "{succeeded:#?}");
     }
@@ -230,7 +213,7 @@ resource "terraform_data" "everyday" {{
 
 async fn assert_common_operations_work(daemon: Daemon) {
     require_programs(&["python3", "git"]);
-    if !has_full_isolation() {
+    if !has_full_landlock() {
         return;
     }
     let setup = Setup::new();

@@ -70,7 +70,7 @@ pub fn of_this_test() -> Option<Rule> {
     if !module.starts_with("rows_") {
         return None;
     }
-    table().into_iter().find(|rule| test.starts_with(name(*rule)))
+    Rule::ALL.into_iter().find(|rule| test.starts_with(name(*rule)))
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::Command;
 
-use executor::{Confinement, Isolation, Relocation, Spec, Step};
+use executor::{Confinement, Relocation, Spec, Step};
 use landlock::{AccessFs, PathBeneath, PathFd, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _};
 
 use crate::support::{environment, example, shell};
@@ -31,10 +31,7 @@ impl Host {
         Self::all().filter(|host| {
             let mut unshare = host.command("unshare");
             let works = unshare.args(["-Urm", "true"]).status().is_ok_and(|status| status.success());
-            if !works {
-                eprintln!("skipped for user {}: namespaces are not permitted", host.user);
-            }
-            works
+            test_host::has("user namespaces", works)
         })
     }
 
@@ -102,8 +99,8 @@ impl Host {
 /// Runs `test` where a user namespace can be created, but writing to `/proc/self/setgroups` and mounting are denied, as under
 /// the default AppArmor policy of Ubuntu 24.04.
 fn without_mounts(test: impl Fn(&Host) + Send + 'static) {
-    if Isolation::detect() != Isolation::Full {
-        return eprintln!("skipped: needs Landlock of Linux 6.12");
+    if !test_host::has_full_landlock() {
+        return;
     }
     let restricted = std::thread::spawn(move || {
         let access = AccessFs::WriteFile | AccessFs::Refer;

@@ -1,0 +1,55 @@
+//! Detects the kernel features that some tests need. A test that lacks one returns early, and each function here reports that.
+
+use std::io::Write as _;
+use std::process::{Command, Stdio};
+
+use landlock::{ABI, AccessFs, BitFlags, LandlockStatus, Ruleset, RulesetAttr as _};
+
+/// CI sets this variable.
+const FORBID_SKIPS: &str = "SIGNALBOX_TEST_FORBID_SKIPS";
+
+/// Returns `is_available`. If that is false, reports that the current test skips something for lack of `feature`.
+///
+/// # Panics
+/// If skips are forbidden.
+pub fn has(feature: &str, is_available: bool) -> bool {
+    if !is_available {
+        let line =
+            format!("skipped: {} needs {feature}\n", std::thread::current().name().unwrap_or("a test"));
+        assert!(std::env::var_os(FORBID_SKIPS).is_none(), "{FORBID_SKIPS} is set, but {line}");
+        // The test harness hides what `eprintln!` prints in a test that passes.
+        let _ = std::io::stderr().write_all(line.as_bytes());
+    }
+    is_available
+}
+
+/// Whether Landlock can restrict file access, and permits moving files between directories.
+pub fn has_landlock() -> bool {
+    has("Landlock of Linux 5.19", landlock_abi() >= Some(ABI::V2))
+}
+
+/// Whether Landlock can enforce the whole sandbox.
+pub fn has_full_landlock() -> bool {
+    has("Landlock of Linux 6.12", landlock_abi() >= Some(ABI::V6))
+}
+
+/// Whether the current user can mount in a namespace. Ubuntu 24.04 permits creating a user namespace, but not using it.
+pub fn has_namespaces() -> bool {
+    let works = |options| {
+        let mut unshare = Command::new("unshare");
+        unshare.args([options, "true"]).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+    };
+    has("user namespaces", works("-m") || works("-Urm"))
+}
+
+fn landlock_abi() -> Option<ABI> {
+    // A restriction cannot be undone, so it is tried on a thread of its own.
+    let probe = std::thread::spawn(|| {
+        let rules = Ruleset::default().handle_access(BitFlags::from(AccessFs::MakeBlock)).ok()?;
+        match rules.create().ok()?.restrict_self().ok()?.landlock {
+            LandlockStatus::Available { effective_abi, .. } => Some(effective_abi),
+            _ => None,
+        }
+    });
+    probe.join().ok()?
+}
