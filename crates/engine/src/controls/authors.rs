@@ -10,9 +10,8 @@ use store::{ConfigurationVersion, Run, Tracked};
 
 use crate::context::Context;
 use crate::repositories::{Error, ForgeApi, Repository};
+use crate::workspaces::derived::ACCOUNTS;
 
-/// The owner of the records about users' accounts.
-pub const ACCOUNTS: &str = "accounts";
 const MAX_COMMITS: usize = 30;
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 

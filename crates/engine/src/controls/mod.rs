@@ -6,6 +6,5 @@ mod current;
 mod freezes;
 mod of_plan;
 
-pub use authors::ACCOUNTS;
 pub use freezes::ListedFreeze;
 pub(crate) use of_plan::approvals_of;

@@ -10,6 +10,9 @@ use store::{Store, Tracked as _, TrackedWrite};
 use super::sync::{self, SyncError};
 use crate::context::Context;
 
+/// The owner of the records about users' accounts.
+pub const ACCOUNTS: &str = "accounts";
+
 /// A change to what repositories determine.
 #[derive(Default)]
 pub struct DerivedChange {
@@ -61,7 +64,7 @@ pub(crate) async fn load(store: &Store) -> Result<Derived, store::Error> {
     }
     let units = store.tracked::<UnitDependencies>(UNITS).await?;
     derived.units = units.into_iter().map(|unit| (unit.workspace, unit.directories)).collect();
-    let users = store.tracked::<CreatedUser>(crate::ACCOUNTS).await?;
+    let users = store.tracked::<CreatedUser>(ACCOUNTS).await?;
     derived.users = users.into_iter().map(|user| (user.name, (user.issuer, user.subject))).collect();
     Ok(derived)
 }
@@ -122,7 +125,7 @@ pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Resu
         config = running.expand(&derived).config;
     }
     let mut writes = change.progress;
-    writes.extend(change.user.map(|user| user.saved(crate::ACCOUNTS)));
+    writes.extend(change.user.map(|user| user.saved(ACCOUNTS)));
     writes.extend(change.changed.into_iter().map(|(label, one)| StoredRoot(one).saved(owner(&label))));
     writes.extend(change.withdrawn.into_iter().map(|(label, one)| StoredRoot(one).removed(owner(&label))));
     writes.extend(
