@@ -108,6 +108,17 @@ async fn bulk_confirm_skips_unreviewed_plan() {
 }
 
 #[tokio::test]
+async fn bulk_confirm_names_missing_approvals() {
+    let setup = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE);
+    let world = setup.block(r#"approval "two" { workspaces = ["b"] }"#).start();
+    fails(&world, "owner", "run start * --follow", 4, "b: Needs Confirmation");
+    let (status, text, _) = piped(&world, "owner", "change confirm latest --yes --follow", "");
+    let line = |name| text.lines().find(|line| line.starts_with(name)).unwrap();
+    assert!(line("a: run-").ends_with(" confirmed") && line("b: run-").contains("0 of 1 approval"), "{text}");
+    assert_eq!((status, states(&world)), (4, json!(["Applied", "Needs Confirmation"])));
+}
+
+#[tokio::test]
 async fn change_respects_ordering_policies_and_visibility() {
     let policy = "policy \"never\" {\n query = \"data.p.deny\"\n enforcement_level = \"soft-mandatory\"\n}\n";
     let world = Setup::new()

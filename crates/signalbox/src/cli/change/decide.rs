@@ -1,6 +1,6 @@
 //! Selects runs of a change, and confirms or discards them.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use client::{Decision, PlanFingerprint};
 use serde_json::json;
@@ -130,11 +130,20 @@ pub(crate) async fn send(
         output.document(&json!({ "change": change.summary.id, "results": shapes }), follows)?;
     } else {
         let verb = decision.as_str();
+        // The decisions stand even if this read fails.
+        let now = match decision {
+            Decision::Confirm => client.change(&change.summary.id, false).await.ok(),
+            Decision::Discard => None,
+        };
+        let waiting = now.iter().flat_map(|change| &change.runs).filter(|run| !run.token.is_empty());
+        let waiting: HashMap<_, _> =
+            waiting.filter_map(|run| Some((&run.id, run.waits_for.as_ref()?))).collect();
         for (run, result) in pairs {
-            let outcome = result
-                .error
-                .as_ref()
-                .map_or_else(|| format!("{verb}ed"), |error| format!("not {verb}ed: {error}"));
+            let outcome = match (&result.error, waiting.get(&run.id)) {
+                (Some(error), _) => format!("not {verb}ed: {error}"),
+                (None, Some(what)) => format!("confirmation recorded; the apply waits for {what}"),
+                (None, None) => format!("{verb}ed"),
+            };
             output.print(&(terminal::line(&format!("{}: {} {outcome}", run.workspace, run.id)) + "\n"))?;
         }
     }
