@@ -421,15 +421,16 @@ async fn launch_uses_standby_executor() {
         };
         let process = Path::new("/proc").join(running.executor_pid.to_string());
         let stood_by = std::fs::read_to_string(process.join("cmdline")).unwrap().ends_with("\0-\0");
-        assert_eq!(
-            std::fs::read_link(process.join("cwd")).unwrap(),
-            bench.directory().canonicalize().unwrap()
-        );
+        // An executor is not dumpable, so only root can see its directory.
+        if rustix::process::geteuid().is_root() {
+            let directory = std::fs::read_link(process.join("cwd")).unwrap();
+            assert_eq!(directory, bench.directory().canonicalize().unwrap());
+        }
         std::fs::remove_file(bench.file("gate")).unwrap();
         let ended = bench.executor.wait(&bench.directory()).await.unwrap();
         assert!(matches!(ended, Observation::Finished(result) if result.outcome == Outcome::Succeeded));
         bench.executor.settle(&bench.directory()).await.unwrap();
-        assert!(std::fs::read_link(process.join("cwd")).is_err(), "who has settled is gone");
+        assert!(std::fs::read(process.join("cmdline")).unwrap_or_default().is_empty(), "it is still running");
         if stood_by {
             return;
         }

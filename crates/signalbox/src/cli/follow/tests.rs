@@ -75,7 +75,7 @@ async fn respond(mut stream: TcpStream, script: Arc<Script>, [told, decide]: [Fl
         told.send_replace(true);
         decide.subscribe().wait_for(|decided| *decided).await.unwrap();
         send_runs(&mut stream, &script.after).await;
-    } else if path == "/api/v2/runs/run-1" {
+    } else if path.split('?').next() == Some("/api/v2/runs/run-1") {
         let body = script.before.last().unwrap().to_string();
         let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\nconnection: close\r\n\r\n", body.len());
         stream.write_all((head + &body).as_bytes()).await.unwrap();
