@@ -49,7 +49,7 @@ async fn reused_name_with_new_source_needs_confirmation() {
 #[tokio::test]
 async fn unexpected_backend_state_blocks_auto_apply() {
     let setup = Setup::new().server("isolation = \"off\"");
-    let path = setup.path().join("external.tfstate");
+    let path = setup.shared("external.tfstate");
     let backend = format!("terraform {{\nbackend \"local\" {{ path = {path:?} }}\n}}\n");
     let world = setup.workspace("net", &(backend + &resource("a"))).start();
     let mut states = Vec::new();

@@ -16,7 +16,7 @@ output "name" { value = "db" }
 /// Two workspaces whose backends name the same file.
 fn shared() -> World {
     let setup = Setup::new();
-    let backend = format!("backend_config = {{ path = {:?} }}", setup.path().join("first.tfstate"));
+    let backend = format!("backend_config = {{ path = {:?} }}", setup.shared("first.tfstate"));
     setup
         .workspace_with("one", PARTIAL, |one| one.with(&backend))
         .workspace_with("two", PARTIAL, |two| two.with(&backend))
@@ -48,7 +48,8 @@ async fn changed_backend_location_requires_acceptance() {
     world.change_config(|config| config.replacen("first.tfstate", "second.tfstate", 1)).await;
     assert_error(&world.auto_applies("one", "Plan Errored").await, "location changed");
 
-    std::fs::rename(world.path().join("first.tfstate"), world.path().join("second.tfstate")).unwrap();
+    std::fs::rename(world.path().join("shared/first.tfstate"), world.path().join("shared/second.tfstate"))
+        .unwrap();
     let moved = world.queue_as("operator", "one", NewRun { allow_new_state: true, ..auto_apply() }).await;
     world.reaches(&moved, "No Changes").await;
     world.auto_applies("one", "No Changes").await;
@@ -82,7 +83,7 @@ async fn backend_outputs_and_unlock_require_permission() {
 #[tokio::test]
 async fn rejects_backend_settings_that_lose_state() {
     let setup = Setup::new();
-    let absolute = format!("backend_config = {{ path = {:?} }}", setup.path().join("a.tfstate"));
+    let absolute = format!("backend_config = {{ path = {:?} }}", setup.shared("a.tfstate"));
     let world = setup
         .workspace_with("relative", PARTIAL, |it| it.with(r#"backend_config = { path = "a.tfstate" }"#))
         .workspace_with("named", PARTIAL, |it| it.with(&absolute).with(r#"terraform_workspace = "prod""#))

@@ -144,7 +144,7 @@ impl Chaos {
 /// Counts `terraform apply` invocations per run.
 fn applies(directory: &Path) -> HashMap<String, usize> {
     let mut times = HashMap::new();
-    for run in std::fs::read_to_string(directory.join("applies")).unwrap_or_default().lines() {
+    for run in std::fs::read_to_string(directory.join("shared/applies")).unwrap_or_default().lines() {
         *times.entry(run.to_owned()).or_default() += 1;
     }
     times
@@ -162,7 +162,7 @@ async fn random_kills_never_stall_or_repeat_applies() {
     let mut setup = Setup::new().server("max_concurrent_runs = 2");
     let count = format!(
         "case \" $* \" in *\" apply \"*) echo \"$TFC_RUN_ID\" >> {};; esac",
-        setup.path().join("applies").display()
+        setup.shared("applies").display()
     );
     for workspace in WORKSPACES {
         setup = setup.workspace_with_script(workspace, CHANGING, &count);

@@ -160,7 +160,7 @@ async fn removal_cancels_run_without_approvers() {
 #[tokio::test]
 async fn apply_uses_settings_from_plan() {
     let setup = Setup::new();
-    let seen = setup.path().join("seen");
+    let seen = setup.shared("seen");
     let main = format!(
         "resource \"terraform_data\" \"thing\" {{\n  provisioner \"local-exec\" {{\n    command = \"echo $COLOUR > {}\"\n  }}\n}}\n",
         seen.display()

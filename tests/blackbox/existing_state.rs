@@ -182,7 +182,7 @@ fn absolute(file: &Path) -> String {
 #[tokio::test]
 async fn external_backend_rejects_state_push_and_pull() {
     let setup = Setup::new();
-    let kept: PathBuf = setup.path().join("elsewhere.tfstate");
+    let kept: PathBuf = setup.shared("elsewhere.tfstate");
     let world = setup.workspace("net", &absolute(&kept)).start();
     let file = world.path().join("mine.tfstate");
     std::fs::write(&file, state(1)).unwrap();
@@ -208,7 +208,7 @@ async fn external_backend_rejects_state_push_and_pull() {
 #[tokio::test]
 async fn backend_change_requires_state_migration() {
     let setup = Setup::new();
-    let kept = setup.path().join("elsewhere.tfstate");
+    let kept = setup.shared("elsewhere.tfstate");
     let world = setup.workspace("net", terraform::SIMPLE).start();
     let main = world.source("net").join("main.tf");
     let run = world.queue_as("operator", "net", auto_apply()).await;

@@ -7,7 +7,7 @@ use crate::support::{Setup, terraform, wait_for};
 #[tokio::test]
 async fn runs_apply_serially_in_queue_order() {
     let setup = Setup::new();
-    let order = setup.path().join("order");
+    let order = setup.shared("order");
     let main = format!(
         r#"
 variable "number" {{

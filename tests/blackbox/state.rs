@@ -37,7 +37,7 @@ async fn foreign_cloud_block_is_overridden() {
 #[tokio::test]
 async fn configured_backend_is_respected() {
     let setup = Setup::new();
-    let own = setup.path().join("own.tfstate");
+    let own = setup.shared("own.tfstate");
     let main =
         format!("terraform {{\n  backend \"local\" {{\n    path = {own:?}\n  }}\n}}\n{}", terraform::SIMPLE);
     let world = setup.workspace("net", &main).start();
@@ -50,7 +50,7 @@ async fn configured_backend_is_respected() {
 #[tokio::test]
 async fn run_environment_excludes_daemon_variables() {
     let setup = Setup::new();
-    let seen = setup.path().join("environment");
+    let seen = setup.shared("environment");
     let main = format!(
         "variable \"given\" {{\n  type = string\n}}\nvariable \"secret\" {{\n  type = string\n  sensitive = true\n}}\nresource \"terraform_data\" \"thing\" {{\n  input = var.given\n  provisioner \"local-exec\" {{\n    command = \"env > {}\"\n  }}\n}}\n",
         seen.display()

@@ -166,7 +166,7 @@ async fn unavailable_version_fails_plan_with_reason() {
 #[tokio::test]
 async fn terraform_1_15_always_receives_variables() {
     let setup = Setup::new();
-    let said = setup.path().join("said");
+    let said = setup.shared("said");
     let script = format!(
         "[ \"$1\" = version ] && {{ echo '{{\"terraform_version\":\"1.15.0\"}}'; exit; }}\n\
          echo \"$*\" >> {said:?}\n\

@@ -70,7 +70,7 @@ async fn configuration_download_omits_other_environments_secrets() {
 #[tokio::test]
 async fn temporary_files_are_private_to_run() {
     let setup = Setup::new();
-    let (gate, told) = (setup.gate("writer"), setup.path().join("told").display().to_string());
+    let (gate, told) = (setup.gate("writer"), setup.shared("told").display().to_string());
     let writes = format!("f=$(mktemp); echo private-note > $f; echo $f > {told}; {}", gate.wait_command());
     let reads = format!("cat $(cat {told}) || echo refused-$((1 + 1))");
     let world = setup.workspace("writer", &shell(&writes)).workspace("reader", &shell(&reads)).start();
@@ -90,7 +90,7 @@ async fn temporary_files_are_private_to_run() {
 #[tokio::test]
 async fn api_variables_cannot_alter_fetch_or_expose_sockets() {
     let setup = Setup::new();
-    let (repository, marker) = (setup.path().join("repository"), setup.path().join("ran"));
+    let (repository, marker) = (setup.path().join("repository"), setup.shared("ran"));
     std::fs::create_dir(&repository).unwrap();
     let socket = setup.path().join("data/service.sock").display().to_string();
     std::fs::write(repository.join("main.tf"), shell(&format!("test ! -e {socket}"))).unwrap();

@@ -1,7 +1,7 @@
 //! Builds the config file and the sources of a [`World`].
 
 use std::fmt::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use client::Run;
 use sha2::{Digest as _, Sha256};
@@ -33,6 +33,7 @@ impl Workspace {
     }
 }
 
+const SHARED: &str = "shared";
 const USERS: [&str; 6] = ["owner", "operator", "planner", "reader", "admin", "stranger"];
 
 impl Setup {
@@ -56,6 +57,7 @@ impl Setup {
             blocks.push(format!("team {team:?} {{\n  members = [{member:?}]\n}}"));
         }
         std::fs::create_dir(dir.path().join("home")).expect("a home");
+        std::fs::create_dir(dir.path().join(SHARED)).expect("a directory");
         Self { dir, server: Vec::new(), blocks }
     }
 
@@ -63,8 +65,13 @@ impl Setup {
         self.dir.path()
     }
 
+    /// A file that runs can create. Without user namespaces, they cannot create one beside the data directory.
+    pub fn shared(&self, name: &str) -> PathBuf {
+        self.path().join(SHARED).join(name)
+    }
+
     pub fn gate(&self, name: &str) -> Gate {
-        Gate::new(self.path(), name)
+        Gate::new(&self.path().join(SHARED), name)
     }
 
     /// Adds an HCL setting to the `server` block.
