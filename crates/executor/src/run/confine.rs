@@ -9,7 +9,7 @@
 //! - A mount namespace covers each hidden directory with an empty tmpfs, and bind-mounts visible paths into it.
 //! - Landlock restricts file access, and blocks signaling or inspecting outside processes. Without mounts it also hides
 //!   paths. Landlock has only allow rules, so a path is hidden by allowing its siblings at every level. Its ancestors
-//!   then cannot be listed or receive new entries.
+//!   then cannot receive new entries, and those of a directory cannot be listed.
 //! - Administrative capabilities (loading modules, mounting, reading raw memory and so on) are dropped.
 
 mod mounts;
@@ -307,10 +307,23 @@ fn allowed(
         let inside: Vec<&Path> = left_out.iter().copied().filter(is_inside).collect();
         rules.extend(paths_excluding(path, &inside).into_iter().map(|part| (part, read)));
     }
+    rules.extend(listable(&left_out).map(|directory| (directory.to_owned(), AccessFs::ReadDir.into())));
     let device = AccessFs::ReadFile | AccessFs::WriteFile | AccessFs::IoctlDev | AccessFs::Truncate;
     rules.extend(DEVICES.map(|path| (PathBuf::from(path), device)));
     rules.extend(DEVICE_DIRECTORIES.map(|path| (PathBuf::from(path), all)));
     rules
+}
+
+/// Returns the directories that contain only excluded files, and no excluded directory. Listing them reveals no content, and a
+/// source directory that holds the config file cannot be copied otherwise.
+fn listable<'a>(left_out: &[&'a Path]) -> impl Iterator<Item = &'a Path> {
+    // A path that does not exist may become a directory.
+    let (files, directories): (Vec<&Path>, Vec<&Path>) = left_out.iter().partition(|path| path.is_file());
+    // A rule applies to everything below its directory.
+    let is_apart =
+        |path: &&Path| directories.iter().all(|other| !other.starts_with(path) && !path.starts_with(other));
+    let outermost = files.into_iter().filter_map(|file| file.ancestors().skip(1).take_while(is_apart).last());
+    BTreeSet::from_iter(outermost).into_iter()
 }
 
 /// Returns paths that together cover all of `directory` except `left_out`.

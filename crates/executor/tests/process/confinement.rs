@@ -224,6 +224,22 @@ fn hidden_file_in_visible_directory_stays_hidden() {
 }
 
 #[test]
+fn directory_of_hidden_file_can_be_listed() {
+    let test = |host: &Host| {
+        host.sh(
+            "mkdir -p infra/keys; echo secret | tee infra/keys/key data/key > key; echo code > infra/main.tf",
+        );
+        let mut confinement = host.confinement();
+        confinement.hidden.extend(["infra/keys/key", "data/key", "key"].map(|file| host.path(file)));
+        let script = "exec 2>/dev/null; cd ../../..; ls data | grep key; cat key data/key infra/keys/key; \
+                      ls infra infra/keys; cat infra/main.tf";
+        assert_eq!(host.run(confinement, script), "infra:\nkeys\nmain.tf\n\ninfra/keys:\nkey\ncode\n");
+    };
+    Host::with_mounts().for_each(|host| test(&host));
+    without_mounts(test);
+}
+
+#[test]
 fn steps_get_default_umask() {
     for host in Host::all() {
         assert_eq!(host.run(host.confinement(), "umask"), "0022\n");
