@@ -40,7 +40,7 @@ async fn identity_token_is_verifiable_and_masked() {
         })
         .start();
     let tell = |name: &str| {
-        let file = world.path().join(name);
+        let file = world.path().join("shared").join(name);
         let file = file.display();
         format!(
             "resource \"terraform_data\" \"{name}\" {{\n  provisioner \"local-exec\" {{\n    command = \"echo said $TFC_WORKLOAD_IDENTITY_TOKEN; \
@@ -50,7 +50,7 @@ async fn identity_token_is_verifiable_and_masked() {
     std::fs::write(world.source("net").join("main.tf"), tell("first")).unwrap();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
-    let told = std::fs::read_to_string(world.path().join("first")).unwrap();
+    let told = std::fs::read_to_string(world.path().join("shared/first")).unwrap();
     let [token, role, for_aws] = *told.split(' ').collect::<Vec<_>>() else { panic!("{told}") };
     assert_eq!(role, "arn:aws:iam::1:role/net");
     let said = claims(&world, token).await;

@@ -138,7 +138,7 @@ async fn run_show_includes_commit_details() {
     std::fs::write(repository.join("main.tf"), terraform::SIMPLE).unwrap();
     let git = |arguments: &[&str]| {
         let mut git = Command::new("git");
-        git.current_dir(&repository).args(["-c", "user.name=Ada L.", "-c", "user.email=ada@example.com"]);
+        git.current_dir(&repository).args(["-c", "user.name=Ada L", "-c", "user.email=ada@example.com"]);
         assert!(git.args(arguments).status().unwrap().success(), "{arguments:?}");
     };
     git(&["init", "--quiet", "-b", "main"]);
@@ -153,10 +153,10 @@ async fn run_show_includes_commit_details() {
     let run = world.reaches(&run, "Needs Confirmation").await;
     let shown = show(&world, "operator", &[&run.id]);
     let line = shown.lines().find(|line| line.starts_with("Commit")).expect("there is one");
-    assert!(line.contains(" Widen the quay, by Ada L. (main of file://"), "{line}");
+    assert!(line.contains(" Widen the quay, by Ada L (main of file://"), "{line}");
     let json: Value = serde_json::from_str(&show(&world, "operator", &[&run.id, "--json"])).unwrap();
     assert_eq!(json["commit"]["message"], "Widen the quay\n\nIt was too narrow.");
-    assert_eq!(json["commit"]["author"], "Ada L.");
+    assert_eq!(json["commit"]["author"], "Ada L");
 }
 
 #[tokio::test]

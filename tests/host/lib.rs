@@ -23,11 +23,6 @@ pub fn has(feature: &str, is_available: bool) -> bool {
     is_available
 }
 
-/// Whether Landlock can restrict file access, and permits moving files between directories.
-pub fn has_landlock() -> bool {
-    has("Landlock of Linux 5.19", landlock_abi() >= Some(ABI::V2))
-}
-
 /// Whether Landlock can enforce the whole sandbox.
 pub fn has_full_landlock() -> bool {
     has("Landlock of Linux 6.12", landlock_abi() >= Some(ABI::V6))
