@@ -3,8 +3,6 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use landlock::{ABI, AccessFs, BitFlags, LandlockStatus, Ruleset, RulesetAttr as _};
-
 /// CI sets this variable.
 const FORBID_SKIPS: &str = "SIGNALBOX_TEST_FORBID_SKIPS";
 
@@ -23,11 +21,6 @@ pub fn has(feature: &str, is_available: bool) -> bool {
     is_available
 }
 
-/// Whether Landlock can enforce the whole sandbox.
-pub fn has_full_landlock() -> bool {
-    has("Landlock of Linux 6.12", landlock_abi() >= Some(ABI::V6))
-}
-
 /// Whether the current user can mount in a namespace. Ubuntu 24.04 permits creating a user namespace, but not using it.
 pub fn has_namespaces() -> bool {
     let works = |options| {
@@ -35,16 +28,4 @@ pub fn has_namespaces() -> bool {
         unshare.args([options, "true"]).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
     };
     has("user namespaces", works("-m") || works("-Urm"))
-}
-
-fn landlock_abi() -> Option<ABI> {
-    // A restriction cannot be undone, so it is tried on a thread of its own.
-    let probe = std::thread::spawn(|| {
-        let rules = Ruleset::default().handle_access(BitFlags::from(AccessFs::MakeBlock)).ok()?;
-        match rules.create().ok()?.restrict_self().ok()?.landlock {
-            LandlockStatus::Available { effective_abi, .. } => Some(effective_abi),
-            _ => None,
-        }
-    });
-    probe.join().ok()?
 }

@@ -6,7 +6,7 @@ mod targets;
 use std::path::Path;
 
 use client::Stage;
-use test_host::has_full_landlock;
+use executor::Isolation;
 
 use crate::support::{Gate, Setup, World, auto_apply, terraform};
 use targets::{SECRET, Targets, succeeds};
@@ -20,6 +20,10 @@ fn require_programs(programs: &[&str]) {
         let found = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
         assert!(found.status.success(), "the isolation tests need {program}; install it");
     }
+}
+
+fn has_full_landlock() -> bool {
+    test_host::has("Landlock of Linux 6.12", Isolation::detect() == Isolation::Full)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::Command;
 
-use executor::{Confinement, Relocation, Spec, Step};
+use executor::{Confinement, Isolation, Relocation, Spec, Step};
 use landlock::{AccessFs, PathBeneath, PathFd, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _};
 
 use crate::support::{environment, example, shell};
@@ -99,7 +99,7 @@ impl Host {
 /// Runs `test` where a user namespace can be created, but writing to `/proc/self/setgroups` and mounting are denied, as under
 /// the default AppArmor policy of Ubuntu 24.04.
 fn without_mounts(test: impl Fn(&Host) + Send + 'static) {
-    if !test_host::has_full_landlock() {
+    if !test_host::has("Landlock of Linux 6.12", Isolation::detect() == Isolation::Full) {
         return;
     }
     let restricted = std::thread::spawn(move || {
