@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use vcs::{Outcome, Pipeline};
 
+/// A pull request with this many commits has unknown contributors. GitHub lists no more.
+pub(crate) const MAX_COMMITS: usize = 250;
 /// GitHub's limit.
 const MAX_DESCRIPTION_CHARS: usize = 140;
 

@@ -5,12 +5,9 @@ use serde::Deserialize;
 use vcs::StatusState;
 
 use crate::client::{Client, Page, encoded};
-use crate::documents::{Contributors, PullRequest, PullRequestState, Status, commit};
+use crate::documents::{Contributors, MAX_COMMITS, PullRequest, PullRequestState, Status, commit};
 use crate::error::Error;
 use crate::transport::Request;
-
-/// GitHub lists no more commits of a pull request than this.
-const MAX_COMMITS: usize = 250;
 
 #[derive(Deserialize)]
 struct Pull {

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
 use crate::client::{Client, encoded};
-use crate::documents::{Contributors, PullRequest, PullRequestState, commit};
+use crate::documents::{Contributors, MAX_COMMITS, PullRequest, PullRequestState, commit};
 use crate::error::{Error, or_absent};
 
 /// How many commits of the target branch are searched for a rebased merge request.
@@ -70,6 +70,7 @@ pub(super) struct Account {
 struct Related {
     iid: u64,
     state: Option<String>,
+    merged_at: Option<String>,
     author: Option<Account>,
 }
 
@@ -115,12 +116,13 @@ pub(super) async fn contributors(client: &Client, commit: &str) -> Result<Option
     let related = or_absent(related(client, commit).await)?;
     let mut found: Option<Contributors> = None;
     for Related { iid, author, .. } in
-        related.into_iter().filter(|one| one.state.as_deref() == Some("merged"))
+        related.into_iter().filter(|one| one.merged_at.is_some() || one.state.as_deref() == Some("merged"))
     {
         let all = found.get_or_insert_default();
         all.add(author.and_then(|account| account.id));
         // Commits name no accounts. A single address is taken to be that of the merge request's author.
         let commits: Vec<Commit> = client.list(&format!("/merge_requests/{iid}/commits?")).await?;
+        all.has_unknown |= commits.len() >= MAX_COMMITS;
         let addresses = commits.iter().flat_map(|one| [&one.author_email, &one.committer_email]);
         all.has_unknown |= BTreeSet::from_iter(addresses).len() > 1;
     }
