@@ -1,4 +1,4 @@
-"""The authors of merged pull requests on a real Gitea, and what binds their plans."""
+"""The authors of merged pull requests, on a real Gitea and on stubs, and what binds their plans."""
 
 import hashlib
 import json
@@ -6,6 +6,7 @@ from contextlib import closing
 
 import pytest
 
+from harness.forge_stubs import GitHub, GitLab
 from harness.gitea import Gitea, Repository
 from harness.util import wait_for
 from harness.workflow import connect, monorepo, root, run_of, watch
@@ -13,22 +14,27 @@ from harness.workflow import connect, monorepo, root, run_of, watch
 USERS = {"ada": "maintainer", "bob": "outsider", "cyd": None}
 
 
+def require_approval(daemon, url, connection):
+    """Applies the first commit, and then adds a rule."""
+    connect(daemon, connection | {"poll_interval": "1s"})
+    for user, login in USERS.items():
+        link = f'vcs_accounts = {{ forge = "{login}" }}' if login else ""
+        digest = hashlib.sha256(user.encode()).hexdigest()
+        daemon.extra_config += f'user "{user}" {{\ntoken_sha256 = "{digest}"\n{link}\n}}\n'
+    daemon.extra_config += f'team "ops" {{ members = {json.dumps(list(USERS))} }}\n'
+    watch(daemon, "prod", url, vcs="push = true", auto_apply=True, access={"ops": "write"})
+    daemon.start()
+    daemon.apply("prod")
+    daemon.extra_config += 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\n}\n'
+    daemon.restart()
+
+
 @pytest.fixture
 def repository(daemon, tmp_path):
     with closing(Gitea(tmp_path / "gitea")) as gitea:
         repository = Repository(gitea, "infra", tmp_path / "clone")
         repository.clone.push(monorepo("prod"))
-        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-        for user, login in USERS.items():
-            link = f'vcs_accounts = {{ forge = "{login}" }}' if login else ""
-            digest = hashlib.sha256(user.encode()).hexdigest()
-            daemon.extra_config += f'user "{user}" {{\ntoken_sha256 = "{digest}"\n{link}\n}}\n'
-        daemon.extra_config += f'team "ops" {{ members = {json.dumps(list(USERS))} }}\n'
-        watch(daemon, "prod", repository.url, vcs="push = true", auto_apply=True, access={"ops": "write"})
-        daemon.start()
-        daemon.apply("prod")
-        daemon.extra_config += 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\n}\n'
-        daemon.restart()
+        require_approval(daemon, repository.url, {"kind": "gitea", "url": gitea.url, "token": gitea.token})
         yield repository
 
 
@@ -86,3 +92,46 @@ def test_authors_cannot_approve(daemon, repository):
     log = daemon.cli("audit").stdout
     assert '"reason":"Incident 42"' in log
     assert '"override-freeze":"The fix"' in log
+
+
+OWN = ("maintainer", "maintainer")
+KNOWN, UNKNOWN = (1, ["bob", "cyd"]), (2, ["bob", "cyd"])
+# The authors and committers of a pull request that `maintainer` opens, and the rule that follows.
+ON_GITHUB = [
+    ([OWN, ("maintainer", "web-flow")], KNOWN),
+    ([OWN] * 120 + [("maintainer", "outsider")], (1, ["cyd"])),
+    ([("nobody", "maintainer")], UNKNOWN),
+    # GitHub lists at most this many.
+    ([OWN] * 250, UNKNOWN),
+]
+# GitLab's commits name no accounts.
+ON_GITLAB = [([OWN, OWN], KNOWN), ([OWN, ("outsider", "outsider")], UNKNOWN), ([OWN] * 250, UNKNOWN)]
+
+
+@pytest.mark.parametrize(
+    ("kind", "cases"), [(GitHub, ON_GITHUB), (GitLab, ON_GITLAB)], ids=["github", "gitlab"]
+)
+def test_authors_on_other_forges(daemon, tmp_path, kind, cases):
+    def check(sha, expected):
+        run, rule = rule_of(daemon, sha)
+        assert rule == expected
+        for token in rule[1][: rule[0]]:
+            daemon.cli("run", "confirm", run.id, "--yes", token=token)
+        run.expect("Applied")
+
+    with closing(kind(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod"))
+        require_approval(daemon, forge.clone_url, forge.connection())
+        for index, (commits, expected) in enumerate(cases):
+            files = {"envs/prod/main.tf": root(f"size-{index}")}
+            number, _ = forge.open(f"topic-{index}", files, author="maintainer", commits=commits)
+            # The forge knows of a merge before anyone sees its commit.
+            with forge.lock:
+                merged = forge.merge(number)
+            check(merged, expected)
+
+        # Anyone could have pushed the head of an open pull request.
+        _, head = forge.open("pushed", {"envs/prod/main.tf": root("pushed")}, author="maintainer")
+        forge.clone.git("push", forge.clone.url, f"{head}:main")
+        check(head, (2, ["ada", "bob", "cyd"]))
+    assert forge.problems == []

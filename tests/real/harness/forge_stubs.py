@@ -24,6 +24,8 @@ from .util import execute
 SECRET = "secret-of-the-webhook"
 TOKEN = "token-of-the-connection"
 PROJECT, FORK = 1, 2
+# The ID of each login. `web-flow` commits what users do in GitHub's web interface.
+ACCOUNTS = {"author": 11, "maintainer": 12, "outsider": 13, "web-flow": 14}
 
 # A status and a JSON document.
 type Answer = tuple[int, object]
@@ -172,6 +174,14 @@ class Stub(ThreadingHTTPServer):
     def list_pulls(self):
         return 200, [self.pull(pull) for pull in self.pulls.values() if pull["state"] == "open"]
 
+    def signatures(self, number: str) -> list[tuple[str, str]]:
+        """The logins of the author and the committer of each commit in a pull request."""
+        pull = self.pulls[int(number)]
+        return pull.get("commits", [(_opener(pull), _opener(pull))])
+
+    def pulls_with(self, sha: str) -> Answer:
+        return 200, [self.pull(one) for one in self.pulls.values() if sha in (one["sha"], one["merged"])]
+
     def list_comments(self, number):
         return 200, [
             {"id": id, "body": one["body"]}
@@ -240,7 +250,7 @@ class GitHub(Stub):
             "draft": pull["draft"],
             "merged_at": pull.get("merged_at"),
             **({"merge_commit_sha": pull["merged"]} if self.api_version < "2026-03-10" else {}),
-            "user": {"login": pull.get("author", "author")},
+            "user": _account("login", _opener(pull)),
             "head": {"ref": pull["branch"], "sha": pull["sha"], "repo": {"id": _source_project(pull)}},
             "base": {"ref": pull.get("base", "main"), "repo": {"id": PROJECT}},
         }
@@ -275,6 +285,8 @@ class GitHub(Stub):
                 return 403, {"message": "Resource not accessible by personal access token"}
             case "GET", ["repos", "acme", name, "pulls"] if name != "infra":
                 return 200, []
+            case "GET", ["users", login] if login in ACCOUNTS:
+                return 200, _account("login", login)
         match method, path[3:] if path[:3] == ["repos", "acme", "infra"] else None:
             case "GET", []:
                 return 200, {"permissions": {"push": True}}
@@ -282,6 +294,13 @@ class GitHub(Stub):
                 return self.list_pulls()
             case "GET", ["pulls", number]:
                 return 200, self.pull(self.pulls[int(number)])
+            case "GET", ["pulls", number, "commits"]:
+                return 200, [
+                    {"author": _account("login", author), "committer": _account("login", committer)}
+                    for author, committer in self.signatures(number)
+                ]
+            case "GET", ["commits", sha, "pulls"]:
+                return self.pulls_with(sha)
             case "GET", ["issues", number, "events"]:
                 pull = self.pulls[int(number)]
                 events = [("labeled", None), ("referenced", pull["sha"]), ("merged", pull["merged"])]
@@ -416,7 +435,7 @@ class GitLab(Stub):
             "merge_commit_sha": None,
             "squash_commit_sha": None if pull.get("rebased") else pull["merged"],
             "merged_at": pull.get("merged_at"),
-            "author": {"username": pull.get("author", "author")},
+            "author": _account("username", _opener(pull)),
             "source_branch": pull["branch"],
             "target_branch": pull.get("base", "main"),
             "source_project_id": _source_project(pull),
@@ -433,6 +452,8 @@ class GitLab(Stub):
             }
         if (method, path[:3]) == ("POST", ["projects", str(FORK), "statuses"]):
             return self._set_status(FORK, path[3], body)
+        if (method, path) == ("GET", ["users"]):
+            return 200, [_account("username", login) for login in ACCOUNTS if login == query["username"]]
         match method, path[2:] if path[:2] == ["projects", "acme%2Finfra"] else None:
             case "GET", []:
                 return 200, {"permissions": {"project_access": {"access_level": self.role}}}
@@ -448,8 +469,11 @@ class GitLab(Stub):
             case "GET", ["repository", "commits", sha]:
                 return 200, {"parent_ids": self.git("rev-parse", f"{sha}^@")}
             case "GET", ["repository", "commits", sha, "merge_requests"]:
+                return self.pulls_with(sha)
+            case "GET", ["merge_requests", number, "commits"]:
                 return 200, [
-                    self.pull(one) for one in self.pulls.values() if sha in (one["sha"], one["merged"])
+                    {"author_email": f"{author}@example.com", "committer_email": f"{committer}@example.com"}
+                    for author, committer in self.signatures(number)
                 ]
             case "GET", ["merge_requests"]:
                 return self.list_pulls()
@@ -468,6 +492,15 @@ class GitLab(Stub):
             case "PUT", ["merge_requests", _, "notes", id]:
                 return self.put_comment(body, id=id)
         return 404, {"message": "404 Not found"}
+
+
+def _opener(pull: dict) -> str:
+    return pull.get("author", "author")
+
+
+def _account(key: str, login: str) -> dict[str, object] | None:
+    """`None` for a commit's address that belongs to no account."""
+    return {key: login, "id": ACCOUNTS[login]} if login in ACCOUNTS else None
 
 
 def _source_project(pull: dict) -> int:
