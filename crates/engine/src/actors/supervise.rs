@@ -1,7 +1,7 @@
 //! Restart policies for actors.
 //!
 //! ractor does not restart actors, so each supervisor tracks its own in [`Children`]. The restart decision is pure
-//! ([`Intensity::on_exit`]).
+//! (`Intensity::on_exit`).
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
