@@ -26,10 +26,10 @@ def repository(gitea, tmp_path):
     return Repository(gitea, next(_names), tmp_path / "clone")
 
 
-def start(daemon, repository, pull_requests="", **settings):
+def start(daemon, repository, pull_requests="", push="true", **settings):
     gitea = repository.gitea
     connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-    vcs = f"vcs {{\npush = true\npull_requests {{\n{pull_requests}\n}}\n}}\n"
+    vcs = f"vcs {{\npush = {push}\npull_requests {{\n{pull_requests}\n}}\n}}\n"
     blocks = f'source "git" {{ url = "{repository.url}" }}\n{vcs}'
     daemon.workspace("prod", blocks=blocks, discover=["live/**"], engine="terraform", **settings)
     daemon.start()
@@ -123,6 +123,27 @@ def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     run.confirm().expect("Applied")
     assert not marker.exists()
     assert daemon.config.read_text() == config
+
+
+@pytest.mark.parametrize("setting", [{"allow_destroy_plan": False}, {"push": "false"}], ids=str)
+def test_deleted_root_without_a_destroy_run(daemon, repository, scratch, setting):
+    marker = scratch / "dns"
+    repository.clone.push(
+        {"live/base/main.tf": resource(scratch / "base"), "live/dns/main.tf": resource(marker)}
+    )
+    start(daemon, repository, **setting)
+    await_confirmation(daemon.run("prod-dns")).confirm().expect("Applied")
+
+    head, number = propose(repository, "delete", {}, "rm", "-r", "live/dns")
+    comment = await_comment(repository.comments, number, "the merge removes prod-dns")
+    assert "leaves its resources in place" in comment
+    await_status(repository, head, "success")
+    repository.merge(number)
+    wait_for("the removal", lambda: names(daemon) == ["prod-base"])
+    daemon.cli("vcs", "sync")
+    destroys = [run["plan-only"] for run in runs(daemon, "prod-dns") if run["is-destroy"]]
+    assert destroys == ([True] if "push" in setting else [])
+    assert marker.exists()
 
 
 def test_the_repository_chooses_no_commands_and_leaves_nothing_behind(daemon, repository, scratch):

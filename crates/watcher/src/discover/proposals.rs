@@ -167,15 +167,19 @@ impl<'a> Proposer<'a> {
         for one in resolution.changed {
             let note = |text: String| Note { directory: one.root.id.to_string(), text };
             let (name, was) = (&one.name, known(&one.name).map(|old| &old.presence));
+            let may_destroy = config.workspaces.get(name).is_none_or(|one| one.allow_destroy_plan);
             let proposal = match (was, &one.presence) {
                 (Some(Presence::Present), Presence::Present) => Proposal::Changed(one.root.clone()),
-                (_, Presence::Deleted) => {
-                    warnings.push(note(format!(
-                        "the merge removes {name}, and queues a destroy run that waits for confirmation"
-                    )));
+                (_, Presence::Deleted) if may_destroy => {
+                    let then = if teardown::starts_runs(block) {
+                        "queues a destroy run that waits for confirmation"
+                    } else {
+                        "leaves its resources in place until you start a destroy run"
+                    };
+                    warnings.push(note(format!("the merge removes {name}, and {then}")));
                     Proposal::Deleted
                 }
-                (_, Presence::Held(_) | Presence::Left) => {
+                (_, Presence::Deleted | Presence::Held(_) | Presence::Left) => {
                     warnings
                         .push(note(format!("the merge removes {name}, and leaves its resources in place")));
                     Proposal::Dropped

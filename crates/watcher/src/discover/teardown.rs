@@ -17,6 +17,11 @@ async fn named(context: &WatcherPort, name: &str) -> Result<Option<Workspace>, s
     context.store().workspace_named(OrganizationId::CONFIG_FILE, name).await
 }
 
+/// Whether commits of the block's branch queue runs.
+pub(super) fn starts_runs(block: &DiscoverBlock) -> bool {
+    block.template.vcs.as_ref().is_some_and(|vcs| vcs.push)
+}
+
 /// Ends the runs that a change of presence at `tip` outdates, and returns the records to store with it.
 pub(super) async fn prepare(
     context: &WatcherPort,
@@ -54,8 +59,7 @@ pub(super) async fn prepare(
             tip.sha
         ),
     };
-    let starts_runs = block.template.vcs.as_ref().is_some_and(|vcs| vcs.push);
-    let destroy = if one.presence == Presence::Deleted && starts_runs {
+    let destroy = if one.presence == Presence::Deleted && starts_runs(block) {
         pending.saved(owner(label))
     } else {
         pending.removed(owner(label))
