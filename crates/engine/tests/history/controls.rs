@@ -206,6 +206,13 @@ impl World {
             if !left.is_empty() {
                 self.after(&[Action::Control(Control::SetRule(None))]);
             }
+            if before.is_empty() {
+                // Runs behind an upstream run that was rejected or canceled wait for a release.
+                for run in self.unfinished_runs() {
+                    let _ = self.call_engine(async |engine| engine.release_run(OWNER, run.id, None).await);
+                }
+                self.converge();
+            }
         }
         self.fail("a run never ends");
     }

@@ -241,8 +241,9 @@ impl Reports<'_> {
     }
 }
 
+/// Also drops the changed attributes, which a comment lists after the address.
 fn without_key(address: &str) -> &str {
-    address.split('[').next().unwrap()
+    address.split(['[', ' ']).next().unwrap()
 }
 
 /// The addresses in a workspace's part of a comment, and whether each is destroyed.

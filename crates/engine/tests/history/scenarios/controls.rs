@@ -6,7 +6,7 @@ use crate::actions::Change::*;
 use crate::actions::Target::{Daemon, FirstAgent};
 use crate::controls::Control::*;
 use crate::controls::Route;
-use crate::settings::Workspace::Net;
+use crate::settings::Workspace::{App, Net};
 use crate::settings::{Feature, Link, Mode, Setup};
 use crate::simulation::controls::Person::{self, *};
 use crate::simulation::controls::Rule;
@@ -80,6 +80,19 @@ fn approved_plan_waits_for_the_freeze_and_is_repeated_after_a_day() {
     let (old, _) = world.waiting().remove(0);
     world.after(&[Control(EndFreezes)]).after(&[Ticks(3)]).expect_applies(1);
     assert!(world.outside.lock().ledger.run(old.id).applied_in.is_none());
+}
+
+#[test]
+fn confirmation_carries_over_a_commit_of_another_workspace() {
+    let (workspaces, features) = (vec![(Net, Mode::Manual), (App, Mode::Manual)], vec![Feature::Controls]);
+    World::new(Setup { workspaces, link: Link::Independent, features, agents: 0 })
+        .after(&[Control(StartFreeze), Git(Push(&[(App, B)]))])
+        .after(&[approve(Bob), Control(Day)])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .expect_applies(0)
+        .after(&[Control(EndFreezes)])
+        .after(&[Ticks(3)])
+        .expect_applies(1);
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub struct Rule {
     pub only_deletes: bool,
 }
 
-/// Plans with the same workspace, commit and changes match.
+/// Plans match if they have the same workspace and changes, and the same commit last changed that workspace.
 pub type PlanKey = (Workspace, Commit, String);
 
 #[derive(Debug, Default)]
@@ -88,7 +88,16 @@ impl Controls {
 impl Outside {
     pub fn plan_key(&self, run: RunId) -> Option<PlanKey> {
         let checkout = self.checkouts.get(&run)?;
-        Some((checkout.workspace, checkout.code.commit()?, format!("{:?}", self.plans.get(&run)?.changes())))
+        let commit = checkout.code.commit()?;
+        let revision = self.last_change(checkout.workspace, commit).unwrap_or(commit);
+        Some((checkout.workspace, revision, format!("{:?}", self.plans.get(&run)?.changes())))
+    }
+
+    fn last_change(&self, workspace: Workspace, tip: Commit) -> Option<Commit> {
+        let parent = |commit: &Commit| self.repository.get(*commit).parents.first().copied();
+        std::iter::successors(Some(tip), parent).find(|commit| {
+            parent(commit).is_some_and(|parent| self.repository.affects(workspace, parent, *commit))
+        })
     }
 
     /// Why the run's apply must not begin now.
@@ -106,10 +115,7 @@ impl Outside {
         let deletes = self.plans[&run].changes().values().any(Option::is_none);
         let rule = controls.rule.filter(|rule| deletes || !rule.only_deletes)?;
         // The newest commit that changed the workspace has not been applied, so its author is one of the plan's.
-        let parent = |commit: &Commit| self.repository.get(*commit).parents.first().copied();
-        let newest = std::iter::successors(Some(key.1), parent).find(|commit| {
-            parent(commit).is_some_and(|parent| self.repository.affects(key.0, parent, *commit))
-        })?;
+        let newest = self.last_change(key.0, key.1)?;
         let is_merged = self
             .forge
             .pull_requests
