@@ -241,16 +241,24 @@ impl Reports<'_> {
     }
 }
 
-/// Also drops the changed attributes, which a comment lists after the address.
 fn without_key(address: &str) -> &str {
-    address.split(['[', ' ']).next().unwrap()
+    address.split('[').next().unwrap()
 }
 
-/// The addresses in a workspace's part of a comment, and whether each is destroyed.
+/// The addresses in a workspace's sections of a comment, and whether each is destroyed.
 fn listed_changes<'c>(comment: &'c str, workspace: &str) -> BTreeSet<(&'c str, bool)> {
-    let is_heading = |line: &str| line.starts_with("**") && line.contains(&format!("`{workspace}`"));
-    let lines = comment.lines().skip_while(|line| !is_heading(line)).take_while(|line| *line != "```");
-    lines
-        .filter_map(|line| Some((without_key(&line[line.find(" t.")? + 1..]), line.starts_with('-'))))
-        .collect()
+    let (mut listed, mut is_own, mut is_destroyed) = (BTreeSet::new(), false, false);
+    for line in comment.lines() {
+        if line.starts_with("**") || line == "```" {
+            is_own = line.contains(&format!("`{workspace}`"));
+        } else if is_own {
+            // A `#` line lists the addresses of the line above.
+            if !line.starts_with('#') {
+                is_destroyed = line.starts_with('-');
+            }
+            let addresses = line.split([' ', ',']).filter(|word| word.starts_with("t."));
+            listed.extend(addresses.map(|address| (without_key(address), is_destroyed)));
+        }
+    }
+    listed
 }
