@@ -7,7 +7,7 @@ use engine::{ReviewStatus, RunAction, Selected};
 use lifecycle::controls::Freeze;
 use lifecycle::id::RunId;
 use lifecycle::readiness::Blocker;
-use lifecycle::{State, Work};
+use lifecycle::{State, Work, rollout};
 
 use crate::OWNER;
 use crate::actions::{Action, run_request};
@@ -206,14 +206,20 @@ impl World {
             if !left.is_empty() {
                 self.after(&[Action::Control(Control::SetRule(None))]);
             }
-            if before.is_empty() {
-                // Runs behind an upstream run that was rejected or canceled wait for a release.
-                for run in self.unfinished_runs() {
-                    let _ = self.call_engine(async |engine| engine.release_run(OWNER, run.id, None).await);
-                }
+            self.release_held_runs();
+        }
+        self.fail("a run never ends");
+    }
+
+    /// Releases only the runs that wait for an upstream run that was not applied, so that any other wait stays a violation.
+    fn release_held_runs(&mut self) {
+        let is_held =
+            |blocker: &Blocker| matches!(blocker, Blocker::Upstream(_, rollout::Blocker::Failed(_)));
+        for (run, readiness) in self.waiting() {
+            if readiness.blockers.iter().any(is_held) {
+                let _ = self.call_engine(async |engine| engine.release_run(OWNER, run.id, None).await);
                 self.converge();
             }
         }
-        self.fail("a run never ends");
     }
 }
