@@ -51,7 +51,7 @@ mod users;
 mod watcher_port;
 mod workspaces;
 
-pub use actors::{STOP_GRACE, supervise};
+pub use actors::supervise;
 pub use admin_port::AdminPort;
 pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use engine::WatcherPort;
-use engine::supervise::{Children, Exhausted, Policy, Restart};
+use engine::supervise::{Children, Exhausted, Policy, Restart, stop_children};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 use crate::actor::Automation;
@@ -100,7 +100,7 @@ impl Actor for Supervisor {
     }
 
     async fn post_stop(&self, myself: ActorRef<Message>, _: &mut State) -> Result<(), ActorProcessingErr> {
-        myself.get_cell().stop_children_and_wait(None, Some(engine::STOP_GRACE)).await;
+        stop_children(&myself).await;
         Ok(())
     }
 }

@@ -235,7 +235,8 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
     )
     for batch in itertools.batched(chains, len(DISK_FAULTS) + 1):
         break_agents(cluster, batch, choose)
-    assert "panicked" not in cluster.log()
+    panics = [line for line in cluster.log().splitlines() if "panicked" in line]
+    assert not panics, "\n".join(panics)
     assert "all intact" in cluster.leader().admin("doctor", "--deep").stdout
     leaders = cluster.sql("SELECT epoch FROM installation")
     print(f"{count + len(chains)} faults, {applies} applies, {leaders} leaders")

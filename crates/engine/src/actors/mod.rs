@@ -32,6 +32,3 @@ mod workspace;
 mod workspaces;
 
 pub(crate) use root::Root;
-
-/// How long a supervisor waits for its children to stop before it stops itself.
-pub const STOP_GRACE: std::time::Duration = std::time::Duration::from_secs(5);

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
-use super::STOP_GRACE;
 use super::workspaces::Workspaces;
-use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
+use crate::actors::supervise::{Children, Exhausted, Policy, Restart, stop_children};
 use crate::context::Context;
 
 /// The root supervisor. If the workspaces supervisor fails repeatedly, the root fails too and the daemon exits.
@@ -68,8 +67,7 @@ impl Actor for Root {
         myself: ActorRef<Self::Msg>,
         _: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        // ractor kills the children of a stopped actor, so stop them gracefully first.
-        myself.get_cell().stop_children_and_wait(None, Some(STOP_GRACE)).await;
+        stop_children(&myself).await;
         Ok(())
     }
 }

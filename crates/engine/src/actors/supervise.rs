@@ -8,8 +8,12 @@ use std::fmt;
 use std::hash::Hash;
 use std::time::Duration;
 
-use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, Message, SupervisionEvent};
+use futures::future::join_all;
+use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, Message, SpawnErr, SupervisionEvent};
 use tokio::time::Instant;
+
+/// How long a supervisor waits for its children to stop before it stops itself.
+const STOP_GRACE: Duration = Duration::from_secs(5);
 
 /// A restart limit and backoff.
 #[derive(Debug, Clone, Copy)]
@@ -200,7 +204,9 @@ where
                 child.actor = Some(actor);
                 Ok(())
             }
-            // ractor reports a failed `pre_start` to the spawner, not to the supervisor
+            // ractor reports a failed `pre_start` to the spawner, not to the supervisor,
+            // and its message calls any error a panic.
+            Err(SpawnErr::StartupFailed(error)) => self.end(supervisor, key, Some(&error.to_string())),
             Err(error) => self.end(supervisor, key, Some(&error.to_string())),
         }
     }
@@ -262,6 +268,12 @@ where
     }
 }
 
+/// Stops a supervisor's children gracefully. Call it in `post_stop`, after which ractor kills them.
+pub async fn stop_children(supervisor: &ActorCell) {
+    let children = supervisor.get_children();
+    join_all(children.iter().map(|child| child.stop_and_wait(None, Some(STOP_GRACE)))).await;
+}
+
 /// Returns a random number in 0..=1.
 pub fn jitter() -> f64 {
     let mut byte = [0_u8];
@@ -320,6 +332,28 @@ mod tests {
             let decision = intensity.on_exit(policy(Exhausted::GiveUp), now, true, 0.0);
             assert_eq!(decision, Decision::Restart { after: Duration::from_millis(100) });
         }
+    }
+
+    struct Unstartable;
+
+    impl Actor for Unstartable {
+        type Msg = Restart<()>;
+        type State = ();
+        type Arguments = bool;
+
+        async fn pre_start(&self, _: ActorRef<Self::Msg>, fails: bool) -> Result<(), ActorProcessingErr> {
+            if fails { Err("the database is unavailable".into()) } else { Ok(()) }
+        }
+    }
+
+    #[tokio::test]
+    #[expect(clippy::disallowed_methods, reason = "the test's supervisor is a root")]
+    async fn failed_start_reports_its_cause() {
+        let (supervisor, _) = Unstartable::spawn(None, Unstartable, false).await.unwrap();
+        let policy = Policy { max_restarts: 0, ..policy(Exhausted::Escalate) };
+        let mut children = Children::new("child", policy, |(), _| (Unstartable, true));
+        let error = children.ensure(&supervisor, &()).await.unwrap_err();
+        assert_eq!(error.to_string(), "child failed repeatedly: the database is unavailable");
     }
 
     proptest! {

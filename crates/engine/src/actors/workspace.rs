@@ -8,10 +8,9 @@ use lifecycle::{Event, Stage, State, Work, slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::{RecordError, RunUpdate};
 
-use super::STOP_GRACE;
 use super::messages::WorkspacesMessage;
 use super::run::{Run, RunMessage};
-use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
+use crate::actors::supervise::{Children, Exhausted, Policy, Restart, stop_children};
 use crate::context::Context;
 use crate::drive::driver::Mode;
 use crate::fault;
@@ -108,7 +107,7 @@ impl Actor for Workspace {
         myself: ActorRef<Self::Msg>,
         _: &mut WorkspaceState,
     ) -> Result<(), ActorProcessingErr> {
-        myself.get_cell().stop_children_and_wait(None, Some(STOP_GRACE)).await;
+        stop_children(&myself).await;
         Ok(())
     }
 }

@@ -17,10 +17,9 @@ use tokio::sync::{broadcast, oneshot, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use super::STOP_GRACE;
 use super::messages::{Changes, WorkspacesMessage};
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
-use crate::actors::supervise::{Children, Exhausted, Policy};
+use crate::actors::supervise::{Children, Exhausted, Policy, stop_children};
 use crate::context::{Context, slot_limits};
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, retry_cleanups};
@@ -181,7 +180,7 @@ impl Actor for Workspaces {
         myself: ActorRef<Self::Msg>,
         _: &mut WorkspacesState,
     ) -> Result<(), ActorProcessingErr> {
-        myself.get_cell().stop_children_and_wait(None, Some(STOP_GRACE)).await;
+        stop_children(&myself).await;
         Ok(())
     }
 }
