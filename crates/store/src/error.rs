@@ -143,7 +143,9 @@ pub enum NotOwner {
     )]
     RolledBack,
     /// Another daemon has claimed the database.
-    #[error("another daemon has taken over the database; to run several, add a cluster block to each")]
+    #[error(
+        "another daemon has taken over the database; unless this is a failover, add a cluster block to each"
+    )]
     TakenOver,
 }
 
