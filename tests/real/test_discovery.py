@@ -143,6 +143,7 @@ def test_deleted_root_without_a_destroy_run(daemon, repository, scratch, setting
     daemon.cli("vcs", "sync")
     destroys = [run["plan-only"] for run in runs(daemon, "prod-dns") if run["is-destroy"]]
     assert destroys == ([True] if "push" in setting else [])
+    assert "cannot queue" not in daemon.log()
     assert marker.exists()
 
 

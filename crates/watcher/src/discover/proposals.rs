@@ -167,10 +167,9 @@ impl<'a> Proposer<'a> {
         for one in resolution.changed {
             let note = |text: String| Note { directory: one.root.id.to_string(), text };
             let (name, was) = (&one.name, known(&one.name).map(|old| &old.presence));
-            let may_destroy = config.workspaces.get(name).is_none_or(|one| one.allow_destroy_plan);
             let proposal = match (was, &one.presence) {
                 (Some(Presence::Present), Presence::Present) => Proposal::Changed(one.root.clone()),
-                (_, Presence::Deleted) if may_destroy => {
+                (_, Presence::Deleted) if teardown::may_destroy(&config, name) => {
                     let then = if teardown::starts_runs(block) {
                         "queues a destroy run that waits for confirmation"
                     } else {

@@ -2,7 +2,7 @@
 
 use automation::Cursor;
 use automation::discovery::{PendingDestroy, owner};
-use config::{DiscoverBlock, Discovered, Presence};
+use config::{Config, DiscoverBlock, Discovered, Presence};
 use engine::repositories::{Error, Repository};
 use engine::{Refusal, RunRequest, Submission, WatcherPort};
 use lifecycle::RunCause;
@@ -20,6 +20,11 @@ async fn named(context: &WatcherPort, name: &str) -> Result<Option<Workspace>, s
 /// Whether commits of the block's branch queue runs.
 pub(super) fn starts_runs(block: &DiscoverBlock) -> bool {
     block.template.vcs.as_ref().is_some_and(|vcs| vcs.push)
+}
+
+/// Whether the workspace allows destroy runs.
+pub(super) fn may_destroy(config: &Config, name: &str) -> bool {
+    config.workspaces.get(name).is_none_or(|one| one.allow_destroy_plan)
 }
 
 /// Ends the runs that a change of presence at `tip` outdates, and returns the records to store with it.
@@ -59,7 +64,8 @@ pub(super) async fn prepare(
             tip.sha
         ),
     };
-    let destroy = if one.presence == Presence::Deleted && starts_runs(block) {
+    let is_automatic = starts_runs(block) && may_destroy(&context.config(), &one.name);
+    let destroy = if one.presence == Presence::Deleted && is_automatic {
         pending.saved(owner(label))
     } else {
         pending.removed(owner(label))
