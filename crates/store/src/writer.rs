@@ -10,12 +10,12 @@
 //!                      COMMIT (fsync) ─> publish changes ─> reply to all
 //! ```
 
-use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use lifecycle::id::WorkspaceId;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
+use tokio::task::JoinError;
 
 use crate::Error;
 use crate::change::Change;
@@ -194,9 +194,10 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
         }
         let work = execute_batch(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
         // A separate task confines a panic to one batch, which rolls back when its connection drops.
-        db = tokio::spawn(work).await.unwrap_or_else(|panic| {
-            let reason = panic.try_into_panic().map(reason).unwrap_or_default();
-            tracing::error!(reason, "a write panicked: it and those that shared its transaction were undone");
+        db = tokio::spawn(work).await.unwrap_or_else(|failed| {
+            if let Some(reason) = panic_reason(failed) {
+                tracing::error!(reason, "a write panicked, so its whole transaction was rolled back");
+            }
             None
         });
     }
@@ -207,11 +208,12 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
     }
 }
 
-fn reason(panic: Box<dyn Any + Send>) -> String {
-    match panic.downcast::<String>() {
+/// Returns `None` for a task that was canceled, as all are when the daemon exits.
+fn panic_reason(failed: JoinError) -> Option<String> {
+    Some(match failed.try_into_panic().ok()?.downcast::<String>() {
         Ok(text) => *text,
         Err(panic) => panic.downcast_ref::<&str>().copied().unwrap_or_default().to_owned(),
-    }
+    })
 }
 
 /// Executes a batch and sends its replies. Returns the connection if it is reusable.
@@ -256,4 +258,26 @@ async fn transact(
     }
     let _committing = shared.revisions.committing(&extents);
     Ok((shared.primary.commit(tx.db, &shared.closing).await?, tx.changes))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::runtime::Builder;
+
+    use super::*;
+
+    #[test]
+    fn runtime_shutdown_is_not_reported_as_a_panic() {
+        let runtime = || Builder::new_current_thread().build().unwrap();
+        let exiting = runtime();
+        let task = exiting.spawn(std::future::pending::<()>());
+        drop(exiting);
+        assert_eq!(panic_reason(runtime().block_on(task).unwrap_err()), None);
+    }
+
+    #[tokio::test]
+    async fn panic_is_reported_with_its_message() {
+        let failed = tokio::spawn(async { panic!("out of range") }).await.unwrap_err();
+        assert_eq!(panic_reason(failed).as_deref(), Some("out of range"));
+    }
 }
