@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use client::{NewRun, Stage};
+use release_mirror::{Mirror, Releases, public_key};
 use toolchain::Engine;
-use toolchain::mirror::{Mirror, Releases, public_key};
 
 use crate::support::{Setup, Workspace, World, auto_apply, command, terraform};
 
@@ -22,7 +22,7 @@ pub fn real() -> (Vec<u8>, String) {
 
 fn mirror() -> (Mirror, String) {
     let (program, version) = real();
-    let releases = Releases::of(Engine::Terraform).unwrap();
+    let releases = Releases::of(Engine::Terraform);
     let releases = releases.with(&version.parse().unwrap(), &[("terraform", &program)]).unwrap();
     (Mirror::start(releases).unwrap(), version)
 }

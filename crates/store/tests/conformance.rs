@@ -4,7 +4,6 @@
 
 mod backups;
 mod local;
-#[cfg(all(feature = "postgres", feature = "s3"))]
 mod servers;
 mod suite;
 

@@ -23,8 +23,6 @@ mod archive;
 mod download;
 mod error;
 mod install;
-#[cfg(feature = "mirror")]
-pub mod mirror;
 mod openpgp;
 mod publisher;
 mod request;

@@ -4,8 +4,8 @@
 use std::path::Path;
 use std::sync::Mutex;
 
+use release_mirror::{Faults, Mirror, Releases, public_key};
 use tempfile::TempDir;
-use toolchain::mirror::{Faults, Mirror, Releases, public_key};
 use toolchain::{Constraint, Engine, Error, Installed, Progress, Publisher, Toolchain, Version};
 
 const PROGRAM: &[u8] = b"#!/bin/sh\necho hello\n";
@@ -18,7 +18,7 @@ fn version(text: &str) -> Version {
 fn release(engine: Engine) -> Releases {
     let content: [(&str, &[u8]); 3] =
         [("LICENSE.txt", b"free"), ("docs/read.me", b"read"), (engine.as_str(), PROGRAM)];
-    Releases::of(engine).unwrap().with(&version("1.11.4"), &content).unwrap()
+    Releases::of(engine).with(&version("1.11.4"), &content).unwrap()
 }
 
 struct Fixture {
@@ -181,7 +181,7 @@ async fn malicious_archive_leaves_no_files() {
         ("there is no \"terraform\" in it", &[("elsewhere/terraform", PROGRAM)]),
     ];
     for (why, content) in hostile {
-        let releases = Releases::of(Engine::Terraform).unwrap().with(&version("1.11.4"), content).unwrap();
+        let releases = Releases::of(Engine::Terraform).with(&version("1.11.4"), content).unwrap();
         let (place, mirror) = (Fixture::new(), Mirror::start(releases).unwrap());
         let error = place.install(Engine::Terraform, &mirror).await.unwrap_err().to_string();
         // `terraform/` does not match the name `terraform`.
@@ -194,7 +194,7 @@ async fn malicious_archive_leaves_no_files() {
 #[tokio::test]
 async fn constraint_finds_newest_release() {
     let content: [(&str, &[u8]); 1] = [("terraform", PROGRAM)];
-    let mut releases = Releases::of(Engine::Terraform).unwrap();
+    let mut releases = Releases::of(Engine::Terraform);
     for release in ["1.9.8", "1.11.4", "1.10.5", "1.12.0-rc1"] {
         releases = releases.with(&version(release), &content).unwrap();
     }
@@ -219,7 +219,7 @@ async fn accepts_signature_named_after_key() {
     let signature = std::cell::RefCell::new(Vec::new());
     let mut releases =
         release(Engine::Terraform).corrupted(".sig", |file| signature.borrow_mut().append(file));
-    let key = toolchain::PublicKey::read(toolchain::mirror::public_key().unwrap().as_bytes()).unwrap();
+    let key = toolchain::PublicKey::read(release_mirror::public_key().unwrap().as_bytes()).unwrap();
     let name = format!("terraform_1.11.4_SHA256SUMS.{}.sig", &key.fingerprint().to_string()[32..]);
     releases.put(&version("1.11.4"), &name, signature.take());
     let installed = Fixture::new().install(Engine::Terraform, &Mirror::start(releases).unwrap()).await;

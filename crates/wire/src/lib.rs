@@ -53,7 +53,7 @@ mod run;
 mod run_event;
 mod run_task;
 mod run_trigger;
-#[cfg(feature = "samples")]
+#[doc(hidden)]
 pub mod samples;
 mod search;
 mod settings;

@@ -3,7 +3,6 @@
 mod access;
 mod faults;
 mod held;
-#[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod module_cache;
 mod recovery;

@@ -1,9 +1,9 @@
 //! Runs behave the same on agents as on the daemon.
 
 use client::{NewRun, RunAction, Stage};
+use release_mirror::{Mirror, Releases, public_key};
 use serde_json::Value;
 use toolchain::Engine;
-use toolchain::mirror::{Mirror, Releases, public_key};
 
 use super::support::{Agent, IN_POOL, gated, setup, with_workspace};
 use crate::page::Visitor;
@@ -216,7 +216,7 @@ async fn encrypted_saved_plan_applies_after_restart() {
 async fn agent_installs_required_engine() {
     let (program, version) = crate::versions::real();
     let releases =
-        Releases::of(Engine::Terraform).unwrap().with(&version.parse().unwrap(), &[("terraform", &program)]);
+        Releases::of(Engine::Terraform).with(&version.parse().unwrap(), &[("terraform", &program)]);
     let mirror = Mirror::start(releases.unwrap()).unwrap();
     let setup = setup();
     std::fs::write(setup.path().join("key.asc"), public_key().unwrap()).unwrap();

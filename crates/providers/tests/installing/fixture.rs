@@ -11,7 +11,7 @@ use cli_config::{CliConfig, Environment, ReadScope};
 use providers::InstallRequest;
 use serde_json::json;
 use tempfile::TempDir;
-use toolchain::{mirror, platform};
+use toolchain::platform;
 use versions::Engine;
 
 use crate::server::{Server, sha256};
@@ -115,12 +115,12 @@ impl Fixture {
             ["zip", "sums", "sig"].map(|end| format!("/files/{name}-{version}.{end}"));
         let sums = format!("{sum}  package.zip\n");
         self.server.put(&url, archive);
-        self.server.put(&signature_url, mirror::signature(sums.as_bytes()).unwrap());
+        self.server.put(&signature_url, release_mirror::signature(sums.as_bytes()).unwrap());
         self.server.put(&sums_url, sums);
         let download = json!({
             "protocols": ["5.0"], "os": os, "arch": arch, "filename": "package.zip", "shasum": sum,
             "download_url": url, "shasums_url": sums_url, "shasums_signature_url": signature_url,
-            "signing_keys": { "gpg_public_keys": [{ "ascii_armor": mirror::public_key().unwrap() }] },
+            "signing_keys": { "gpg_public_keys": [{ "ascii_armor": release_mirror::public_key().unwrap() }] },
         });
         self.server
             .put(&format!("/v1/hashicorp/{name}/{version}/download/{os}/{arch}"), download.to_string());

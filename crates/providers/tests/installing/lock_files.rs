@@ -57,7 +57,7 @@ fn tampered_release_is_rejected_and_not_cached() {
     for (extension, content, reason) in [
         ("zip", package("a", "tampered"), "does not match its source's checksum"),
         ("sums", format!("{}  package.zip\n", sha256(b"other")).into_bytes(), "checksum list"),
-        ("sig", toolchain::mirror::signature(b"other").unwrap(), "signature"),
+        ("sig", release_mirror::signature(b"other").unwrap(), "signature"),
     ] {
         let fixture = Fixture::new();
         fixture.server.put(&format!("/files/a-1.0.0.{extension}"), content);

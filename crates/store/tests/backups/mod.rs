@@ -1,7 +1,6 @@
 //! A backup or a restore that reports no problem is complete.
 
 mod fixture;
-#[cfg(all(feature = "postgres", feature = "s3"))]
 mod remote;
 mod settings_columns;
 mod upgrade;

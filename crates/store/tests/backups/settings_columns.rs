@@ -78,7 +78,6 @@ async fn upgrade_and_restore_backfill_columns() {
     }
 }
 
-#[cfg(all(feature = "postgres", feature = "s3"))]
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
 async fn storage_move_preserves_columns() {
@@ -94,7 +93,6 @@ async fn storage_move_preserves_columns() {
     verify(&storage, &expected).await;
 }
 
-#[cfg(all(feature = "postgres", feature = "s3"))]
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
 async fn postgres_upgrade_backfills_columns() {

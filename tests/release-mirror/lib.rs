@@ -11,20 +11,18 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
 use ring::rand::SystemRandom;
 use ring::rsa::PublicKeyComponents;
 use ring::signature::{KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
+use toolchain::{Engine, Version, platform};
 use url::Url;
-use versions::{Engine, Version};
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use crate::Publisher;
-
 /// A test key, which is not secret.
-const PRIVATE_KEY: &[u8] = include_bytes!("mirror.pk8");
+const PRIVATE_KEY: &[u8] = include_bytes!("key.pk8");
 
 /// An engine's release files, in the publisher's layout.
 #[derive(Debug, Clone)]
 pub struct Releases {
-    publisher: Publisher,
+    engine: Engine,
     versions: Vec<Version>,
     files: BTreeMap<String, Vec<u8>>,
 }
@@ -56,11 +54,8 @@ struct Shared {
 
 impl Releases {
     /// Creates an empty set of releases.
-    pub fn of(engine: Engine) -> io::Result<Self> {
-        let anywhere = Url::parse("http://mirror/").map_err(io::Error::other)?;
-        let publisher = Publisher::new(engine, Some(&anywhere), Some(public_key()?.as_bytes()))
-            .map_err(io::Error::other)?;
-        Ok(Self { publisher, versions: Vec::new(), files: BTreeMap::new() })
+    pub fn of(engine: Engine) -> Self {
+        Self { engine, versions: Vec::new(), files: BTreeMap::new() }
     }
 
     /// Adds a release for this platform, whose archive contains these files.
@@ -72,30 +67,27 @@ impl Releases {
             zip.write_all(bytes)?;
         }
         let archive = zip.finish()?.into_inner();
-        let name = self.publisher.archive(version);
-        let (sum, _) = {
-            let mut hashed = files::Hashed::new(io::sink());
-            hashed.write_all(&archive)?;
-            hashed.finish()?
-        };
-        let sums = format!("{}  {name}\n", text::hex(&sum)).into_bytes();
-        self.put(version, &self.publisher.signature(version), signature(&sums)?);
-        self.put(version, &self.publisher.sums(version), sums);
+        let engine = self.engine;
+        let name = format!("{engine}_{version}_{}.zip", platform());
+        let sums = format!("{}  {name}\n", text::hex(digest(&SHA256, &archive).as_ref())).into_bytes();
+        let ending = if engine == Engine::Tofu { "gpgsig" } else { "sig" };
+        self.put(version, &format!("{engine}_{version}_SHA256SUMS.{ending}"), signature(&sums)?);
+        self.put(version, &format!("{engine}_{version}_SHA256SUMS"), sums);
         self.put(version, &name, archive);
         self.versions.push(version.clone());
         let versions = self.versions.iter().map(Version::to_string);
-        let index = match self.publisher.engine {
+        let (path, index) = match engine {
             Engine::Terraform => {
                 let versions: BTreeMap<_, _> =
                     versions.map(|version| (version, serde_json::json!({}))).collect();
-                serde_json::json!({ "name": "terraform", "versions": versions })
+                ("/index.json", serde_json::json!({ "name": "terraform", "versions": versions }))
             }
             Engine::Tofu => {
                 let versions: Vec<_> = versions.map(|version| serde_json::json!({ "id": version })).collect();
-                serde_json::json!({ "versions": versions })
+                ("/api.json", serde_json::json!({ "versions": versions }))
             }
         };
-        self.files.insert(self.publisher.index.path().to_owned(), index.to_string().into_bytes());
+        self.files.insert(path.to_owned(), index.to_string().into_bytes());
         Ok(self)
     }
 
@@ -108,7 +100,8 @@ impl Releases {
 
     /// Adds or replaces a file of a release.
     pub fn put(&mut self, version: &Version, name: &str, content: Vec<u8>) {
-        self.files.insert(self.publisher.file(version, name).path().to_owned(), content);
+        let prefix = if self.engine == Engine::Tofu { "v" } else { "" };
+        self.files.insert(format!("/{prefix}{version}/{name}"), content);
     }
 }
 
