@@ -4,9 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use engine::Refusal;
-use lifecycle::Backing;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::{Backing, OrganizationPermissionSet};
 use store::{
     ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
     Workspace,
@@ -167,6 +167,24 @@ impl Reader {
         let mut found = self.api.store().workspaces_with(&Vec::from_iter(ids)).await?;
         found.retain(|_, workspace| self.user.access(workspace).allows(Action::Read));
         Ok(found)
+    }
+
+    /// Returns a test for the config file's name patterns that the user may learn: those that match a readable workspace, or all of
+    /// them with the permission to `manage` what they belong to.
+    pub(crate) async fn visible_patterns(
+        &self,
+        manage: OrganizationPermissionSet,
+    ) -> Result<impl Fn(&String) -> bool + use<>> {
+        let organization = OrganizationId::CONFIG_FILE;
+        let readable = match self.user.permissions(organization).contains(manage) {
+            true => None,
+            false => Some(self.api.store().workspace_names(&self.user.visible(organization)).await?),
+        };
+        Ok(move |pattern: &String| {
+            readable
+                .as_ref()
+                .is_none_or(|names| names.iter().any(|name| text::matches_wildcard(pattern, name)))
+        })
     }
 
     /// Returns the unfiltered organization queue. A position does not reveal which runs are ahead.

@@ -47,8 +47,11 @@ struct PoliciesPage {
 impl PoliciesPage {
     #[expect(clippy::unused_self, reason = "templates reach it through the page")]
     fn applies_to(&self, set: &ConfiguredPolicySet) -> String {
-        let is_for_all = set.workspaces.iter().any(|pattern| pattern == "*");
-        if is_for_all { "every workspace".to_owned() } else { set.workspaces.join(", ") }
+        match &set.workspaces[..] {
+            [] => "no workspace that you can read".to_owned(),
+            patterns if patterns.iter().any(|pattern| pattern == "*") => "every workspace".to_owned(),
+            patterns => patterns.join(", "),
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Confirmations, approvals and freezes.
 
 use engine::ListedFreeze;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::controls::Freeze;
 use lifecycle::readiness::Readiness;
@@ -64,7 +65,14 @@ fn document(run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunAppro
 }
 
 pub(super) async fn freezes(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<Vec<wire::Freeze>>> {
-    Ok(Plain(on.reader.api.engine().freezes().into_iter().map(freeze).collect()))
+    let mut all = Vec::from_iter(on.reader.api.engine().freezes().into_iter().map(freeze));
+    // Every page of the web UI asks, and usually there are none.
+    if !all.is_empty() {
+        let is_visible = on.reader.visible_patterns(OrganizationPermissionSet::OWN).await?;
+        all.iter_mut().for_each(|freeze| freeze.workspaces.retain(&is_visible));
+        all.retain(|freeze| !freeze.workspaces.is_empty());
+    }
+    Ok(Plain(all))
 }
 
 pub(super) async fn start_freeze(

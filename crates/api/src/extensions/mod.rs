@@ -149,7 +149,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Lists the plans that wait for the caller.")
             .to(controls::awaited),
         get("/api/signalbox/v1/freezes", OrganizationPermissionSet::MEMBER)
-            .summary("Lists the freezes that have not ended.")
+            .summary("Lists the current and future freezes of the workspaces that the caller may read.")
             .to(controls::freezes),
         post("/api/signalbox/v1/freezes", OrganizationPermissionSet::OWN)
             .summary("Stops applies from starting in some workspaces.")

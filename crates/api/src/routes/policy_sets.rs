@@ -102,12 +102,20 @@ impl Reader {
             async |link| store.linked(link, [&id]).await.map(|mut all| all.remove(&id).unwrap_or_default());
         let versions: Vec<Object<PolicySetVersion>> =
             store.all_matching(&ObjectFilter::within(one.id)).await?;
-        let linked = policy::Linked {
+        let mut linked = policy::Linked {
             newest_version: versions.last().map(|version| version.id),
             policies: of(Link::Policy).await?,
             applies_to: of(Link::PolicySet).await?,
             exclusions: of(Link::PolicySetExclusion).await?,
         };
+        if !self.user.permissions(one.organization).contains(OrganizationPermissionSet::MANAGE_POLICIES) {
+            for ids in [&mut linked.applies_to, &mut linked.exclusions] {
+                let visible =
+                    self.visible_of(Vec::from_iter(ids.iter().filter_map(|id| id.parse().ok()))).await?;
+                // The other IDs are those of projects.
+                ids.retain(|id| id.parse().ok().is_none_or(|id| visible.contains_key(&id)));
+            }
+        }
         Ok(policy::set(one, self.user.authorizer.organization_name(one.organization), &linked))
     }
 

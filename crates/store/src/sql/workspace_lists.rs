@@ -35,6 +35,14 @@ pub(crate) async fn count_by_state(
     })
 }
 
+/// The names of the visible workspaces.
+pub(crate) async fn names(db: &mut Db, visible: &Visibility) -> Result<Vec<String>, Error> {
+    let mut select = Statement::new("SELECT w.name FROM workspaces w");
+    let filter = WorkspaceFilter { visible: visible.clone(), ..WorkspaceFilter::default() };
+    push_conditions(&mut select, &filter, false);
+    select.all(db).await
+}
+
 /// Returns a page of the workspaces that match the filter.
 pub(crate) async fn page(
     db: &mut Db,

@@ -296,6 +296,11 @@ impl Records {
         sql::workspace_lists::page(&mut self.snapshot().await?, filter, order, descending, page).await
     }
 
+    /// The names of the visible workspaces, in no particular order.
+    pub async fn workspace_names(&self, visible: &Visibility) -> Result<Vec<String>, Error> {
+        sql::workspace_lists::names(&mut self.reader().await?, visible).await
+    }
+
     /// Counts visible workspaces by the state of their current run; `None` counts those without a run.
     pub async fn count_workspaces(&self, visible: &Visibility) -> Result<Vec<(Option<State>, u64)>, Error> {
         sql::workspace_lists::count_by_state(&mut self.snapshot().await?, visible).await
