@@ -1,11 +1,13 @@
 //! A workspace can access only its own data.
 
+use std::path::Path;
 use std::process::Command;
 
 use client::Stage;
 use serde_json::json;
 
-use crate::support::{Setup, World, auto_apply, http, token};
+use crate::maintenance::run_with_config_ok;
+use crate::support::{Setup, World, auto_apply, http, terraform, token};
 
 /// The files in a configuration archive.
 pub fn names_in(world: &World, archive: &[u8]) -> Vec<String> {
@@ -21,6 +23,12 @@ fn shell(command: &str) -> String {
     format!(
         "resource \"terraform_data\" \"shell\" {{\n  provisioner \"local-exec\" {{ command = {command:?} }}\n}}\n"
     )
+}
+
+fn commit_all(repository: &Path) {
+    let commit =
+        "git init -qb main && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t";
+    assert!(Command::new("sh").args(["-c", commit]).current_dir(repository).status().unwrap().success());
 }
 
 /// Sets environment variables for every workspace through the API.
@@ -95,9 +103,7 @@ async fn api_variables_cannot_alter_fetch_or_expose_sockets() {
     let socket = setup.path().join("data/service.sock").display().to_string();
     let check = if test_host::has_namespaces() { format!("test ! -e {socket}") } else { "true".to_owned() };
     std::fs::write(repository.join("main.tf"), shell(&check)).unwrap();
-    let commit =
-        "git init -qb main && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t";
-    assert!(Command::new("sh").args(["-c", commit]).current_dir(&repository).status().unwrap().success());
+    commit_all(&repository);
     let source = format!("source \"git\" {{ url = \"file://{}\" }}", repository.display());
     let world = setup
         .block(&format!("workspace \"net\" {{\n{source}\naccess = {{ operators = \"write\" }}\n}}"))
@@ -109,4 +115,34 @@ async fn api_variables_cannot_alter_fetch_or_expose_sockets() {
     let run = world.auto_applies("net", "Applied").await;
     assert!(!marker.exists());
     assert!(world.log(&run, Stage::Plan).await.contains("SSH_AUTH_SOCK is ignored"));
+}
+
+#[tokio::test]
+async fn backup_is_never_downloaded_with_a_configuration() {
+    let setup = Setup::new();
+    let repository = setup.path().join("repository");
+    let source = format!("source \"git\" {{ url = \"file://{}\" }}", repository.display());
+    let world = setup
+        .workspace("copied", terraform::SIMPLE)
+        .block(&format!("workspace \"committed\" {{\n{source}\naccess = {{ operators = \"write\" }}\n}}"))
+        .start();
+    let download = async |run: &client::Run| {
+        let url = format!("{}/api/v2/runs/{}/configuration-version/download", world.daemon().address, run.id);
+        http().build().unwrap().get(url).bearer_auth(token("owner")).send().await.unwrap()
+    };
+    world.auto_applies("copied", "Applied").await;
+    let directory = world.source("copied");
+    run_with_config_ok(&world, &["backup", directory.join("notes.txt").to_str().unwrap()]);
+
+    let run = world.auto_applies("copied", "No Changes").await;
+    assert!(world.log(&run, Stage::Plan).await.contains("Signalbox's own data, such as notes.txt"));
+    assert_eq!(names_in(&world, &download(&run).await.bytes().await.unwrap()), ["main.tf"]);
+
+    // This configuration is stored with the backup.
+    std::fs::rename(directory, &repository).unwrap();
+    commit_all(&repository);
+    let refused = download(&world.auto_applies("committed", "Applied").await).await;
+    assert_eq!(refused.status(), 404);
+    let message = refused.text().await.unwrap();
+    assert!(message.contains("notes.txt") && message.contains("is a backup"), "{message}");
 }

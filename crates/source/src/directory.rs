@@ -5,7 +5,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
-use std::io;
+use std::io::{self, Seek as _};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
@@ -18,6 +18,7 @@ use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
 use crate::error::{Error, Kind};
 use crate::evidence::{Content, FoundState};
 use crate::ignore::{self, IgnoreRules, Verdict};
+use crate::own_data::{is_own_directory, is_own_file};
 use crate::selection::Selection;
 use crate::tree::Tree;
 use crate::withheld::Withheld;
@@ -85,13 +86,14 @@ impl Walk<'_> {
         Ok(())
     }
 
-    /// Identifies a version of a file by its metadata, as git does.
+    /// Identifies a version of a file by its metadata, as git does. The prefix changes with the checks of a file's content,
+    /// so that no checkout keeps a file that has not passed them.
     fn origin(&self, status: &Stat) -> Option<Checksum> {
         let Stat {
             st_dev, st_ino, st_size, st_mode, st_mtime, st_mtime_nsec, st_ctime, st_ctime_nsec, ..
         } = *status;
         let version = format!(
-            "{st_dev} {st_ino} {st_size} {st_mode} {st_mtime}.{st_mtime_nsec} {st_ctime}.{st_ctime_nsec}"
+            "2 {st_dev} {st_ino} {st_size} {st_mode} {st_mtime}.{st_mtime_nsec} {st_ctime}.{st_ctime_nsec}"
         );
         let is_settled = u64::try_from(st_ctime).is_ok_and(|changed| changed < self.settled_before);
         is_settled.then(|| checkout::checksum(&[version.as_bytes()]))
@@ -121,6 +123,9 @@ impl Walk<'_> {
                     | OFlags::CLOEXEC;
                 let inner = rustix::fs::openat(directory, name, flags, Mode::empty())
                     .map_err(|cause| unreadable(path, cause))?;
+                if !self.selection.root.starts_with(path) && is_own_directory(&inner) {
+                    return self.tree.withhold(path, Withheld::OwnData, None);
+                }
                 if verdict == Verdict::Include {
                     self.tree.directory(path)?;
                 }
@@ -128,11 +133,16 @@ impl Walk<'_> {
             }
             FileType::RegularFile => {
                 let origin = self.origin(&status);
-                if !self.tree.reuse(path, |earlier| origin.is_some() && earlier.origin == origin)? {
-                    let (mut file, size) = open_file(directory, Path::new(name), path)?;
-                    self.tree.file(path, status.st_mode, size, origin, &mut file)?;
+                if self.tree.reuse(path, |earlier| origin.is_some() && earlier.origin == origin)? {
+                    return Ok(());
                 }
-                Ok(())
+                let (mut file, size) = open_file(directory, Path::new(name), path)?;
+                let failed = |cause| Error::Copy { path: path.to_owned(), cause };
+                if is_own_file(path, &mut file).map_err(failed)? {
+                    return self.tree.withhold(path, Withheld::OwnData, None);
+                }
+                file.rewind().map_err(failed)?;
+                self.tree.file(path, status.st_mode, size, origin, &mut file).map(drop)
             }
             FileType::Symlink => {
                 let target = read_link(directory, Path::new(name), path)?;

@@ -39,7 +39,15 @@ pub(crate) fn check(
     let withheld = taken.entries.iter().filter_map(|(path, entry)| {
         Some((path.to_string_lossy().into_owned(), (path.clone(), Withheld::of(path, &entry.node)?)))
     });
-    let missing: Missing = withheld.collect();
+    // Signalbox's data is no input of a configuration, so it only fails a run that reads it.
+    let (own, missing): (Missing, Missing) = withheld.partition(|(_, (_, why))| *why == Withheld::OwnData);
+    if let Some((first, why)) = own.values().next() {
+        let (count, first, why) = (text::count(own.len(), "path"), display_path(first), why.description());
+        log_line(
+            log,
+            &format!("Withheld: {count} with {why}, such as {first}. Move backups out of the source."),
+        );
+    }
     let Some((first, why)) = missing.values().next() else { return Ok(()) };
     let Some(((path, why), reason)) = first_used(taken, root, invocation, &missing) else {
         let (count, first, why) =

@@ -18,11 +18,19 @@ pub(crate) enum Withheld {
     Submodule,
     Link,
     Unreadable,
+    OwnData,
 }
 
 impl Withheld {
-    const ALL: [Self; 6] =
-        [Self::Encrypted, Self::LfsPointer, Self::LfsObject, Self::Submodule, Self::Link, Self::Unreadable];
+    const ALL: [Self; 7] = [
+        Self::Encrypted,
+        Self::LfsPointer,
+        Self::LfsObject,
+        Self::Submodule,
+        Self::Link,
+        Self::Unreadable,
+        Self::OwnData,
+    ];
 
     /// Stored configurations contain these texts.
     pub(crate) const fn description(self) -> &'static str {
@@ -33,11 +41,12 @@ impl Withheld {
             Self::Submodule => "a submodule that was not fetched",
             Self::Link => "a link that leaves the configuration",
             Self::Unreadable => "not a readable file or directory",
+            Self::OwnData => "Signalbox's own data",
         }
     }
 
     pub(crate) const fn may_be_directory(self) -> bool {
-        matches!(self, Self::Submodule | Self::Link | Self::Unreadable)
+        matches!(self, Self::Submodule | Self::Link | Self::Unreadable | Self::OwnData)
     }
 
     /// The target of the link that stands in for `path`.

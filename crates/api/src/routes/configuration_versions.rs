@@ -161,7 +161,7 @@ async fn download(on: OnConfigurationVersion, request: AuthorizedRequest) -> Res
     content(&on.reader.api, &request, &on.version).await
 }
 
-/// Streams the configuration archive.
+/// Streams the configuration archive, unless it would reveal the states of other workspaces.
 async fn content(
     api: &ApiState,
     request: &AuthorizedRequest,
@@ -169,7 +169,18 @@ async fn content(
 ) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
     let digest = version.digest().ok_or_else(missing)?;
-    Download::verified(engine::configuration_archive(api.store(), digest).await?, &request.headers, digest)
+    let archive = engine::configuration_archive(api.store(), digest).await?;
+    let inspect = move || {
+        let found = source::find_own_data(archive.reader());
+        found.map(|found| (found, archive))
+    };
+    match tokio::task::spawn_blocking(inspect).await.map_err(std::io::Error::other)?? {
+        (None, archive) => Download::verified(archive, &request.headers, digest),
+        (Some(path), _) => Err(ApiError::absent(&format!(
+            "this configuration cannot be downloaded, because {path:?} is a backup or other data of Signalbox; \
+             remove it from the source, and start a new run"
+        ))),
+    }
 }
 
 async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Result<Accepted> {

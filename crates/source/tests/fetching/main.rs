@@ -6,6 +6,7 @@ mod archive;
 mod common;
 mod directory;
 mod git;
+mod own_data;
 mod property;
 mod reuse;
 mod step;
