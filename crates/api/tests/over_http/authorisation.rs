@@ -1,6 +1,9 @@
 //! The authorization matrix: every operation, called by every kind of caller. Expectations derive from the declared
-//! permission, and a snapshot records the results.
+//! permission, and a snapshot records the results. A refused request changes no table, and no response reveals a secret.
 
+mod database;
+mod fixture;
+mod secrets;
 mod world;
 
 use std::collections::{BTreeSet, HashMap};
@@ -10,15 +13,20 @@ use crate::support::{Seeding, request};
 use api::{Audit, Operation, Permission};
 use axum::body::to_bytes;
 use axum::http::{Method, StatusCode, header};
+use fixture::Fixtures;
 use lifecycle::access::Action;
 use lifecycle::access::ProjectPermissionSet;
 use lifecycle::{OrganizationPermissionSet, State, WorkspacePermissionSet};
-use serde_json::Value;
+use secrets::{HIDDEN, RUN};
+use serde_json::{Value, json};
 use tower::ServiceExt as _;
-use world::{RUN, World};
+use world::{Exchange, World};
 
-/// Each caller's user name, column heading and workspace permissions (`None` without a valid token).
-const CALLERS: [(&str, &str, Option<WorkspacePermissionSet>); 9] = [
+/// A user name, a column heading and workspace permissions (`None` without a valid token).
+type Caller = (&'static str, &'static str, Option<WorkspacePermissionSet>);
+
+const OWNER: Caller = ("owner", "owner", Some(WorkspacePermissionSet::OWNER));
+const CALLERS: [Caller; 9] = [
     ("", "none", None),
     ("nobody", "wrong", None),
     ("stranger", "strngr", Some(WorkspacePermissionSet::NONE)),
@@ -26,7 +34,7 @@ const CALLERS: [(&str, &str, Option<WorkspacePermissionSet>); 9] = [
     ("planner", "plan", Some(WorkspacePermissionSet::PLAN)),
     ("operator", "write", Some(WorkspacePermissionSet::WRITE)),
     ("admin", "admin", Some(WorkspacePermissionSet::ADMIN)),
-    ("owner", "owner", Some(WorkspacePermissionSet::OWNER)),
+    OWNER,
     (RUN, "run", Some(RUN_TOKEN_PERMISSIONS)),
 ];
 
@@ -56,10 +64,7 @@ fn expected(operation: &Operation, permissions: Option<WorkspacePermissionSet>) 
         let never = operation.successes.is_empty() || operation.refuses;
         let never = never.then_some(StatusCode::UNPROCESSABLE_ENTITY);
         // Nothing listens at the notification's URL.
-        let unanswered = ["/actions/verify", "/actions/enable"]
-            .iter()
-            .any(|end| operation.path.ends_with(end))
-            .then_some(StatusCode::BAD_REQUEST);
+        let unanswered = sends_test_message(operation).then_some(StatusCode::BAD_REQUEST);
         successes.chain(not_now).chain(never).chain(unanswered).collect()
     };
     match (operation.permission, permissions) {
@@ -125,49 +130,90 @@ fn needs_lock(operation: &Operation) -> bool {
         && ["/unlock", "/force-unlock", "/state-versions"].iter().any(|end| operation.path.ends_with(end))
 }
 
-/// Calls the operation as one caller and checks the result. Returns the status and whether the fixture must be rebuilt.
-async fn check(
-    world: &World,
-    operation: &Operation,
-    (user, heading, permissions): (&str, &str, Option<WorkspacePermissionSet>),
-) -> (StatusCode, bool) {
-    // Reuse the dump taken after the previous request.
-    let known = world.known.take();
-    let untouched = if known.is_empty() { world.records().await } else { known };
+/// Returns whether the request is accepted, and then waits for a repository to be fetched.
+fn waits_for_watcher(operation: &Operation, (user, _, permissions): Caller) -> bool {
+    ["{provider}/versions", "/vcs/sync"].iter().any(|end| operation.path.ends_with(end))
+        && permissions.is_some()
+        && (user != RUN || is_for_runs(operation))
+}
+
+fn is_progress_of_watcher(row: &str) -> bool {
+    ["journal_readers:", "tracked:"].iter().any(|table| row.starts_with(table))
+}
+
+/// Calls the operation as one caller and checks the result. Returns the response and whether the fixture must be rebuilt.
+async fn check(world: &World, operation: &Operation, caller: Caller) -> (Exchange, bool) {
+    let (user, heading, _) = caller;
+    if user == RUN {
+        world.run_token().await;
+    }
+    let untouched = world.rows().await;
+    let address = prepare(world, operation, caller).await;
+    let before = world.rows().await;
+    let exchange = world.call(operation, user, &address).await;
+    let after = world.rows().await;
+    let (name, status) = (format!("{} {} by {heading}", operation.method, operation.path), exchange.status);
+    check_status(operation, caller, &exchange, &name);
+    if !status.is_success() {
+        let mut changed = after.difference(&before);
+        changed.retain(|row| !is_failed_delivery(operation, status, row));
+        assert!(changed.is_empty(), "{name}: refused, and it changed {changed:#?}");
+    }
+    // Later cases are not affected by an additional resource, an audit entry, or a key that a read has generated.
+    let is_one_more = status == StatusCode::CREATED
+        && !["/runs", "-versions"].iter().any(|end| operation.path.ends_with(end));
+    let is_changed = after.difference(&untouched).iter().any(|row| !row.starts_with("audit_log:"));
+    (
+        exchange,
+        waits_for_watcher(operation, caller) || is_changed && !is_one_more && operation.method != Method::GET,
+    )
+}
+
+/// Does what must precede the operation, and returns its URL.
+async fn prepare(world: &World, operation: &Operation, caller @ (user, ..): Caller) -> String {
+    if waits_for_watcher(operation, caller) {
+        watcher::Watcher::start(&world.server.engine).await.unwrap();
+    }
     if needs_lock(operation) {
-        let lock = format!("/api/v2/workspaces/{}/actions/lock", world.run.workspace);
+        let lock = format!("/api/v2/workspaces/{}/actions/lock", world.fixture.run.workspace);
         world.server.post(user, &lock, "").await;
     }
-    let is_prepared = needs_lock(operation) || is_upload(operation);
-    let address =
-        if is_upload(operation) { world.upload_url(operation).await } else { world.address(operation) };
-    let before = if is_prepared { world.records().await } else { untouched.clone() };
-    let (status, words) = world.call(operation, user, &address).await;
-    let after = world.records().await;
-    let name = format!("{} {} by {heading}", operation.method, operation.path);
+    if is_upload(operation) { world.upload_url(operation).await } else { world.address(operation).await }
+}
+
+fn sends_test_message(operation: &Operation) -> bool {
+    ["/actions/verify", "/actions/enable"].iter().any(|end| operation.path.ends_with(end))
+}
+
+/// A notification's failed test message is stored and audited.
+fn is_failed_delivery(operation: &Operation, status: StatusCode, row: &str) -> bool {
+    sends_test_message(operation)
+        && status == StatusCode::BAD_REQUEST
+        && ["deliveries:", "audit_log:"].iter().any(|table| row.starts_with(table))
+}
+
+fn check_status(operation: &Operation, (user, _, permissions): Caller, exchange: &Exchange, name: &str) {
+    let (status, words) = (exchange.status, &exchange.detail);
     if user == RUN
         && operation.permission.requires_token()
         && operation.permission != Permission::Agent
         && !is_for_runs(operation)
     {
-        assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
+        assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");
-        return (status, after != untouched);
+        return;
     }
     // Only those who may read the workspace learn that it has no result.
     if words.contains("has had no drift check") {
         assert!(permissions.is_some_and(|permissions| permissions.allows(Action::Read)), "{name}");
-        return (status, false);
+        return;
     }
     // A change exists only for those who may read one of its workspaces.
     if operation.path.ends_with("{change}") && permissions == Some(WorkspacePermissionSet::NONE) {
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
-        return (status, false);
+        return;
     }
     assert!(expected(operation, permissions).contains(&status), "{name}: {status} {words}");
-    if !status.is_success() {
-        assert_eq!(after, before, "{name}: refused, and it changed something");
-    }
     // Only callers who can see the resource learn which permission is required.
     let sees = permissions.is_some_and(|permissions| match operation.permission {
         Permission::Own | Permission::RunTaskToken => false,
@@ -179,17 +225,12 @@ async fn check(
         assert_eq!(words.contains(": it requires "), sees, "{name}: {words}");
         assert_eq!(words.contains("not found"), !sees, "{name}: {words}");
     }
-    // An additional resource does not affect later cases.
-    let is_one_more = status == StatusCode::CREATED
-        && !["/runs", "-versions"].iter().any(|end| operation.path.ends_with(end));
-    let changed = after != untouched && !is_one_more;
-    world.known.replace(after);
-    (status, changed)
 }
 
 #[tokio::test]
 async fn operations_enforce_declared_permissions() {
-    let mut worlds: HashMap<State, World> = HashMap::new();
+    let (mut fixtures, mut worlds) = (Fixtures::default(), HashMap::new());
+    let (mut leaks, mut shown) = (Vec::new(), BTreeSet::new());
     let mut matrix = format!("{:<108}", "");
     CALLERS.iter().for_each(|(_, heading, _)| write!(matrix, " {heading:>6}").unwrap());
     for operation in api::operations() {
@@ -199,14 +240,30 @@ async fn operations_enforce_declared_permissions() {
             let state = required_run_state(&operation);
             let world = match worlds.remove(&state) {
                 Some(world) => world,
-                None => World::new(state).await,
+                None => World::new(fixtures.get(state).await).await,
             };
-            let (status, changed) = check(&world, &operation, caller).await;
+            let (Exchange { sent, status, received, .. }, changed) = check(&world, &operation, caller).await;
+            for (index, (text, readers)) in world.fixture.secrets.iter().enumerate() {
+                let is_revealed = received.contains(text) && !sent.contains(text.trim_matches('"'));
+                if is_revealed && readers.contains(&caller.0) {
+                    shown.insert(index);
+                } else if is_revealed {
+                    leaks.push(format!(
+                        "{} {} reveals {text} to {}",
+                        operation.method, operation.path, caller.1
+                    ));
+                }
+            }
             write!(matrix, " {:>6}", status.as_u16()).unwrap();
             if !changed {
                 worlds.insert(state, world);
             }
         }
+    }
+    assert!(leaks.is_empty(), "{leaks:#?}");
+    // A text that no response contains would prove nothing.
+    for (index, (text, readers)) in fixtures.get(State::Applied).await.secrets.iter().enumerate() {
+        assert!(readers.is_empty() || shown.contains(&index), "no permitted caller was shown {text}");
     }
     insta::assert_snapshot!(matrix);
 }
@@ -216,24 +273,26 @@ async fn operations_enforce_declared_permissions() {
 async fn audited_operations_fail_without_audit_entry() {
     const BREAK: &str =
         "CREATE TRIGGER no_log BEFORE INSERT ON audit_log BEGIN SELECT RAISE(ABORT, 'no'); END";
-    let mut refused = Vec::new();
+    let (mut fixtures, mut refused) = (Fixtures::default(), Vec::new());
     for operation in api::operations().iter().filter(|operation| operation.audit == Audit::Recorded) {
         let name = format!("{} {}", operation.method, operation.path);
-        let world = World::new(required_run_state(operation)).await;
+        let world = World::new(fixtures.get(required_run_state(operation)).await).await;
         let log = async || world.server.engine.store().audit_log(None, None, 1000).await.unwrap();
-        if needs_lock(operation) {
-            let lock = format!("/api/v2/workspaces/{}/actions/lock", world.run.workspace);
-            world.server.post("owner", &lock, "").await.ok(200);
+        // A workspace's first run records its source beforehand, which is not audited.
+        if operation.path == "/api/v2/runs" {
+            world.run_token().await;
         }
-        let address =
-            if is_upload(operation) { world.upload_url(operation).await } else { world.address(operation) };
-        let (records, known) = (world.records().await, log().await.len());
+        let address = prepare(&world, operation, OWNER).await;
+        let (before, known) = (world.rows().await, log().await.len());
         world.server.sql(BREAK).await;
-        let (status, _) = world.call(operation, "owner", &address).await;
+        let status = world.call(operation, "owner", &address).await.status;
         assert!(!status.is_success(), "{name} succeeded unrecorded");
-        assert_eq!(world.records().await, records, "{name} changed something unrecorded");
+        let after = world.rows().await;
+        let mut changed = after.difference(&before);
+        changed.retain(|row| !(waits_for_watcher(operation, OWNER) && is_progress_of_watcher(row)));
+        assert!(changed.is_empty(), "{name} changed {changed:#?} unrecorded");
         world.server.sql("DROP TRIGGER no_log").await;
-        let (status, _) = world.call(operation, "owner", &address).await;
+        let status = world.call(operation, "owner", &address).await.status;
         let added: Vec<_> = log().await.drain(known..).map(|entry| entry.event).collect();
         if status.is_success() {
             let (actor, target) = match address.rsplit_once('/') {
@@ -247,8 +306,7 @@ async fn audited_operations_fail_without_audit_entry() {
             assert_eq!(added, [(actor, &name, &target)]);
         } else {
             // A notification's failed test message is stored, which is a change.
-            let is_delivery = ["/actions/enable", "/actions/verify"].iter().any(|end| name.ends_with(end));
-            assert!(is_delivery || added.is_empty(), "{name} was refused: {added:?}");
+            assert!(sends_test_message(operation) || added.is_empty(), "{name} was refused: {added:?}");
             refused.push(format!("{} {name}", status.as_u16()));
         }
     }
@@ -267,17 +325,31 @@ async fn matrix_permissions_match_callers() {
 
 #[tokio::test]
 async fn run_token_cannot_include_log_urls() {
-    let world = World::new(State::PolicyOverride).await;
-    let address = format!("/api/v2/workspaces/{}?include=outputs,current_run.plan", world.run.workspace);
+    let world = World::new(Fixtures::default().get(State::PolicyOverride).await).await;
+    let address =
+        format!("/api/v2/workspaces/{}?include=outputs,current_run.plan", world.fixture.run.workspace);
     assert!(world.server.get("reader", &address).await.ok(200).to_string().contains("log-read-url"));
     let mut request = request(Method::GET, RUN, &address, None);
     request
         .headers_mut()
-        .insert(header::AUTHORIZATION, format!("Bearer {}", world.run_token).parse().unwrap());
+        .insert(header::AUTHORIZATION, format!("Bearer {}", world.run_token().await).parse().unwrap());
     let answer = world.server.router.clone().oneshot(request).await.unwrap();
     let answer: Value =
         serde_json::from_slice(&to_bytes(answer.into_body(), usize::MAX).await.unwrap()).unwrap();
     let along: BTreeSet<_> =
         answer["included"].as_array().unwrap().iter().map(|one| one["type"].as_str()).collect();
     assert_eq!(along, [Some("workspace-outputs")].into());
+}
+
+#[tokio::test]
+async fn freezes_are_listed_as_far_as_they_bind_readable_workspaces() {
+    let world = World::new(Fixtures::default().get(State::PolicyOverride).await).await;
+    let listed = async |user| {
+        let all = world.server.get(user, "/api/signalbox/v1/freezes").await.ok(200);
+        Value::from_iter(all.as_array().unwrap().iter().map(|freeze| freeze["workspaces"].clone()))
+    };
+    assert_eq!(listed("stranger").await, json!([]));
+    assert_eq!(listed("reader").await, json!([]));
+    assert_eq!(listed("operator").await, json!([["guard*"]]));
+    assert_eq!(listed("owner").await, json!([[HIDDEN], ["guard*", HIDDEN]]));
 }

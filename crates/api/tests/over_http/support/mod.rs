@@ -22,10 +22,13 @@ use sqlx::{ConnectOptions as _, Connection as _};
 use store::{
     Actor, NewRun, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent, RunOptions, RunUpdate, Store,
 };
+use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 use url::Url;
+
+pub const PUBLIC_URL: &str = "https://signalbox.example";
 
 /// A fake executor whose stages run until the test ends.
 #[derive(Default)]
@@ -109,7 +112,7 @@ pub struct Server {
     pub executor: Arc<HangingExecutor>,
     pub router: Router,
     pub shutdown: CancellationToken,
-    _folder: tempfile::TempDir,
+    _folder: TempDir,
 }
 
 /// Builds the test config. On `network`, `reader`, `planner`, `operator` and `admin` have read, plan, write and admin
@@ -195,7 +198,7 @@ impl Seed {
 }
 
 pub struct Seeding {
-    pub folder: tempfile::TempDir,
+    pub folder: TempDir,
     pub store: Store,
     config: Arc<Config>,
 }
@@ -208,6 +211,14 @@ impl Seeding {
         let names = config.workspaces.keys().map(|name| (name.clone(), Default::default()));
         store.sync_workspaces(names.collect(), Timestamp::now()).await.unwrap();
         Self { folder, store, config }
+    }
+
+    /// Continues from a copy of the data that [`Server::snapshot`] has saved.
+    pub async fn from_snapshot(snapshot: &TempDir) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let config = Arc::new(config(folder.path()));
+        copy(&[snapshot.path().to_owned()], &config.server.data_dir);
+        Self { store: Store::open(&config.server.data_dir).await.unwrap(), folder, config }
     }
 
     pub async fn workspace(&self, name: &str) -> WorkspaceId {
@@ -280,10 +291,17 @@ impl Seeding {
     }
 
     pub async fn start(self) -> Server {
-        self.start_at("https://signalbox.example").await
+        self.start_at(PUBLIC_URL).await
     }
 
     pub async fn start_at(self, public_url: &str) -> Server {
+        let server = self.start_engine(public_url).await;
+        watcher::Watcher::start(&server.engine).await.unwrap();
+        server
+    }
+
+    /// Starts a server without its watcher.
+    pub async fn start_engine(self, public_url: &str) -> Server {
         let Self { folder, store, config } = self;
         let executor = Arc::new(HangingExecutor::default());
         let parts = Parts {
@@ -305,11 +323,14 @@ impl Seeding {
             listening_since: jiff::Timestamp::UNIX_EPOCH,
         };
         let (engine, _) = Engine::start(parts).await.unwrap();
-        watcher::Watcher::start(&engine).await.unwrap();
         let shutdown = CancellationToken::new();
         let router = api::router(ApiState::new(engine.clone(), shutdown.clone()).unwrap());
         Server { engine, executor, store, router, shutdown, _folder: folder }
     }
+}
+
+fn copy(from: &[PathBuf], to: &Path) {
+    assert!(std::process::Command::new("cp").arg("-Rp").args(from).arg(to).status().unwrap().success());
 }
 
 fn system_event(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
@@ -352,9 +373,21 @@ impl Server {
         self.engine.store().workspace_by_name(name).await.unwrap().unwrap().id
     }
 
+    pub fn database(&self) -> PathBuf {
+        self.store.data_dir().join("signalbox.db")
+    }
+
+    /// Saves the records, the blobs and the key that signs URLs.
+    pub async fn snapshot(&self) -> TempDir {
+        let snapshot = tempfile::tempdir().unwrap();
+        self.sql(&format!("VACUUM INTO '{}/signalbox.db'", snapshot.path().display())).await;
+        copy(&["blobs", "keys", "log-key"].map(|name| self.store.data_dir().join(name)), snapshot.path());
+        snapshot
+    }
+
     /// Runs SQL directly on the database, bypassing the store.
     pub async fn sql(&self, statements: &str) {
-        let file = self.store.data_dir().join("signalbox.db");
+        let file = self.database();
         let mut database = sqlx::sqlite::SqliteConnectOptions::new().filename(file).connect().await.unwrap();
         sqlx::raw_sql(sqlx::AssertSqlSafe(statements)).execute(&mut database).await.unwrap();
         database.close().await.unwrap();

@@ -1,0 +1,46 @@
+//! Texts in the fixture that only some callers may learn, whichever operation they call.
+
+/// The caller that authenticates with a run token.
+pub(super) const RUN: &str = "run";
+
+/// A workspace that no team has access to.
+pub(super) const HIDDEN: &str = "hidden-ledger";
+/// The reason of a freeze of that workspace.
+pub(super) const HIDDEN_FREEZE: &str = "closing-the-books";
+/// The reason of a freeze of that workspace and of `guarded`.
+pub(super) const SHARED_FREEZE: &str = "incident-in-both";
+/// The text of a comment on a run of `network`.
+pub(super) const COMMENT: &str = "remark-on-the-run";
+/// Part of every credential that the API is given.
+pub(super) const CREDENTIAL: &str = "WriteOnlyCredential";
+
+const NO_ONE: &[&str] = &[];
+pub(super) const OWNERS: &[&str] = &["owner"];
+const READERS_OF_GUARDED: &[&str] = &["operator", "owner"];
+const USERS_OF_NETWORK: &[&str] = &["reader", "planner", "operator", "admin", "owner"];
+pub(super) const READERS_OF_NETWORK: &[&str] = &["reader", "planner", "operator", "admin", "owner", RUN];
+
+/// A text, and the callers who may learn it.
+pub(super) type Secret = (String, &'static [&'static str]);
+
+/// The secrets that are the same in every fixture.
+pub(super) fn constants() -> Vec<Secret> {
+    let all = [
+        // The password in the source's URL, and a sensitive variable.
+        ("hunter2", NO_ONE),
+        ("hunter3", NO_ONE),
+        (CREDENTIAL, NO_ONE),
+        (HIDDEN, OWNERS),
+        (HIDDEN_FREEZE, OWNERS),
+        (SHARED_FREEZE, READERS_OF_GUARDED),
+        // The workspaces of a policy set in the config file.
+        ("[\"guarded\"]", READERS_OF_GUARDED),
+        (COMMENT, USERS_OF_NETWORK),
+        ("\"zones\"", USERS_OF_NETWORK),
+        ("\"network\"", READERS_OF_NETWORK),
+        ("git.example/infra", READERS_OF_NETWORK),
+        // An output of its state.
+        ("10.0.0.1", READERS_OF_NETWORK),
+    ];
+    all.map(|(text, callers)| (text.to_owned(), callers)).into()
+}
