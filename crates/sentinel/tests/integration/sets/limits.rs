@@ -295,11 +295,14 @@ main = length(violations) is 20001 and length(before) is 20000 and length(text) 
 "#
         );
         let unit = compile("p.sentinel", &*source).unwrap();
-        let limits = Limits::default().with_memory(32 << 20);
-        let start = Instant::now();
+        let limits = Limits::default().with_memory(32 << 20).with_steps(2_000_000);
         let ended = Evaluator::new().limits(limits).host(&host()).evaluate(&unit);
         assert!(ended.outcome.passed(), "{source}: {:?}", ended.outcome);
-        assert!(start.elapsed() < Duration::from_secs(5), "it takes {:?}", start.elapsed());
+        // A second reference forces a copy for each append, which the steps must reveal.
+        for name in ["violations", "text"] {
+            let copying = source.replacen("as n {", &format!("as n {{\nshared = {name}"), 1);
+            assert_eq!(limit_of(&copying, limits), ErrorKind::Limit(Limit::Steps), "{name}");
+        }
     }
 }
 
