@@ -1,10 +1,14 @@
-# Everything that a change has to pass, as CI runs it.
-verify:
-    .ci/run
+# Formatting, lints, and the tests of the crates that differ from BASE: by default, where this branch left its upstream.
+check BASE="": fmt-check lint
+    .ci/test-changed {{BASE}}
+
+# Everything that a change has to pass, as CI runs it. Takes step names, or `--resume` after a failure.
+verify *STEPS:
+    .ci/run {{STEPS}}
 
 # Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages, the image and slow tests.
-release-check:
-    .ci/release-check
+release-check *STEPS:
+    .ci/release-check {{STEPS}}
 
 fmt-check:
     cargo fmt --all --check
@@ -32,7 +36,8 @@ advisories:
 
 # The build without the feature `rego`.
 without-rego:
-    cargo clippy -p policy -p signalbox --no-default-features --features signalbox/daemon --all-targets -- -D warnings
+    cargo clippy -p signalbox --no-default-features --features daemon -- -D warnings
+    cargo clippy -p policy --no-default-features --all-targets -- -D warnings
     cargo test -p policy --no-default-features --lib
 
 # Checks `sentinel` without its optional features.
@@ -44,7 +49,15 @@ sentinel-core:
 sentinel-api:
     cargo test -p sentinel --test '*' -- --ignored
 
-# The unit tests and the suites that start no daemon. It shares the build of `just test`.
+# Checks that the public API of `client` is listed, and that no change breaks its users.
+client-api:
+    .ci/client-api
+
+# Regenerates tools/workspace-hack after a change of dependencies. Needs `cargo install cargo-hakari --locked`.
+workspace-hack:
+    cargo hakari generate
+
+# The unit tests and the suites that start no daemon.
 test-quick:
     cargo test --workspace --lib --test integration --test inprocess --test discovery --test docs
 

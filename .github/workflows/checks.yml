@@ -23,6 +23,11 @@ jobs:
         # Upgrade tests build earlier commits.
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: ./.github/actions/setup
+      # Caches the downloads and the builds of dependencies. Only main writes to the cache.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ inputs.script || '.ci/run' }}
+          save-if: ${{ github.ref == 'refs/heads/main' }}
       - run: '"$SCRIPT"'
         env:
           SCRIPT: ${{ inputs.script || '.ci/run' }}
