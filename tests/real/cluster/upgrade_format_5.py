@@ -63,7 +63,7 @@ def test_frozen_run_approval_and_discovered_workspaces(request, storage, reposit
     daemon.env["PATH"] = path
     daemon.serve()
     assert stored(daemon) == before
-    assert "freeze" in [reason["code"] for reason in frozen.show()["wait_reasons"]]
+    assert "frozen" in [reason["code"] for reason in frozen.show()["wait_reasons"]]
     assert not any(marker.exists() for marker in markers.values())
     daemon.cli("run", "confirm", approved.id, "--yes", token="bob")
     wait_for("the approved apply", lambda: approved.status() == "applied")
