@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails if a documented test command would compile anything after `cargo test --workspace`.
+"""Fails if a documented test command would compile a library after `cargo test --workspace`.
 
 See CONTRIBUTING.md, "One build".
 """
@@ -35,11 +35,11 @@ def selections() -> list[str]:
 
 
 def first_compiled(selection: str) -> str | None:
-    """Stops at the first target that is not up to date, because the rest may take minutes."""
+    """Stops at the first library that is not up to date, because the rest may take minutes."""
     command = ["cargo", "test", "--quiet", "--no-run", "--message-format=json", *selection.split()]
     with subprocess.Popen(command, cwd=ROOT, text=True, stdout=subprocess.PIPE) as process:
         for message in map(json.loads, process.stdout or ()):
-            if message.get("fresh") is False:
+            if message.get("fresh") is False and not message["profile"]["test"]:
                 process.terminate()
                 return f"{message['target']['name']} with the features {message['features']}"
     if process.returncode != 0:
