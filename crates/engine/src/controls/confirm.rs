@@ -29,6 +29,7 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (mut run, workspace) = self.run_for(caller, run, Action::Apply).await?;
+        let is_override = override_freeze.is_some();
         if let Some(reason) = override_freeze {
             run = Box::pin(self.override_freezes(caller, &run, &workspace, &reason)).await?;
             if !run.state.waits_for_person() {
@@ -47,7 +48,16 @@ impl Engine {
         let (name, mut approvals) = (caller.name(), run.approvals().clone());
         approvals.confirm(&name);
         if controls.unmet(&approvals).next().is_none() && controls.holding(&approvals).next().is_none() {
-            return Box::pin(self.act(caller, run.id, RunAction::Apply, comment)).await;
+            let confirmed = Box::pin(self.act(caller, run.id, RunAction::Apply, comment.clone())).await;
+            if is_override && confirmed.is_err() {
+                // The override may have let the driver act on earlier confirmations first.
+                let run = self.context.store.run(run.id).await?;
+                if run.timestamps.contains_key("confirmed-at") {
+                    self.note(caller, &run, &workspace, "Confirmed the plan", comment.as_deref()).await?;
+                    return Ok(run);
+                }
+            }
+            return confirmed;
         }
         let counts = controls.tallies(&approvals).any(|tally| tally.approved.contains(&name));
         let note = match counts || controls.requirements.is_empty() {
