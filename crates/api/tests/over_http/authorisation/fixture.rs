@@ -18,7 +18,7 @@ use tempfile::TempDir;
 use super::secrets::{
     self, COMMENT, CREDENTIAL, HIDDEN, HIDDEN_FREEZE, OWNERS, READERS_OF_NETWORK, SHARED_FREEZE, Secret,
 };
-use crate::support::{PUBLIC_URL, Seed, Seeding, Server, create_workspace, request};
+use crate::support::{PUBLIC_URL, Seed, Seeding, Server, create_workspace, plan_with_changes, request};
 
 pub(super) const SSH_KEY: &str =
     "-----BEGIN OPENSSH PRIVATE KEY-----\nWriteOnlyCredential\n-----END OPENSSH PRIVATE KEY-----";
@@ -80,27 +80,10 @@ impl Fixture {
         };
         let version = store.put_configuration_version(configuration, uploaded, now).await.unwrap();
         let plan = PlanSummary {
-            provider_schemas: None,
-            state: None,
-            generated_configuration: false,
-            has_changes: true,
             additions: 1,
-            changes: 0,
             destructions: 0,
-            imports: 0,
-            forgets: Some(0),
-            moves: Some(0),
             plan_digest: blob.digest,
-            plan_json: Some(blob.digest),
-            masked_plan_json: None,
-            destroys_all: false,
-            inputs: Vec::new(),
-            changed_outputs: None,
-            approvals: Box::default(),
-            plain_variables: None,
-            reviewed: None,
-            basis: None,
-            terraform_version: "1.11.4".into(),
+            ..plan_with_changes(blob.digest)
         };
         let set = json!({ "name": "rules", "engine": "rego", "policies": [] });
         let report =

@@ -250,29 +250,7 @@ impl Seeding {
     /// Seeds a run whose plan has changes and awaits confirmation.
     pub async fn planned(&self, workspace: &'static str, plan_json: &[u8]) -> Run {
         let json = self.store.blobs().put_bytes(plan_json).await.unwrap();
-        let plan = PlanSummary {
-            provider_schemas: None,
-            state: None,
-            generated_configuration: false,
-            has_changes: true,
-            additions: 2,
-            changes: 0,
-            destructions: 1,
-            imports: 0,
-            forgets: Some(0),
-            moves: Some(0),
-            plan_digest: store::Digest::of(b"plan"),
-            plan_json: Some(json.digest),
-            masked_plan_json: None,
-            destroys_all: false,
-            inputs: Vec::new(),
-            changed_outputs: None,
-            approvals: Box::default(),
-            plain_variables: None,
-            reviewed: None,
-            basis: None,
-            terraform_version: "1.11.4".into(),
-        };
+        let plan = plan_with_changes(json.digest);
         let update = RunUpdate { plan: Some(plan), ..RunUpdate::default() };
         self.run(Seed { update, ..Seed::new(workspace, State::NeedsConfirmation) }).await
     }
@@ -326,6 +304,33 @@ impl Seeding {
         let shutdown = CancellationToken::new();
         let router = api::router(ApiState::new(engine.clone(), shutdown.clone()).unwrap());
         Server { engine, executor, store, router, shutdown, _folder: folder }
+    }
+}
+
+/// A plan that adds two resources and destroys one.
+pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
+    PlanSummary {
+        provider_schemas: None,
+        state: None,
+        generated_configuration: false,
+        has_changes: true,
+        additions: 2,
+        changes: 0,
+        destructions: 1,
+        imports: 0,
+        forgets: Some(0),
+        moves: Some(0),
+        plan_digest: store::Digest::of(b"plan"),
+        plan_json: Some(json),
+        masked_plan_json: None,
+        destroys_all: false,
+        inputs: Vec::new(),
+        changed_outputs: None,
+        approvals: Box::default(),
+        plain_variables: None,
+        reviewed: None,
+        basis: None,
+        terraform_version: "1.11.4".into(),
     }
 }
 
