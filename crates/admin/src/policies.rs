@@ -65,7 +65,7 @@ impl Admin {
         let by = Principal::parse(&version.data.announced_by);
         self.authorize_in_organization(by, version.organization, OrganizationPermissionSet::MANAGE_POLICIES)?;
         let limits = self.port().configuration_limits();
-        let examined = tokio::task::spawn_blocking(move || {
+        let examined = async_util::spawn_blocking(move || {
             let found = source::validate_archive(archive.reader(), limits).map_err(|error| error.to_string());
             (archive, found)
         });

@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::time::Duration;
 
+use async_util::Backoff;
 use executor::BoxFuture;
 use runner::protocol::{Grant, Poll, PollResponse, Receipt, Report, Ticket};
 use runner::transfer::Outgoing;
@@ -67,7 +68,7 @@ impl Failure {
 
 /// The pause after this many consecutive failures. It stays well below a lease.
 pub(crate) fn backoff(failures: u32) -> Duration {
-    Duration::from_millis(100 << failures.min(5))
+    Backoff { first: Duration::from_millis(100), max: Duration::from_millis(3200) }.pause(failures)
 }
 
 /// Repeats a request until it succeeds or fails permanently.

@@ -180,23 +180,11 @@ async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, Failure
         .map_err(|_| Failure::Transient("the reply is not a Signalbox daemon's; check --address".to_owned()))
 }
 
-/// Waits for the rate limit, because a failure would repeat all the downloads of a configuration with many parts.
-async fn send_throttled(mut request: RequestBuilder) -> reqwest::Result<Response> {
-    for _ in 0..RATE_LIMIT_RETRIES {
-        let Some(again) = request.try_clone() else { break };
-        let response = request.send().await?;
-        if response.status() != StatusCode::TOO_MANY_REQUESTS {
-            return Ok(response);
-        }
-        let pause = http_client::requested_pause(response.headers(), RATE_LIMIT_WINDOW);
-        tokio::time::sleep(pause.unwrap_or(RATE_LIMIT_WINDOW)).await;
-        request = again;
-    }
-    request.send().await
-}
-
 async fn send(request: RequestBuilder) -> Result<Response, Failure> {
-    let response = send_throttled(request).await?;
+    // A failure would repeat all the downloads of a configuration with many parts.
+    let response =
+        http_client::send_throttled(request, RATE_LIMIT_RETRIES, RATE_LIMIT_WINDOW, RequestBuilder::send)
+            .await?;
     let status = response.status();
     if status.is_success() {
         return Ok(response);

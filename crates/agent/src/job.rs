@@ -132,5 +132,5 @@ async fn clean_up(shared: Arc<Shared>, ticket: Ticket, cleanup: Cleanup) -> io::
     shared.data_dir.mark_finished(ticket)?;
     shared.runner.release_workdir(ticket.run).await;
     let remove = move || run_dir.discard().and_then(|()| shared.data_dir.remove(ticket));
-    tokio::task::spawn_blocking(remove).await.map_err(io::Error::other).flatten()
+    async_util::spawn_blocking(remove).await.map_err(io::Error::other).flatten()
 }

@@ -58,7 +58,7 @@ impl LogSender {
         loop {
             let (log, offset, limit) = (log.clone(), self.sent, self.chunk_size);
             let read = move || log.read(offset, log.len(complete)?.saturating_sub(offset).min(limit));
-            let chunk = match tokio::task::spawn_blocking(read).await.map_err(std::io::Error::other).flatten()
+            let chunk = match async_util::spawn_blocking(read).await.map_err(std::io::Error::other).flatten()
             {
                 Ok(chunk) if chunk.is_empty() => return Ok(()),
                 Ok(chunk) => chunk,

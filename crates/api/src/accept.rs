@@ -29,7 +29,7 @@ where
         let slot = slot(&slots, max).await;
         let (stream, _) = accept(listener).await;
         let handled = handle(stream);
-        tokio::spawn(async move {
+        async_util::spawn(async move {
             let _held = slot;
             handled.await;
         });

@@ -86,7 +86,7 @@ pub(crate) async fn length(log: Option<&Arc<Log>>, over: bool) -> io::Result<u64
     if over || !log.has_secrets() {
         return log.len(over);
     }
-    tokio::task::spawn_blocking(move || log.len(over)).await.map_err(io::Error::other)?
+    async_util::spawn_blocking(move || log.len(over)).await.map_err(io::Error::other)?
 }
 
 /// A part of the log, at most `limit` bytes from `offset`; fewer only at its end.
@@ -95,7 +95,7 @@ pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<
         return log.read(offset, limit).map(Bytes::from);
     }
     let log = Arc::clone(log);
-    let read = tokio::task::spawn_blocking(move || log.read(offset, limit).map(Bytes::from));
+    let read = async_util::spawn_blocking(move || log.read(offset, limit).map(Bytes::from));
     read.await.map_err(io::Error::other)?
 }
 

@@ -47,7 +47,7 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
     let share = api.budget().take(if fits { plan.size() } else { 0 }).await?;
     let is_masked = run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some());
     let api = api.clone();
-    let read = tokio::task::spawn_blocking(move || {
+    let read = async_util::spawn_blocking(move || {
         let _share = share;
         let diff = if fits {
             let mut json = Vec::with_capacity(usize::try_from(plan.size()).unwrap_or_default());

@@ -252,7 +252,7 @@ impl Reader {
             outputs.iter_mut().for_each(|output| output.sensitive |= mask.is_in(output.value.get()));
             outputs
         };
-        Ok(tokio::task::spawn_blocking(mark).await.map_err(std::io::Error::other)?)
+        Ok(async_util::spawn_blocking(mark).await.map_err(std::io::Error::other)?)
     }
 
     /// The names of the outputs in the state's file.

@@ -190,7 +190,7 @@ async fn serve_with_limits(
             let Some(counted) = addresses.count(address.ip(), max.per_address) else {
                 tracing::debug!(%address, "an address has reached its connection limit");
                 if let Ok(place) = told.clone().try_acquire_owned() {
-                    tokio::spawn(async move {
+                    async_util::spawn(async move {
                         let _held = (slot, place);
                         send_plaintext_error(stream, "503 Service Unavailable", TOO_MANY, REJECTION_TIMEOUT)
                             .await;
@@ -200,7 +200,7 @@ async fn serve_with_limits(
             };
             let (service, http, watcher) = (service.clone(), http.clone(), graceful.watcher());
             let (shutdown, tls) = (shutdown.clone(), tls.clone());
-            tokio::spawn(async move {
+            async_util::spawn(async move {
                 let _held: (Option<OwnedSemaphorePermit>, ConnectionGuard) = (slot, counted);
                 let first = tokio::time::timeout(silence.first_byte, first_byte(&stream));
                 // Clients open connections in advance. Unused ones must not delay shutdown.

@@ -39,7 +39,7 @@ pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
             let mut piece = vec![0; size];
             from.read_exact_at(&mut piece, offset).map(|()| piece)
         };
-        let piece = tokio::task::spawn_blocking(read).await.map_err(io::Error::other)??;
+        let piece = async_util::spawn_blocking(read).await.map_err(io::Error::other)??;
         let next = offset + piece.len() as u64;
         Ok(Some((Bytes::from(piece), (blob, next))))
     });
@@ -58,7 +58,7 @@ pub(crate) async fn written<E: Into<io::Error>>(
         into.into_inner().map_err(io::IntoInnerError::into_error)?;
         Ok(scratch.finish())
     };
-    let done: io::Result<_> = tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?;
+    let done: io::Result<_> = async_util::spawn_blocking(work).await.map_err(io::Error::other)?;
     let done = done??;
     Ok(match done.into_memory() {
         Ok(bytes) => Spooled { length: bytes.len() as u64, body: bytes.into() },
@@ -138,7 +138,7 @@ pub(crate) async fn archive(engine: &Engine, headers: &HeaderMap, body: Body) ->
     let limits = Limits { size: server.max_configuration_size, time: server.upload_time_limit };
     let scratch = receive(headers, body, limits, engine.store().blobs().scratch()).await;
     let scratch = scratch.map_err(|error| error.limited_by("max_configuration_size"))?;
-    Ok(tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??)
+    Ok(async_util::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??)
 }
 
 /// The timeout for draining a rejected body.
@@ -147,7 +147,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Discards the rest of a body. Closing a connection with unread bytes resets it, and the client may then miss the
 /// error response.
 fn drain(mut body: BodyDataStream) {
-    tokio::spawn(async move {
+    async_util::spawn(async move {
         let _ =
             tokio::time::timeout(DRAIN_TIMEOUT, async { while let Some(Ok(_)) = body.next().await {} }).await;
     });
@@ -174,7 +174,7 @@ async fn receive_all<W: Write + Send + 'static>(body: Body, limit: u64, mut into
         if pending.len() as u64 >= CHUNK_SIZE || piece.is_none() {
             let bytes = std::mem::take(&mut pending);
             let write = move || into.write_all(&bytes).map(|()| into);
-            into = tokio::task::spawn_blocking(write).await.map_err(io::Error::other)??;
+            into = async_util::spawn_blocking(write).await.map_err(io::Error::other)??;
         }
         if piece.is_none() {
             return Ok(into);

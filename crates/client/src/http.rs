@@ -28,6 +28,7 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// The maximum number of retries after a 429 response.
 const MAX_RATE_LIMIT_RETRIES: usize = 20;
+const MAX_RATE_LIMIT_PAUSE: Duration = Duration::from_secs(5);
 /// How long a stream keeps reconnecting. Long enough to outlast a daemon restart.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -358,20 +359,10 @@ impl Client {
         })
     }
 
-    /// Sends a request, retrying 429 responses after the delay in `x-ratelimit-reset`.
-    pub(crate) async fn send_with_retries(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
-        for _ in 0..MAX_RATE_LIMIT_RETRIES {
-            let again = request.try_clone();
-            let response = self.execute(request).await?;
-            let (StatusCode::TOO_MANY_REQUESTS, Some(next)) = (response.status(), again) else {
-                return Ok(response);
-            };
-            let reset = response.headers().get("x-ratelimit-reset").and_then(|value| value.to_str().ok());
-            let seconds = reset.and_then(|text| text.parse::<f64>().ok()).unwrap_or(1.0);
-            tokio::time::sleep(Duration::from_secs_f64(seconds.clamp(0.01, 5.0))).await;
-            request = next;
-        }
-        self.execute(request).await
+    /// Sends a request, retrying 429 responses.
+    pub(crate) async fn send_with_retries(&self, request: RequestBuilder) -> reqwest::Result<Response> {
+        let send = |request| self.execute(request);
+        http_client::send_throttled(request, MAX_RATE_LIMIT_RETRIES, MAX_RATE_LIMIT_PAUSE, send).await
     }
 
     async fn execute(&self, request: RequestBuilder) -> reqwest::Result<Response> {

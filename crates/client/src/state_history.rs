@@ -123,7 +123,7 @@ impl Client {
             None => None,
         };
         let after = self.download_state(&to.id).await?;
-        let compared = tokio::task::spawn_blocking(move || compare(before.as_deref(), &after)).await;
+        let compared = async_util::spawn_blocking(move || compare(before.as_deref(), &after)).await;
         let compared = compared.map_err(|error| error.to_string()).flatten();
         let mut changes = compared.map_err(|why| ClientError::Conflict(Problems::of(why)))?;
         let hides_all_values = !show_unmarked && self.may_have_sensitive_inputs(workspace_id).await?;

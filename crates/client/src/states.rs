@@ -94,7 +94,7 @@ impl Client {
     ) -> Result<StateVersion, ClientError> {
         let unreadable = |why: io::Error| ClientError::File { path: file.to_owned(), why: why.to_string() };
         let path = file.to_owned();
-        let summed = tokio::task::spawn_blocking(move || {
+        let summed = async_util::spawn_blocking(move || {
             let mut file = std::fs::File::open(path)?;
             let mut sum = Md5Writer(Md5::new());
             let length = io::copy(&mut file, &mut sum)?;

@@ -87,7 +87,7 @@ impl Engine {
     /// Returns the durations and outcomes of a stage's steps, or `None` if the result is absent or unreadable.
     pub async fn execution(&self, run: RunId, stage: Stage) -> Option<ExecutionResult> {
         let directory = RunDir::new(&self.context.data_dir, run).execution(stage);
-        let read = tokio::task::spawn_blocking(move || executor::result_in(&directory));
+        let read = async_util::spawn_blocking(move || executor::result_in(&directory));
         read.await.ok()?.inspect_err(|error| tracing::warn!(%error, %run, "a result can't be read")).ok()?
     }
 
@@ -188,7 +188,7 @@ impl Engine {
 /// Caches the version of each configured Terraform binary in the background, so that runs and requests need not wait.
 pub(crate) fn prefetch_versions(context: &Arc<Context>) {
     let context = context.clone();
-    tokio::spawn(async move {
+    async_util::spawn(async move {
         let config = context.config();
         let own = config.workspaces.values().map(|workspace| config.engine_of(workspace));
         let all: HashSet<_> = own.chain([config.default_engine()]).collect();

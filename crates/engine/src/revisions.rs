@@ -101,7 +101,7 @@ pub async fn configuration_archive(records: &Records, digest: Digest) -> Result<
         drop(into);
         scratch.finish()
     };
-    tokio::task::spawn_blocking(merge).await.map_err(|error| cannot(io::Error::other(error)))?
+    async_util::spawn_blocking(merge).await.map_err(|error| cannot(io::Error::other(error)))?
 }
 
 fn digest(part: &Part) -> Result<Digest, Error> {

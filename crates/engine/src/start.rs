@@ -64,7 +64,7 @@ impl Engine {
         crate::identity::load_signer(&context).await?;
         let data_dir = context.data_dir.clone();
         // Reserve disk space now, so that no apply waits for it. A failure is retried later.
-        tokio::task::spawn_blocking(move || reserve::allocate(&data_dir));
+        async_util::spawn_blocking(move || reserve::allocate(&data_dir));
         #[expect(
             clippy::disallowed_methods,
             reason = "the root has no supervisor: its end is the end of the daemon"

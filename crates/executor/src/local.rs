@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use async_util::blocking;
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Interest};
 use tokio::net::UnixStream;
 use tokio::process::Command;
-use tokio::task::spawn_blocking;
 
 use crate::control::{self, Reply, Request};
 use crate::directory::{Directory, read_versioned, replace};
@@ -67,7 +67,7 @@ impl LocalExecutor {
     /// Spawns a standby executor to hide process startup time from the next launch. Requires a Tokio runtime.
     pub fn stand_by(&self) {
         let (standby, command) = (self.standby.clone(), self.command());
-        tokio::spawn(async move { standby.refill(command) });
+        async_util::spawn(async move { standby.refill(command) });
     }
 
     fn command(&self) -> Command {
@@ -88,7 +88,7 @@ impl LocalExecutor {
         };
         let stdout = child.stdout.take();
         // Reap the child even if this launch fails or is dropped.
-        let reaper = tokio::spawn(async move { child.wait().await });
+        let reaper = async_util::spawn(async move { child.wait().await });
         let mut said = Vec::new();
         let heard = tokio::time::timeout(LAUNCH_TIMEOUT, async {
             match stdout {
@@ -311,18 +311,6 @@ async fn wait_for_exit(process: Identity) -> Result<(), Error> {
     let handle = AsyncFd::with_interest(handle, Interest::READABLE).map_err(cannot)?;
     handle.readable().await.map_err(cannot)?.retain_ready();
     Ok(())
-}
-
-/// Runs `work` on the blocking pool. Dropping the future does not cancel it.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    match spawn_blocking(work).await {
-        Ok(value) => value,
-        Err(error) => match error.try_into_panic() {
-            Ok(panic) => std::panic::resume_unwind(panic),
-            // The task was canceled by runtime shutdown, so this future will not be polled again.
-            Err(_) => std::future::pending().await,
-        },
-    }
 }
 
 /// Whether `error` means that the socket is not bound.

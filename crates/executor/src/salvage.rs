@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use files::{Found, Hashed};
+use files::Found;
 
 use crate::directory::sync_together;
 use crate::result::{Salvaged, SalvagedFile};
@@ -57,10 +57,8 @@ pub(crate) fn mismatch(path: &Path, sha256: &str) -> Option<String> {
     }
 }
 
-pub(crate) fn digest(mut file: &File) -> io::Result<(u64, String)> {
-    let mut hashed = Hashed::new(io::sink());
-    io::copy(&mut file, &mut hashed)?;
-    let (sha256, size) = hashed.finish()?;
+pub(crate) fn digest(file: &File) -> io::Result<(u64, String)> {
+    let (sha256, size) = files::sha256(file)?;
     Ok((size, text::hex(&sha256)))
 }
 

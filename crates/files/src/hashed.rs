@@ -1,8 +1,15 @@
-//! A hashing writer.
+//! SHA-256 of streams.
 
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 
 use sha2::{Digest as _, Sha256};
+
+/// Reads to the end, and returns the SHA-256 and the byte count.
+pub fn sha256(mut reader: impl Read) -> io::Result<([u8; 32], u64)> {
+    let mut hashed = Hashed::new(io::sink());
+    io::copy(&mut reader, &mut hashed)?;
+    hashed.finish()
+}
 
 /// A writer that counts and hashes the bytes passing through it.
 #[derive(Debug)]
@@ -68,5 +75,6 @@ mod tests {
         assert_eq!(hashed.inner.0, b"abcde");
         let expected: [u8; 32] = Sha256::digest(b"abcde").into();
         assert_eq!(hashed.finish().unwrap(), (expected, 5));
+        assert_eq!(sha256(&b"abcde"[..]).unwrap(), (expected, 5));
     }
 }

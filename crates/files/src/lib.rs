@@ -14,7 +14,7 @@ mod replace;
 pub mod text;
 
 pub use failure::{Failure, is_transient};
-pub use hashed::Hashed;
+pub use hashed::{Hashed, sha256};
 pub use open::{Found, open, open_at};
 pub use remove_tree::{empty_directory, remove_tree, rename_directory};
 pub use replace::{Replacement, create_private, remove, sync_directory};

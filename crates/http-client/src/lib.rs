@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use reqwest::header::HeaderMap;
-use reqwest::{Client, ClientBuilder};
+use reqwest::{Client, ClientBuilder, RequestBuilder, Response, StatusCode};
 use url::Url;
 
 /// Builds a client with the settings that `configure` adds.
@@ -39,6 +39,30 @@ pub fn requested_pause(headers: &HeaderMap, limit: Duration) -> Option<Duration>
         |name: &str| headers.get(name)?.to_str().ok()?.parse().ok().filter(|one: &f64| one.is_finite());
     let seconds = number("retry-after").or_else(|| number("x-ratelimit-reset"))?;
     Some(Duration::from_secs_f64(seconds.max(0.02).min(limit.as_secs_f64())))
+}
+
+/// Sends a request through `send`, and repeats it up to `retries` times while the response is 429. Each pause is as long as
+/// requested, or one second, up to `max_pause`. A request with a streamed body is sent once.
+///
+/// # Errors
+/// If `send` fails.
+pub async fn send_throttled<F: Future<Output = reqwest::Result<Response>>>(
+    mut request: RequestBuilder,
+    retries: usize,
+    max_pause: Duration,
+    send: impl Fn(RequestBuilder) -> F,
+) -> reqwest::Result<Response> {
+    for _ in 0..retries {
+        let Some(again) = request.try_clone() else { break };
+        let response = send(request).await?;
+        if response.status() != StatusCode::TOO_MANY_REQUESTS {
+            return Ok(response);
+        }
+        let pause = requested_pause(response.headers(), max_pause);
+        tokio::time::sleep(pause.unwrap_or(max_pause.min(Duration::from_secs(1)))).await;
+        request = again;
+    }
+    send(request).await
 }
 
 fn builder() -> ClientBuilder {

@@ -114,7 +114,7 @@ impl Cluster {
     /// Reads the credentials, which may run a plugin. Sends no request.
     pub(crate) async fn connect(settings: &KubernetesConfig) -> Result<Self, Failure> {
         let kubeconfig = settings.kubeconfig.clone();
-        let client = tokio::task::spawn_blocking(move || client(kubeconfig.as_deref()));
+        let client = async_util::spawn_blocking(move || client(kubeconfig.as_deref()));
         let client = match tokio::time::timeout(TIME_LIMIT, client).await {
             Ok(client) => client.map_err(|error| error.to_string()).flatten(),
             Err(_) => Err(format!("cannot obtain credentials within {TIME_LIMIT:?}")),

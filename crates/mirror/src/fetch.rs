@@ -37,7 +37,7 @@ impl Mirror {
 
     async fn remove(&self) -> Result<(), Error> {
         let path = self.path().to_owned();
-        tokio::task::spawn_blocking(move || files::remove_tree(&path))
+        async_util::spawn_blocking(move || files::remove_tree(&path))
             .await
             .map_err(std::io::Error::from)??;
         Ok(())

@@ -21,10 +21,10 @@ impl Mirror {
     pub async fn package(&self, commit: &str, directory: &str, exclude: &[String]) -> Result<Vec<u8>, Error> {
         let (listing, directory, exclude) =
             (self.listing(commit).await?, directory.to_owned(), exclude.to_vec());
-        let selected = tokio::task::spawn_blocking(move || select(&listing, &directory, &exclude));
+        let selected = async_util::spawn_blocking(move || select(&listing, &directory, &exclude));
         let files = selected.await.map_err(io::Error::from)??;
         let blobs = self.blobs(files.values().map(|file| (&*file.object, file.size)).collect()).await?;
-        tokio::task::spawn_blocking(move || pack(&files, &blobs)).await.map_err(io::Error::from)?
+        async_util::spawn_blocking(move || pack(&files, &blobs)).await.map_err(io::Error::from)?
     }
 
     async fn listing(&self, commit: &str) -> Result<Listing, Error> {

@@ -103,7 +103,7 @@ pub(crate) async fn roll_back(
         rolled_back
     };
     // Spawn the work, so that a client disconnect cannot leave the workspace locked.
-    let done = tokio::spawn(work).await;
+    let done = async_util::spawn(work).await;
     done.map_err(|_| {
         Problem::new(
             StatusCode::INTERNAL_SERVER_ERROR,

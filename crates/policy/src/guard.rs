@@ -25,8 +25,10 @@ pub(super) fn load(
     settings: &SetSettings,
 ) -> Result<Arc<dyn CompiledSet>, LoadError> {
     catch_unwind(AssertUnwindSafe(|| engine.load(folder, settings))).unwrap_or_else(|panic| {
-        let words =
-            format!("the policy engine panicked while it read the set: {}", panic_message(panic.as_ref()));
+        let words = format!(
+            "the policy engine panicked while it read the set: {}",
+            text::panic_message(panic.as_ref())
+        );
         Err(Diagnostic::of_file("", words).into())
     })
 }
@@ -73,19 +75,12 @@ fn in_thread(set: &Arc<dyn CompiledSet>, index: usize, input: &Arc<Input>, limit
     }
     match receive.recv_timeout(limits.time.saturating_add(GRACE)) {
         Ok(Ok(evaluation)) => evaluation,
-        Ok(Err(panic)) => {
-            Evaluation::errored(format!("the policy engine panicked: {}", panic_message(panic.as_ref())))
-        }
+        Ok(Err(panic)) => Evaluation::errored(format!(
+            "the policy engine panicked: {}",
+            text::panic_message(panic.as_ref())
+        )),
         Err(_) => Evaluation::of(out_of_time(limits)),
     }
-}
-
-fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
-    panic
-        .downcast_ref::<&str>()
-        .copied()
-        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("it gave no reason")
 }
 
 #[cfg(test)]

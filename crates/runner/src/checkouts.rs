@@ -57,7 +57,7 @@ pub fn pool_name(scope: &[&str], environment: &BTreeMap<String, String>) -> Pool
 pub fn trim(data_dir: &Path, which: Trim) {
     let pool = pool(data_dir);
     if pool.exists() {
-        tokio::task::spawn_blocking(move || match which {
+        async_util::spawn_blocking(move || match which {
             Trim::Expired => pool.trim(SystemTime::now()),
             Trim::Temporary => pool.clear_temporary(),
             Trim::All => pool.clear(),

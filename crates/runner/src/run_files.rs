@@ -26,7 +26,7 @@ pub trait Cipher {
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StageError> + Send + 'static,
 ) -> Result<T, StageError> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
+    async_util::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
 }
 
 /// Creates a directory and its parents with mode 0700.

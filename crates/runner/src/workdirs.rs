@@ -22,7 +22,7 @@ impl Workdirs {
     /// Cleanup retries after a failure.
     pub(crate) async fn release(&self, run_dir: RunDir) {
         let _taking = self.claiming.lock().await;
-        let left = tokio::task::spawn_blocking(move || run_dir.release_workdir()).await;
+        let left = async_util::spawn_blocking(move || run_dir.release_workdir()).await;
         if let Ok(Err(error)) = left {
             tracing::debug!(target: "runner::places", %error, "can't release the working directory of a finished run yet");
         }

@@ -15,7 +15,6 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use checkout::{Entry, Node};
-use files::Hashed;
 use text::escaped;
 
 use crate::display::without_credentials;
@@ -187,8 +186,6 @@ fn disk_usage(directory: &Path) -> u64 {
 }
 
 fn has_content(object: &Path, pointer: &Pointer) -> io::Result<bool> {
-    let mut hashed = Hashed::new(io::sink());
-    io::copy(&mut File::open(object)?.take(pointer.size.saturating_add(1)), &mut hashed)?;
-    let (sha256, size) = hashed.finish()?;
+    let (sha256, size) = files::sha256(File::open(object)?.take(pointer.size.saturating_add(1)))?;
     Ok(size == pointer.size && text::hex(&sha256) == pointer.oid)
 }

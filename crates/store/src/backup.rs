@@ -10,6 +10,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use async_util::blocking;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use jiff::Timestamp;
@@ -21,7 +22,7 @@ use crate::data_dir::{DATABASE, KEYS};
 use crate::db::{Db, sqlite};
 use crate::examine::{self, BlobSource, Findings, IntegrityReport, Inventory, Problem, StoredBlob};
 use crate::storage::{Inspected, Storage};
-use crate::{Digest, Error, SweepLock, blocking, sql};
+use crate::{Digest, Error, SweepLock, sql};
 
 /// The version of the archive layout.
 pub(crate) const FORMAT: u32 = 1;

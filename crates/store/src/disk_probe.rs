@@ -50,7 +50,7 @@ impl DiskProbe {
         });
         if is_due {
             let probe = self.clone();
-            tokio::task::spawn_blocking(move || probe.run());
+            async_util::spawn_blocking(move || probe.run());
         }
         let mut changes = self.state.subscribe();
         let _ = tokio::time::timeout(WAIT_LIMIT, changes.wait_for(|state| !state.is_running)).await;

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
 
+use async_util::blocking;
 use seal::Keyring;
 use serde::{Deserialize, Serialize};
 use sqlx::SqliteConnection;
@@ -16,7 +17,7 @@ use crate::db::{Db, sqlite};
 use crate::record::Workspace;
 use crate::sql::references::References;
 use crate::storage::{Inspected, Storage};
-use crate::{Digest, Error, blocking, sql, wal};
+use crate::{Digest, Error, sql, wal};
 
 /// A missing or damaged record or blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

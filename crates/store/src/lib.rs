@@ -113,17 +113,3 @@ pub use storage::{
 pub use store::{Expired, FREEZES, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
 pub use sync::{FileWorkspaces, SyncReport, WorkspaceBlock};
-
-/// Runs file I/O on the blocking thread pool.
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
-) -> Result<T, Error> {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(broken) => match broken.try_into_panic() {
-            Ok(panic) => std::panic::resume_unwind(panic),
-            // the runtime is shutting down
-            Err(_) => Err(Error::Closed),
-        },
-    }
-}

@@ -10,14 +10,15 @@ use std::io::{self, Read, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use async_util::blocking;
 use flate2::read::GzDecoder;
 use seal::Keyring;
 
+use crate::Error;
 use crate::backup::{FORMAT, MANIFEST, Manifest};
 use crate::blobs::{KeysInUse, checksum, digest_of};
 use crate::data_dir::{BLOBS, DATABASE, KEYS, RESTORING, private_dir};
 use crate::examine::{BlobSource, Findings, Inventory, Problem, blob_paths};
-use crate::{Error, blocking};
 
 /// The entries that are moved into an existing data directory before the database.
 const BEFORE_DATABASE: [&str; 3] = [BLOBS, KEYS, "signalbox.db-wal"];
@@ -46,7 +47,7 @@ pub async fn restore(
     let (staging, manifest, blobs) = blocking(move || {
         let staging = Staging::create(data_dir)?;
         let (manifest, blobs) = unpack(from, &staging.path)?;
-        Ok((staging, manifest, blobs))
+        Ok::<_, Error>((staging, manifest, blobs))
     })
     .await?;
     KeysInUse::read(&staging.path)?.check(keys)?;

@@ -137,7 +137,7 @@ impl Writer {
         let (queue, requests) = mpsc::channel(QUEUE_CAPACITY);
         let (close, closing) = watch::channel(false);
         let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
-        tokio::spawn(async move {
+        async_util::spawn(async move {
             tokio::select! {
                 () = serve(db, requests, &shared) => {}
                 never = shared.primary.watch() => match never {},
@@ -194,7 +194,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
         }
         let work = execute_batch(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
         // A separate task confines a panic to one batch, which rolls back when its connection drops.
-        db = tokio::spawn(work).await.unwrap_or_else(|failed| {
+        db = async_util::spawn(work).await.unwrap_or_else(|failed| {
             if let Some(reason) = panic_reason(failed) {
                 tracing::error!(reason, "a write panicked, so its whole transaction was rolled back");
             }
@@ -210,10 +210,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
 
 /// Returns `None` for a task that was canceled, as all are when the daemon exits.
 fn panic_reason(failed: JoinError) -> Option<String> {
-    Some(match failed.try_into_panic().ok()?.downcast::<String>() {
-        Ok(text) => *text,
-        Err(panic) => panic.downcast_ref::<&str>().copied().unwrap_or_default().to_owned(),
-    })
+    Some(text::panic_message(&*failed.try_into_panic().ok()?).to_owned())
 }
 
 /// Executes a batch and sends its replies. Returns the connection if it is reusable.

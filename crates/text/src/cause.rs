@@ -1,5 +1,6 @@
-//! Extracts an error's root cause.
+//! Extracts the cause of an error or a panic.
 
+use std::any::Any;
 use std::error::Error;
 
 /// Returns the message of an error's root cause. The outer errors usually report only that a request failed.
@@ -9,6 +10,12 @@ pub fn innermost(error: &(dyn Error + 'static)) -> String {
         innermost = cause;
     }
     innermost.to_string()
+}
+
+/// Returns the message in a panic's payload.
+pub fn panic_message(payload: &(dyn Any + Send)) -> &str {
+    let formatted = || payload.downcast_ref::<String>().map(String::as_str);
+    payload.downcast_ref::<&str>().copied().or_else(formatted).unwrap_or("a panic without a message")
 }
 
 #[cfg(test)]
@@ -30,6 +37,13 @@ mod tests {
         fn source(&self) -> Option<&(dyn Error + 'static)> {
             Some(&self.0)
         }
+    }
+
+    #[test]
+    fn returns_panic_message() {
+        assert_eq!(panic_message(&"literal"), "literal");
+        assert_eq!(panic_message(&String::from("formatted")), "formatted");
+        assert_eq!(panic_message(&1), "a panic without a message");
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl State {
         let mut file = content.file.clone();
         file.rewind()?;
         let parsed =
-            tokio::task::spawn_blocking(move || serde_json::from_reader::<_, Header>(BufReader::new(file)));
+            async_util::spawn_blocking(move || serde_json::from_reader::<_, Header>(BufReader::new(file)));
         // The parser's message could quote the state.
         let invalid = |_| Error::Check("the download is not a complete Terraform state".into());
         let state = Self { header: parsed.await.map_err(io::Error::other)?.map_err(invalid)?, content };

@@ -5,6 +5,7 @@ use std::io::{Seek as _, SeekFrom, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
+use async_util::Backoff;
 use reqwest::header::{CONTENT_RANGE, RANGE};
 use reqwest::{Client, ClientBuilder, Response, StatusCode};
 use url::Url;
@@ -131,7 +132,9 @@ impl AttemptError {
                 Err(Error::Unreachable { url: url.clone(), why })
             }
             Self::Transient(_, pause) => {
-                tokio::time::sleep(pause.unwrap_or(Duration::from_millis(100) * 4u32.pow(attempt - 1))).await;
+                // Each pause is four times the previous one.
+                let backoff = Backoff { first: Duration::from_millis(100), max: MAX_PAUSE };
+                tokio::time::sleep(pause.unwrap_or(backoff.pause(2 * (attempt - 1)))).await;
                 Ok(())
             }
         }

@@ -5,7 +5,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use files::Hashed;
 use reqwest::Client;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
@@ -299,12 +298,7 @@ async fn acquire_lock(path: &Path, waits: impl Fn()) -> Result<File, Error> {
 }
 
 fn sum(path: &Path) -> Result<String, Error> {
-    let read = || {
-        let mut hashed = Hashed::new(io::sink());
-        io::copy(&mut File::open(path)?, &mut hashed)?;
-        hashed.finish()
-    };
-    let (sum, _) = read().map_err(Error::file("read", path))?;
+    let (sum, _) = File::open(path).and_then(files::sha256).map_err(Error::file("read", path))?;
     Ok(text::hex(&sum))
 }
 

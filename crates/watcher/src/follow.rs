@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_util::Backoff;
 use automation::outbox::retry_pause;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -24,7 +25,7 @@ const FETCH_GAP: Duration = Duration::from_millis(200);
 const RECONCILE_GAP: Duration = Duration::from_secs(1);
 /// After this long, a slow fetch no longer keeps other repositories waiting.
 const SLOW_FETCH: Duration = Duration::from_secs(10);
-const MAX_FETCH_PAUSE: Duration = Duration::from_mins(5);
+const FETCH_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_mins(5) };
 
 /// The records to report, or why they could not be brought up to date. `None` until the first pass, and without a forge.
 type Latest = Option<Result<Arc<Settled>, String>>;
@@ -41,7 +42,7 @@ pub(crate) async fn follow(context: WatcherPort, key: String, live: Arc<Live>, p
 }
 
 async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Semaphore) {
-    let mut failures = 0;
+    let mut failures = 0_u32;
     loop {
         let (round, began, registry) = (live.fetches.begin(), Instant::now(), context.watched().latest());
         let Some(repository) = registry.repositories.get(key) else { return };
@@ -60,16 +61,15 @@ async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Sem
         }
         failures = if error.is_some() { failures + 1 } else { 0 };
         let interval = repository.remote.poll_interval(context.config().server.vcs_poll_interval);
-        let pause = if error.is_some() { fetch_pause(failures).min(interval) } else { interval };
+        let pause = if error.is_some() {
+            FETCH_BACKOFF.pause(failures.saturating_sub(1)).min(interval)
+        } else {
+            interval
+        };
         drop(registry);
         let _ = timeout(pause.mul_f64(1.0 - jitter() / 5.0), live.fetches.requested()).await;
         sleep_until(began + FETCH_GAP).await;
     }
-}
-
-/// The pause after this many failed fetches in a row.
-fn fetch_pause(failures: u32) -> Duration {
-    Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_FETCH_PAUSE)
 }
 
 async fn fetch(context: &WatcherPort, repository: &Repository, permits: &Semaphore) -> Result<(), Error> {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_util::Backoff;
 use engine::WatcherPort;
 use engine::supervise::{Children, Exhausted, Policy, Restart, stop_children};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
@@ -46,8 +47,7 @@ pub(crate) struct State {
 const POLICY: Policy = Policy {
     max_restarts: 5,
     window: Duration::from_secs(60),
-    initial_backoff: Duration::from_millis(100),
-    max_backoff: Duration::from_secs(10),
+    backoff: Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) },
     exhausted: Exhausted::KeepTrying,
 };
 

@@ -31,7 +31,7 @@ impl Sweeper {
         self.unused = unused;
         for (_, key) in mirrors {
             let path = mirror_path(context.data_dir(), &key);
-            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || files::remove_tree(&path)).await {
+            if let Ok(Err(error)) = async_util::spawn_blocking(move || files::remove_tree(&path)).await {
                 tracing::warn!(target: "engine::automation::registry", %error, key, "cannot remove an unused mirror");
             }
         }

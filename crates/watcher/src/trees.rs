@@ -48,7 +48,7 @@ impl Trees {
             tree => tree?,
         };
         let branch = branch.to_owned();
-        let scan = tokio::task::spawn_blocking(move || discovery::scan(&tree, &branch)).await;
+        let scan = async_util::spawn_blocking(move || discovery::scan(&tree, &branch)).await;
         Ok(scan
             .map_err(|error| Error::Other(error.to_string()))?
             .map(Arc::new)

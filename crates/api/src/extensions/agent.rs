@@ -147,7 +147,7 @@ async fn download(on: OnAgent, request: AuthorizedRequest) -> Result<Raw<Binary>
                 (&file).take(256 << 10).read_to_end(&mut piece)?;
                 Ok::<_, io::Error>((!piece.is_empty()).then_some((piece, file)))
             };
-            tokio::task::spawn_blocking(read).await.map_err(io::Error::other)?
+            async_util::spawn_blocking(read).await.map_err(io::Error::other)?
         })),
     };
     Ok(Raw::with(body, []))
@@ -185,5 +185,5 @@ async fn end(on: OnAgent, request: AuthorizedRequest<Upload>) -> Result<Json> {
 async fn run_to_completion<T: Send + 'static>(
     work: impl Future<Output = Result<T, AgentError>> + Send + 'static,
 ) -> Result<T> {
-    Ok(tokio::spawn(work).await.map_err(io::Error::other)??)
+    Ok(async_util::spawn(work).await.map_err(io::Error::other)??)
 }

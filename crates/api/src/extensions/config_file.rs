@@ -52,7 +52,7 @@ pub(super) async fn diff(
     let engine = on.reader.api.engine();
     let (running, candidate) = (engine.config(), request.body.candidate.map(Snapshot));
     let loading =
-        tokio::task::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
+        async_util::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
     let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
     let new = match loaded {
         Ok(new) => new,
@@ -105,7 +105,7 @@ pub(super) async fn diff(
             format!("the next plan of {name} will need confirmation if it has changes, because {changes}");
         preview.workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));
     }
-    let changes = tokio::task::spawn_blocking(move || match candidate {
+    let changes = async_util::spawn_blocking(move || match candidate {
         None if synced.renamed.is_empty() => running.changes(&new),
         _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
     });
@@ -196,7 +196,7 @@ impl Body for ConfigDiffRequest {
         let (head, body) = request.into_parts();
         let bytes = spool::receive(&head.headers, body, CANDIDATE, Vec::new()).await?;
         let _share = api.budget().take(3 * bytes.len() as u64).await?;
-        let parsed = tokio::task::spawn_blocking(move || serde_json::from_slice(&bytes));
+        let parsed = async_util::spawn_blocking(move || serde_json::from_slice(&bytes));
         parsed
             .await
             .map_err(io::Error::other)?

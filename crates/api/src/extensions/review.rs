@@ -81,7 +81,7 @@ async fn read<T: Send + 'static>(
     what: impl FnOnce(&mut dyn Read) -> std::result::Result<T, ::review::Error> + Send + 'static,
 ) -> Result<T> {
     let plan = plan_json::Reviewed::open(on.reader.api.store().blobs(), &on.run, digest).await?;
-    let read = tokio::task::spawn_blocking(move || what(&mut plan.reader()));
+    let read = async_util::spawn_blocking(move || what(&mut plan.reader()));
     let broken = |error: &dyn std::error::Error| {
         tracing::error!(%error, run = %on.run.id, "the JSON of a plan can't be read");
         ApiError::internal()

@@ -78,7 +78,7 @@ where
     let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
     let shutdown = api.shutdown().clone();
     let work = work(EventSender(sender.clone()));
-    tokio::spawn(async move {
+    async_util::spawn(async move {
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = sender.closed() => {}

@@ -61,9 +61,7 @@ pub(crate) fn layered(router: Router) -> Router {
         });
     router
         .layer(CatchPanicLayer::custom(|panic: Box<dyn Any + Send>| {
-            let words = panic.downcast_ref::<String>().map(String::as_str);
-            let words = words.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no words");
-            tracing::error!(panic = words, "a request handler panicked");
+            tracing::error!(panic = text::panic_message(&*panic), "a request handler panicked");
             ApiError::internal().into_response()
         }))
         .layer(trace)

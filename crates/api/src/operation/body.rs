@@ -190,11 +190,11 @@ impl Body for StateBody {
         let scratch = api.store().blobs().scratch();
         let scratch = spool::receive(&head.headers, body, limits, scratch).await?;
         check_media_type(&head.headers)?;
-        let blob = tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
+        let blob = async_util::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
         // One copy for the parser's buffer and one for the parsed string.
         let share = api.budget().take(2 * blob.len()).await?;
         let (value, state) =
-            tokio::task::spawn_blocking(move || split_state(&blob)).await.map_err(io::Error::other)??;
+            async_util::spawn_blocking(move || split_state(&blob)).await.map_err(io::Error::other)??;
         share.hold(state.as_ref().map_or(0, |state| state.len() as u64));
         let body: wire::Body<NewStateVersion> = wire::read(&value)?;
         Ok((Self(NewStateVersion { state, ..body.data.attributes }), Outline::of(&value)))

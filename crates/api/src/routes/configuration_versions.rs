@@ -174,7 +174,7 @@ async fn content(
         let found = source::find_own_data(archive.reader());
         found.map(|found| (found, archive))
     };
-    match tokio::task::spawn_blocking(inspect).await.map_err(std::io::Error::other)?? {
+    match async_util::spawn_blocking(inspect).await.map_err(std::io::Error::other)?? {
         (None, archive) => Download::verified(archive, &request.headers, digest),
         (Some(path), _) => Err(ApiError::absent(&format!(
             "this configuration cannot be downloaded, because {path:?} is a backup or other data of Signalbox; \

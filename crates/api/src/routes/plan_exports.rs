@@ -121,7 +121,7 @@ async fn download(on: OnRun<id::PlanExport>, _: AuthorizedRequest) -> Result<Opt
     }
     let _share = api.budget().take(12 * plan.len()).await?;
     let run = api.engine().run_document(&on.run, &on.workspace).await?;
-    let created = tokio::task::spawn_blocking(move || {
+    let created = async_util::spawn_blocking(move || {
         let mut json = Vec::new();
         io::Read::read_to_end(&mut plan.reader(), &mut json)?;
         let files = policy::sentinel_mocks(&json, run.to_string().as_bytes()).map_err(io::Error::other)?;

@@ -74,7 +74,7 @@ pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
     let size = 4 * blob.len();
     let share = api.budget().take(size).await?;
     let parse = move || serde_json::from_reader(BufReader::with_capacity(64 * 1024, blob.reader()));
-    match tokio::task::spawn_blocking(parse).await.map_err(io::Error::other)? {
+    match async_util::spawn_blocking(parse).await.map_err(io::Error::other)? {
         Ok(report) => {
             share.hold(size);
             Ok(Some(report))

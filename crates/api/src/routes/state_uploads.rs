@@ -52,7 +52,7 @@ async fn create(
         let decoded = io::copy(&mut DecoderReader::new(state.as_bytes(), &BASE64_STANDARD), &mut scratch);
         (decoded, scratch.into.finish(), text::hex(&scratch.sum.finalize()))
     };
-    let (decoded, state, sum) = tokio::task::spawn_blocking(decode).await.map_err(io::Error::other)?;
+    let (decoded, state, sum) = async_util::spawn_blocking(decode).await.map_err(io::Error::other)?;
     budget::release();
     decoded.map_err(|error| match error.kind() {
         io::ErrorKind::InvalidData => {
@@ -96,7 +96,7 @@ async fn received(api: &ApiState, request: AuthorizedRequest<Upload>) -> Result<
     let received = spool::receive(&request.headers, request.body.0, limits, into).await;
     let Md5Writer { into, sum } =
         received.map_err(|error| error.limited_by("max_state_size").in_status_line())?;
-    let state = tokio::task::spawn_blocking(|| into.finish()).await.map_err(io::Error::other)??;
+    let state = async_util::spawn_blocking(|| into.finish()).await.map_err(io::Error::other)??;
     Ok((state, text::hex(&sum.finalize())))
 }
 

@@ -35,7 +35,7 @@ async fn receive(on: OnConnection, request: AuthorizedRequest<Upload>) -> Result
     }
     // The sender is unauthenticated until the whole body arrives, so spool large bodies to disk.
     let scratch = spool::receive(&headers, body, LIMITS, api.store().blobs().scratch()).await?;
-    let blob = tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
+    let blob = async_util::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
     let _share = api.budget().take(2 * blob.len()).await?;
     let secrets = connection.clone();
     let verify = move || {
@@ -48,7 +48,7 @@ async fn receive(on: OnConnection, request: AuthorizedRequest<Upload>) -> Result
             is_genuine.then(|| hint(secrets.site.kind, |name| headers.get(name)?.to_str().ok(), &body)),
         )
     };
-    let hint = tokio::task::spawn_blocking(verify).await.map_err(io::Error::other)??;
+    let hint = async_util::spawn_blocking(verify).await.map_err(io::Error::other)??;
     let hint = hint.ok_or_else(|| {
         refused("the signature is missing or wrong; give the webhook the connection's secret")
     })?;

@@ -6,15 +6,17 @@
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
+use async_util::Backoff;
+
 use super::order::Report;
 
-const MAX_PAUSE: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 /// The number of failures after which a report moves to the back of the queue.
 const DEMOTION_THRESHOLD: u32 = 3;
 
 /// Returns the backoff after this many consecutive failures.
 pub fn retry_pause(failures: u32) -> Duration {
-    Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_PAUSE)
+    BACKOFF.pause(failures.saturating_sub(1))
 }
 
 /// The failures of one repository's unsent reports.

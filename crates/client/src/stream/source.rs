@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use async_util::Backoff;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
@@ -116,8 +117,8 @@ impl Source {
 
     async fn connect(&mut self, last_event_id: Option<&str>) -> Result<Connection, ClientError> {
         if let Some(outage) = &self.outage {
-            let first = self.retry.unwrap_or(INITIAL_BACKOFF).min(MAX_BACKOFF);
-            let pause = first.saturating_mul(1 << outage.attempts.saturating_sub(1).min(16)).min(MAX_BACKOFF);
+            let backoff = Backoff { first: self.retry.unwrap_or(INITIAL_BACKOFF), max: MAX_BACKOFF };
+            let pause = backoff.pause(outage.attempts.saturating_sub(1));
             let left = self.client.reconnect_timeout.saturating_sub(outage.since.elapsed());
             tokio::time::sleep(pause.min(left)).await;
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_util::Backoff;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 use super::workspaces::Workspaces;
@@ -18,8 +19,7 @@ pub(crate) struct WorkspacesKey;
 const POLICY: Policy = Policy {
     max_restarts: 5,
     window: Duration::from_secs(60),
-    initial_backoff: Duration::from_millis(100),
-    max_backoff: Duration::from_secs(10),
+    backoff: Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) },
     exhausted: Exhausted::Escalate,
 };
 

@@ -36,9 +36,9 @@ impl Actor for Run {
         (context, run, mode): Self::Arguments,
     ) -> Result<RunState, ActorProcessingErr> {
         let wake = Arc::new(Notify::new());
-        let driving = tokio::spawn(Driver::new(context, run, mode, wake.clone()).drive());
+        let driving = async_util::spawn(Driver::new(context, run, mode, wake.clone()).drive());
         let driver = driving.abort_handle();
-        tokio::spawn(async move {
+        async_util::spawn(async move {
             let ended = driving.await;
             // The actor may have stopped already.
             let _ = myself.send_message(RunMessage::Ended(ended));
@@ -70,11 +70,7 @@ impl Drop for RunState {
 
 fn panic_message(failed: JoinError) -> String {
     match failed.try_into_panic() {
-        Ok(panic) => {
-            let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
-            text.or_else(|| panic.downcast_ref::<String>().cloned())
-                .unwrap_or_else(|| "it panicked without a message".to_owned())
-        }
+        Ok(panic) => text::panic_message(&*panic).to_owned(),
         Err(canceled) => canceled.to_string(),
     }
 }

@@ -8,6 +8,7 @@ use std::fmt;
 use std::hash::Hash;
 use std::time::Duration;
 
+use async_util::Backoff;
 use futures::future::join_all;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, Message, SpawnErr, SupervisionEvent};
 use tokio::time::Instant;
@@ -22,10 +23,8 @@ pub struct Policy {
     pub max_restarts: usize,
     /// How far back failures count.
     pub window: Duration,
-    /// The pause before the first restart; it doubles with each failure in the window.
-    pub initial_backoff: Duration,
-    /// The upper bound of the backoff.
-    pub max_backoff: Duration,
+    /// The pause before a restart, which grows with each failure in the window.
+    pub backoff: Backoff,
     /// The action once the restart limit is exceeded.
     pub exhausted: Exhausted,
 }
@@ -76,11 +75,10 @@ impl Intensity {
             match policy.exhausted {
                 Exhausted::Escalate => return Decision::Escalate,
                 Exhausted::GiveUp => return Decision::GiveUp,
-                Exhausted::KeepTrying => return Decision::Restart { after: policy.max_backoff },
+                Exhausted::KeepTrying => return Decision::Restart { after: policy.backoff.max },
             }
         }
-        let doublings = u32::try_from(self.failures.len() - 1).unwrap_or(u32::MAX).min(16);
-        let pause = policy.initial_backoff.saturating_mul(1 << doublings).min(policy.max_backoff);
+        let pause = policy.backoff.pause(u32::try_from(self.failures.len() - 1).unwrap_or(u32::MAX));
         Decision::Restart { after: pause.mul_f64(1.0 - jitter.clamp(0.0, 1.0) / 2.0) }
     }
 }
@@ -246,7 +244,7 @@ where
             tracing::error!(?key, %reason, "{} failed repeatedly, and is not restarted", self.name);
             child.given_up = Some(reason.to_owned());
             child.intensity = Intensity::default();
-            decision = Decision::Restart { after: policy.initial_backoff };
+            decision = Decision::Restart { after: policy.backoff.first };
         }
         match decision {
             Decision::Restart { after } => {
@@ -291,8 +289,7 @@ mod tests {
         Policy {
             max_restarts: 3,
             window: Duration::from_secs(60),
-            initial_backoff: Duration::from_millis(100),
-            max_backoff: Duration::from_secs(30),
+            backoff: Backoff { first: Duration::from_millis(100), max: Duration::from_secs(30) },
             exhausted,
         }
     }

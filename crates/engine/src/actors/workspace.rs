@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_util::Backoff;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Stage, State, Work, slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
@@ -50,8 +51,7 @@ impl From<Restart<RunId>> for WorkspaceMessage {
 const POLICY: Policy = Policy {
     max_restarts: 5,
     window: Duration::from_secs(120),
-    initial_backoff: Duration::from_millis(100),
-    max_backoff: Duration::from_secs(30),
+    backoff: Backoff { first: Duration::from_millis(100), max: Duration::from_secs(30) },
     // A run that keeps crashing its actor ends as errored, and the queue continues.
     exhausted: Exhausted::GiveUp,
 };

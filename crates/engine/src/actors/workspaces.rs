@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_util::Backoff;
 use authz::Authorizer;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
@@ -51,8 +52,7 @@ pub(crate) struct WorkspacesState {
 const POLICY: Policy = Policy {
     max_restarts: 5,
     window: Duration::from_secs(60),
-    initial_backoff: Duration::from_millis(100),
-    max_backoff: Duration::from_secs(30),
+    backoff: Backoff { first: Duration::from_millis(100), max: Duration::from_secs(30) },
     // One failing workspace must not take down the others.
     exhausted: Exhausted::KeepTrying,
 };
@@ -83,8 +83,8 @@ impl Actor for Workspaces {
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
         let listeners = [
-            tokio::spawn(listen(changes, myself.clone())).abort_handle(),
-            tokio::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
+            async_util::spawn(listen(changes, myself.clone())).abort_handle(),
+            async_util::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
         ];
         let of_workspaces = context.clone();
         let children = Children::new("workspace actor", POLICY, move |workspace: &WorkspaceId, _| {
@@ -110,7 +110,7 @@ impl Actor for Workspaces {
         state: &mut WorkspacesState,
     ) -> Result<(), ActorProcessingErr> {
         state.reconcile(&myself).await?;
-        tokio::spawn(clean_up_after_final_runs(state.context.clone()));
+        async_util::spawn(clean_up_after_final_runs(state.context.clone()));
         Ok(())
     }
 
@@ -150,7 +150,7 @@ impl Actor for Workspaces {
             }
             WorkspacesMessage::Restart(restart) => {
                 // The workspace's run actors died with it, possibly before cleaning up.
-                tokio::spawn(clean_up_after_final_runs(state.context.clone()));
+                async_util::spawn(clean_up_after_final_runs(state.context.clone()));
                 state.children.restart(&myself, restart).await
             }
         }
@@ -204,10 +204,10 @@ impl WorkspacesState {
             checkouts::trim(&self.context.data_dir, Trim::Expired);
             if self.context.sweeps {
                 let context = self.context.clone();
-                tokio::spawn(async move { search_index::update(&context).await });
+                async_util::spawn(async move { search_index::update(&context).await });
             }
             if !self.context.pending_cleanup.is_empty() {
-                tokio::spawn(retry_cleanups(self.context.clone()));
+                async_util::spawn(retry_cleanups(self.context.clone()));
             }
         }
         if self.context.sweeps
@@ -216,7 +216,7 @@ impl WorkspacesState {
         {
             self.swept_at = Some(Instant::now());
             let context = self.context.clone();
-            tokio::spawn(async move {
+            async_util::spawn(async move {
                 if let Err(error) = sweep(context).await {
                     tracing::error!(%error, "can't remove expired data; trying again in an hour");
                 }

@@ -104,7 +104,7 @@ impl Engine {
         change(&mut all)?;
         // The copy in memory must follow, even if the caller is dropped.
         let context = self.context.clone();
-        let writing = tokio::spawn(store::with_current_audit(async move {
+        let writing = async_util::spawn(store::with_current_audit(async move {
             let _guard = guard;
             context.store.set_freezes(all.clone()).await?;
             context.freezes.send_replace(all);

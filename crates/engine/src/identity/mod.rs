@@ -121,7 +121,7 @@ async fn load_or_generate(context: &Context) -> Result<Signer, Refusal> {
     let kept = match known {
         Some(kept) => kept,
         None => {
-            let created = tokio::task::spawn_blocking(Signer::generate).await;
+            let created = async_util::spawn_blocking(Signer::generate).await;
             let text = created.map_err(|error| error.to_string()).flatten();
             let key = context.store.blobs().put_secret(&text.map_err(Refusal::Conflict)?).await?;
             let organization = OrganizationId::CONFIG_FILE;

@@ -72,7 +72,7 @@ pub(crate) async fn persist(
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
-                let masked = tokio::task::spawn_blocking(masked).await.map_err(io::Error::other);
+                let masked = async_util::spawn_blocking(masked).await.map_err(io::Error::other);
                 masked.flatten().map_err(|error| StageError::file("write", &path, &error))?;
             }
             let kept = context.store.blobs().adopt_file(path).await?;
@@ -120,6 +120,6 @@ pub(crate) async fn tail(context: &Context, run: &Run, stage: Stage) -> Result<S
     const LENGTH: u64 = 256 * 1024;
     let Some(log) = open(context, run, stage).await? else { return Ok(String::new()) };
     let read = move || log.read(log.len(true)?.saturating_sub(LENGTH), LENGTH);
-    let tail = tokio::task::spawn_blocking(read).await.ok().and_then(Result::ok).unwrap_or_default();
+    let tail = async_util::spawn_blocking(read).await.ok().and_then(Result::ok).unwrap_or_default();
     Ok(String::from_utf8_lossy(&tail).into_owned())
 }

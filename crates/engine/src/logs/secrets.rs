@@ -1,9 +1,9 @@
 //! Collects the values to mask for a run or a workspace.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::sync::Arc;
 
+use async_util::blocking;
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
 use runner::mask::{is_public_variable, leaves, public_leaves};
@@ -53,7 +53,7 @@ pub(crate) async fn of_run(context: &Context, run: &Run) -> Result<Option<Secret
 /// The mask for the run's secrets as they are now.
 pub(crate) async fn mask_of_run(context: &Context, run: &Run) -> Result<Option<Arc<Mask>>, store::Error> {
     match of_run(context, run).await? {
-        Some(secrets) if !secrets.is_empty() => blocking(move || secrets.mask()).await,
+        Some(secrets) if !secrets.is_empty() => Ok(blocking(move || secrets.mask()).await),
         _ => Ok(None),
     }
 }
@@ -63,20 +63,15 @@ pub(crate) async fn mask_of(texts: Vec<String>) -> Result<Option<Arc<Mask>>, sto
     if texts.is_empty() {
         return Ok(None);
     }
-    blocking(move || Mask::of(&texts).map(Arc::new)).await
+    Ok(blocking(move || Mask::of(&texts).map(Arc::new)).await)
 }
 
 /// Applies `mask` to `text`.
 pub(crate) async fn masked(mask: Option<&Arc<Mask>>, text: String) -> Result<String, store::Error> {
     match mask.cloned() {
-        Some(mask) => blocking(move || mask.masked(text)).await,
+        Some(mask) => Ok(blocking(move || mask.masked(text)).await),
         None => Ok(text),
     }
-}
-
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, store::Error> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| store::Error::file("the mask for sensitive values", &io::Error::other(error)))
 }
 
 /// The values that are secret on any machine, before the run's configuration is read.
@@ -127,7 +122,7 @@ pub(crate) async fn remember(
         return Ok(());
     }
     let json = context.store.blobs().read(json).await?;
-    let texts = BTreeSet::from_iter(blocking(move || Mask::occurring(Vec::from_iter(texts), &json)).await??);
+    let texts = BTreeSet::from_iter(blocking(move || Mask::occurring(Vec::from_iter(texts), &json)).await?);
     if texts != before {
         let blob =
             if texts.is_empty() { None } else { Some(context.store.blobs().put_secret_json(&texts).await?) };

@@ -60,7 +60,7 @@ impl LogWatch {
         let ready = AsyncFd::with_interest(inotify.try_clone()?, Interest::READABLE)?;
         let events = Events { inotify, directories: Mutex::default(), warned: Once::new() };
         let events = Arc::new(events);
-        let reader = tokio::spawn(read_events(ready, events.clone())).abort_handle();
+        let reader = async_util::spawn(read_events(ready, events.clone())).abort_handle();
         Ok(Self { events: Some(events), poll, reader: Some(reader) })
     }
 

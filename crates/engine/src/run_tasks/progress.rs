@@ -1,5 +1,8 @@
 //! Pure decisions on run task retries, timeouts and outcomes.
 
+use std::time::Duration;
+
+use async_util::Backoff;
 use jiff::{SignedDuration, Timestamp};
 use store::{TaskResult, TaskStatus};
 
@@ -9,8 +12,9 @@ pub(super) const IDLE_TIMEOUT: SignedDuration = SignedDuration::from_mins(10);
 /// The limit on a task's total duration.
 const TOTAL_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
 
-/// The maximum number of delivery attempts, with exponential backoff.
+/// The maximum number of delivery attempts.
 pub(super) const MAX_ATTEMPTS: u32 = 5;
+const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(32) };
 
 /// The next step for one task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,7 +34,7 @@ pub(super) enum Due {
 pub(super) fn due(result: &TaskResult, hears: Timestamp, now: Timestamp) -> Due {
     let since = |at: Option<Timestamp>| at.map_or(SignedDuration::ZERO, |at| now.duration_since(at));
     let heard = |at: Option<Timestamp>| since(at.map(|at| at.max(hears)));
-    let pause = SignedDuration::from_secs(1 << result.attempts.min(16));
+    let pause = SignedDuration::try_from(BACKOFF.pause(result.attempts)).unwrap_or(SignedDuration::MAX);
     match result.asked_at {
         _ if result.status.is_final() => Due::Nothing,
         None if result.attempts == 0 || since(result.heard_at) >= pause => Due::Call,

@@ -119,7 +119,7 @@ impl Context {
     ) -> Result<Run, RecordError> {
         let (store, run_dir) = (self.store.clone(), RunDir::new(&self.data_dir, happened.run));
         let unclean = self.pending_cleanup.clone();
-        let recording = tokio::spawn(store::with_current_audit(async move {
+        let recording = async_util::spawn(store::with_current_audit(async move {
             let run = store.record_in(decided_in, happened).await?;
             if run.state.is_final() && run.state.stage() == Stage::Pending {
                 clean_up(&unclean, run_dir, run.id, BTreeSet::new()).await;

@@ -28,7 +28,7 @@ impl Context {
     ) -> Result<T, store::Error> {
         let blob = self.store.blobs().open(json).await?;
         let parse = move || parse(BufReader::new(&mut blob.reader())).map_err(|error| error.to_string());
-        let parsed = tokio::task::spawn_blocking(parse).await.map_err(|_| store::Error::Closed)?;
+        let parsed = async_util::spawn_blocking(parse).await.map_err(|_| store::Error::Closed)?;
         parsed.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
     }
 

@@ -134,7 +134,7 @@ impl Engine {
             let packed = BufReader::with_capacity(64 * 1024, archive.reader());
             source::validate_archive(packed, limits).map(|()| archive)
         };
-        let examined = tokio::task::spawn_blocking(examine).await;
+        let examined = async_util::spawn_blocking(examine).await;
         examined.map_err(|error| {
             Refusal::Failed(store::Error::file("the uploaded configuration", &io::Error::other(error)))
         })

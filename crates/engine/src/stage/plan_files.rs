@@ -67,7 +67,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     open_required(&run_dir.plan())?;
     let mut file = open_required(&path)?;
     // A large plan has tens of megabytes.
-    let read = tokio::task::spawn_blocking(move || {
+    let read = async_util::spawn_blocking(move || {
         let mut json = Vec::new();
         file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
         let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
@@ -126,5 +126,5 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
         }
         executor::sync_together(&files).map_err(cannot)
     };
-    tokio::task::spawn_blocking(flush).await.map_err(|error| StageError::from_join_error(&error))?
+    async_util::spawn_blocking(flush).await.map_err(|error| StageError::from_join_error(&error))?
 }

@@ -104,7 +104,7 @@ async fn unpack_into(
             false => StageError::Permanent(error.to_string()),
         })
     };
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
+    async_util::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
 }
 
 /// Writes the set's policies and their manifest. Returns whether there were any.

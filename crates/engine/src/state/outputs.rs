@@ -41,7 +41,7 @@ pub(crate) async fn record(
         },
     };
     let (json, path) = (open_required(file)?, file.to_owned());
-    let read = tokio::task::spawn_blocking(move || {
+    let read = async_util::spawn_blocking(move || {
         let outputs = serde_json::from_reader::<_, Document>(BufReader::new(json)).ok()?.outputs();
         let reduced =
             format!(r#"{{"version":4,"outputs":{}}}"#, outputs.as_deref().map_or("{}", RawValue::get));

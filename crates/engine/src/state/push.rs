@@ -69,7 +69,7 @@ impl Engine {
         let dialect =
             self.context.runner.programs().expected(&engine, self.context.runner.host()).await.dialect();
         let kept =
-            tokio::task::spawn_blocking(move || source::detect_state_storage(&directory, dialect)).await;
+            async_util::spawn_blocking(move || source::detect_state_storage(&directory, dialect)).await;
         Ok(match kept {
             Ok(Some(DetectedStorage::ByBackend { kind })) => Some(StateStorage::Backend(kind)),
             // An unreadable configuration is reported by the next run.
@@ -153,7 +153,7 @@ impl Engine {
     /// # Errors
     /// [`Refusal::Invalid`] if the content is not JSON.
     pub async fn store_state_json(&self, id: StateVersionId, json: Blob) -> Result<(), Refusal> {
-        let parsed = tokio::task::spawn_blocking(move || {
+        let parsed = async_util::spawn_blocking(move || {
             let reader = BufReader::with_capacity(64 * 1024, json.reader());
             let parsed = serde_json::from_reader::<_, serde::de::IgnoredAny>(reader);
             parsed.map(|_| json)
@@ -211,7 +211,7 @@ impl Engine {
         at: ErrorPointers,
     ) -> Result<(StateMeta, PutBlob), Refusal> {
         let invalid = |pointer, detail: String| Refusal::Invalid { pointer, detail };
-        let read = tokio::task::spawn_blocking(move || {
+        let read = async_util::spawn_blocking(move || {
             let meta = check_state(&state, Path::new("the uploaded state"));
             (meta, state)
         });
@@ -242,7 +242,7 @@ impl Engine {
     /// Copies the state with a different serial.
     async fn with_serial(&self, state: Blob, serial: u64) -> Result<Blob, Refusal> {
         let mut copy = self.context.store.blobs().scratch();
-        let copied = tokio::task::spawn_blocking(move || {
+        let copied = async_util::spawn_blocking(move || {
             copy_with_serial(state.reader(), serial, &mut copy)?;
             copy.finish().map_err(std::io::Error::other)
         });

@@ -63,7 +63,7 @@ pub(crate) async fn choose(
         },
     };
     let root = source.join(&settings.working_directory);
-    let read = tokio::task::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
+    let read = async_util::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
     Ok(match read.await.map_err(|error| StageError::from_join_error(&error))? {
         Some(true) => named,
         Some(false) | None => TerraformWorkspace::Established("default".to_owned()),
@@ -89,7 +89,7 @@ async fn unpack(store: &Store, version: ConfigurationVersionId, into: &Path) -> 
     let digest = digest.ok_or_else(|| unknown("its configuration was deleted"))?;
     let archive = configuration_archive(store.records(), digest).await?;
     let into = into.to_owned();
-    let unpacked = tokio::task::spawn_blocking(move || {
+    let unpacked = async_util::spawn_blocking(move || {
         let emptied = files::remove_tree(&into).and_then(|()| std::fs::create_dir_all(&into));
         emptied.map_err(|error| StageError::file("create", &into, &error))?;
         source::unpack(archive.reader(), &into, Limits::default())

@@ -22,7 +22,7 @@ pub(crate) async fn retry_cleanups(context: Arc<Context>) {
 /// Removes the files, which may hold secrets, that a crash left for finished or never-recorded runs.
 pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     let data_dir = context.data_dir.clone();
-    let Ok(unclean) = tokio::task::spawn_blocking(move || dirty_run_dirs(&data_dir)).await else { return };
+    let Ok(unclean) = async_util::spawn_blocking(move || dirty_run_dirs(&data_dir)).await else { return };
     for run_dir in unclean {
         let id = run_dir.run();
         let logs = match context.store.run(id).await {
@@ -46,7 +46,7 @@ pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::
                 executor.destroy(&execution).await.map_err(io::Error::other)?;
             }
         }
-        tokio::task::spawn_blocking(move || run_dir.discard()).await??;
+        async_util::spawn_blocking(move || run_dir.discard()).await??;
     }
     Ok(())
 }

@@ -133,7 +133,7 @@ async fn remove_directories(context: &Context, runs: Vec<RunId>) {
             }
         }
     };
-    if let Err(error) = tokio::task::spawn_blocking(remove).await {
+    if let Err(error) = async_util::spawn_blocking(remove).await {
         tracing::error!(%error, "directories of runs could not be removed");
     }
 }
@@ -149,7 +149,7 @@ async fn remove_orphans(context: &Context) {
         let entries = std::fs::read_dir(runs).into_iter().flatten().flatten().filter(old);
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
     };
-    let Ok(old) = tokio::task::spawn_blocking(listed).await else { return };
+    let Ok(old) = async_util::spawn_blocking(listed).await else { return };
     let mut orphans = Vec::new();
     for run in old {
         if matches!(context.store.run(run).await, Err(Error::NotFound(_))) {

@@ -23,7 +23,7 @@ impl Engine {
         if !outdated.is_empty() {
             let context = self.context.clone();
             // It continues after the time limit, so that even the largest state is indexed eventually.
-            let updating = tokio::spawn(async move { update(&context).await });
+            let updating = async_util::spawn(async move { update(&context).await });
             let _ = tokio::time::timeout(time_limit, updating).await;
             outdated = self.context.store.outdated_inventories(visible).await?;
         }
@@ -53,7 +53,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     let mut components = Components::default();
     if let Some(plan) = plan {
         let file = store.blobs().open(plan.plan_digest).await?;
-        let installed = tokio::task::spawn_blocking(move || Components::of_plan_file(file.reader())).await;
+        let installed = async_util::spawn_blocking(move || Components::of_plan_file(file.reader())).await;
         components = match (installed.ok().flatten(), plan.shown_json()) {
             (None, Some(json)) => {
                 context.read_plan(json, |mut json| Components::of_plan_json(&mut json)).await?

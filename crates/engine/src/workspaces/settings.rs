@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 
+use async_util::blocking;
 use authz::config_pool_id;
 use config::{Config, WorkspaceConfig};
 use lifecycle::CommandOptions;
@@ -285,17 +286,6 @@ pub(crate) async fn discard(run_dir: RunDir) {
     let removed = blocking(move || std::fs::remove_dir_all(run_dir.root())).await;
     if let Err(error) = removed {
         tracing::warn!(%error, "the settings of a run that was not queued can't be removed");
-    }
-}
-
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(done) => done,
-        Err(broken) => match broken.try_into_panic() {
-            Ok(panic) => std::panic::resume_unwind(panic),
-            // The runtime is shutting down, so this is never polled again.
-            Err(_) => std::future::pending().await,
-        },
     }
 }
 

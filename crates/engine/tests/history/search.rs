@@ -74,10 +74,7 @@ fn verify(history: &History) -> Result<Counts, String> {
         world.oracle.counts.clone()
     }));
     IS_SEARCHING.set(false);
-    result.map_err(|payload| match payload.downcast::<String>() {
-        Ok(message) => *message,
-        Err(payload) => payload.downcast_ref::<&str>().unwrap_or(&"a panic").to_string(),
-    })
+    result.map_err(|payload| text::panic_message(&*payload).to_owned())
 }
 
 /// The report's first line, without the words that differ between histories.

@@ -7,6 +7,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use async_util::Backoff;
 use jiff::Timestamp;
 use rustix::fs::{FlockOperation, flock};
 use rustix::process::{Signal, kill_process, kill_process_group};
@@ -32,9 +33,8 @@ use crate::spec::{FORMAT, Spec, Step, to_milliseconds};
 /// The grace period after the executor receives SIGTERM. A system shutdown usually allows less than two minutes.
 const TERMINATION_GRACE: Duration = Duration::from_secs(60);
 
-/// Backoff bounds while waiting for killed descendants to exit.
-const MIN_PAUSE: Duration = Duration::from_millis(1);
-const MAX_PAUSE: Duration = Duration::from_millis(100);
+/// The pause while waiting for killed descendants to exit.
+const SWEEP_BACKOFF: Backoff = Backoff { first: Duration::from_millis(1), max: Duration::from_millis(100) };
 
 /// The poll interval for a step's exclusive lock.
 const TURN_PAUSE: Duration = Duration::from_millis(50);
@@ -294,7 +294,7 @@ impl Execution {
     /// Kills and reaps the step's leftover processes, including those that left its group or session.
     fn sweep(&mut self, used: &mut Vec<ResourceUsage>) {
         let started = Instant::now();
-        let mut pause = MIN_PAUSE;
+        let mut sweeps = 0_u32;
         let mut mentioned = false;
         while sweep::has_children() {
             if self.state.killed {
@@ -310,16 +310,16 @@ impl Execution {
                     "waiting for processes that were killed and have not ended yet: {alive}"
                 ));
             }
-            let woken = self.wait(Instant::now().checked_add(pause));
+            let woken = self.wait(Instant::now().checked_add(SWEEP_BACKOFF.pause(sweeps)));
             self.handle_events(woken);
-            pause = (pause * 2).min(MAX_PAUSE);
+            sweeps = sweeps.saturating_add(1);
         }
     }
 
     fn wait(&mut self, deadline: Option<Instant>) -> Woken {
         self.events.wait(deadline).unwrap_or_else(|error| {
             write_diagnostic(format_args!("cannot wait for events: {error}"));
-            std::thread::sleep(MAX_PAUSE);
+            std::thread::sleep(SWEEP_BACKOFF.max);
             Woken { child_ended: true, ..Woken::default() }
         })
     }

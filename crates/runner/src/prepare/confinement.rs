@@ -90,7 +90,7 @@ pub(super) fn for_terraform(
 pub(super) async fn can_relocate(runner: &Runner) -> bool {
     let program = runner.program().to_owned();
     let probe =
-        async || tokio::task::spawn_blocking(move || executor::can_mount(&program)).await.unwrap_or(false);
+        async || async_util::spawn_blocking(move || executor::can_mount(&program)).await.unwrap_or(false);
     runner.settings().isolation && *runner.can_mount.get_or_init(probe).await
 }
 

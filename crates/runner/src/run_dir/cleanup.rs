@@ -93,7 +93,7 @@ impl RunDir {
     /// [`clean_up`](Self::clean_up) on a thread that may block: a working directory can hold hundreds of megabytes of
     /// providers.
     pub async fn clean_up_in_background(self, logs: BTreeSet<Stage>) -> io::Result<()> {
-        tokio::task::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
+        async_util::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
     }
 
     /// Like [`clean_up`](Self::clean_up), but also removes claims, results and logs unless a state is retained.

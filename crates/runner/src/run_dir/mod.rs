@@ -341,5 +341,5 @@ pub fn sealed_files(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
 /// Opens a run's file on the blocking pool. The run's code may have replaced it with any file type.
 pub async fn open_file(path: &Path) -> io::Result<files::Found> {
     let path = path.to_owned();
-    tokio::task::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
+    async_util::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
 }

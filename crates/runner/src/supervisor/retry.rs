@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_util::Backoff;
 use lifecycle::Execution;
 use tokio::time::Instant;
 
@@ -10,7 +11,7 @@ const TIMEOUT: Duration = Duration::from_secs(60 * 60);
 const TIMEOUT_AFTER_FORCE_CANCEL: Duration = Duration::from_secs(30);
 /// Errors this far apart are unrelated. A success in between proves nothing, because it may be that of another call.
 const RESET_AFTER: Duration = Duration::from_secs(2 * 60);
-const MAX_PAUSE: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(30) };
 
 /// Backoff state for consecutive errors.
 #[derive(Debug, Default)]
@@ -41,7 +42,7 @@ impl RetryState {
         *self = Self { retries, span: Some((first, now)) };
         let timeout = if action == Execution::ForceCanceling { TIMEOUT_AFTER_FORCE_CANCEL } else { TIMEOUT };
         Retry {
-            pause: Duration::from_millis(250 << retries.min(7)).min(MAX_PAUSE),
+            pause: BACKOFF.pause(retries),
             failing_for: now - first,
             give_up: !is_transient || now - first >= timeout,
         }

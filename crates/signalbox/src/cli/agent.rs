@@ -67,9 +67,9 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
             let mut signals =
                 signal(kind).map_err(|error| Failure::Local(format!("cannot receive signals: {error}")))?;
             let stop = stop.clone();
-            tokio::spawn(
-                async move { while signals.recv().await.is_some() && stop.send(()).await.is_ok() {} },
-            );
+            async_util::spawn(async move {
+                while signals.recv().await.is_some() && stop.send(()).await.is_ok() {}
+            });
         }
         environment::warn_about_environment().await;
         match args.single_job {

@@ -46,7 +46,7 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
             )));
         }
     }
-    let rotation = tokio::task::spawn_blocking(move || {
+    let rotation = async_util::spawn_blocking(move || {
         let done = store::reencrypt(&storage, &beside, |done| bar.set_message(summary(done)));
         bar.finish_and_clear();
         done

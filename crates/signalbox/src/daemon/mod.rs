@@ -173,8 +173,8 @@ impl Daemon {
         let router = api::router(state.clone());
         let site = Site::new(client.in_process(router.clone()), Arc::new(ConfigAccounts(engine.clone())));
         let router = page::router(site.clone()).fallback_service(router);
-        let server = tokio::spawn(api::serve(listener, tls, state.clone(), router));
-        tokio::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));
+        let server = async_util::spawn(api::serve(listener, tls, state.clone(), router));
+        async_util::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));
         Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })
     }
 

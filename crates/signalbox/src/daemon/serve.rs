@@ -139,10 +139,10 @@ impl Process<'_> {
         );
         let reloader =
             reload::Reloader { file: self.file.to_owned(), engine: engine.clone(), api: daemon.api.clone() };
-        let reloading = tokio::spawn(reloader.follow(self.hangup, read));
+        let reloading = async_util::spawn(reloader.follow(self.hangup, read));
         send_traces(&engine);
         notify_systemd::ready();
-        let watched = tokio::spawn(notify_systemd::watchdog(engine));
+        let watched = async_util::spawn(notify_systemd::watchdog(engine));
         warn_about_environment().await;
         let failure = tokio::select! {
             _ = self.interrupt.recv() => None,
@@ -175,7 +175,7 @@ fn send_traces(engine: &Engine) {
         return;
     }
     #[cfg(feature = "otlp")]
-    tokio::spawn(super::traces::send(engine.store().clone()));
+    async_util::spawn(super::traces::send(engine.store().clone()));
     #[cfg(not(feature = "otlp"))]
     {
         let _ = engine;

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 
+use async_util::blocking;
 use files::{Hashed, Replacement};
 use seal::Keyring;
 
@@ -30,7 +31,7 @@ pub use self::sink::BlobSink;
 pub use self::sweep::SweepStats;
 use crate::bucket::Bucket;
 use crate::data_dir::UNFINISHED;
-use crate::{Digest, Error, blocking};
+use crate::{Digest, Error};
 
 /// The file extension of encrypted blobs.
 pub(crate) const SEALED: &str = "sealed";
@@ -266,10 +267,8 @@ fn copy(
 
 /// The SHA-256 of a file.
 pub(crate) fn checksum(path: &Path) -> Result<Digest, Error> {
-    let mut hashed = Hashed::new(io::sink());
-    let read = File::open(path).and_then(|mut file| io::copy(&mut file, &mut hashed));
-    read.map_err(|error| Error::file(path, &error))?;
-    Ok(Digest::new(hashed.into_parts().1))
+    let (sha256, _) = File::open(path).and_then(files::sha256).map_err(|error| Error::file(path, &error))?;
+    Ok(Digest::new(sha256))
 }
 
 /// The digest that a blob's file is named by.

@@ -6,10 +6,11 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::sync::PoisonError;
 
+use async_util::blocking;
 use files::{Hashed, sync_directory};
 
 use super::{Blob, BlobStore, Blobs, PutBlob, SEALED, copy, temp_path};
-use crate::{Digest, Error, blocking};
+use crate::{Digest, Error};
 
 impl BlobStore {
     /// Stores bytes as a blob.
@@ -142,12 +143,10 @@ impl Blobs {
         } else {
             Blob::plaintext(file)?
         };
-        let mut present = Hashed::new(io::sink());
-        match io::copy(&mut blob.reader(), &mut present) {
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => return Ok(false),
-            copied => copied?,
-        };
-        Ok(Digest::new(present.finish()?.0) == digest)
+        match files::sha256(blob.reader()) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(false),
+            hashed => Ok(Digest::new(hashed?.0) == digest),
+        }
     }
 }
 

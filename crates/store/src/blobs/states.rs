@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
+use async_util::blocking;
+
 use super::{Blob, Blobs};
 use crate::state_file::{StateResource, state_output_names, state_resources};
-use crate::{Digest, ReadStateError, StateMeta, StateOutput, blocking, state_outputs};
+use crate::{Digest, ReadStateError, StateMeta, StateOutput, state_outputs};
 
 impl Blobs {
     /// Reads the metadata of a stored state.
@@ -40,6 +42,6 @@ impl Blobs {
     ) -> Result<T, ReadStateError> {
         let blobs = self.clone();
         // The outer error comes from opening the blob, the inner one from parsing it.
-        blocking(move || Ok(read(&blobs.open_blocking(digest)?, &blobs.path(digest)))).await?
+        blocking(move || blobs.open_blocking(digest).map(|blob| read(&blob, &blobs.path(digest)))).await?
     }
 }

@@ -120,7 +120,7 @@ impl Client {
         let s3 = builder.with_http_connector(Connector).build().map_err(failure)?;
         let root = Key::from(format!("{prefix}/{directory}"));
         let (running, is_running) = watch::channel(());
-        tokio::spawn(async move { running.closed().await });
+        async_util::spawn(async move { running.closed().await });
         Ok(Self { s3, location: format!("s3://{name}/{root}"), root, runtime: Handle::current(), is_running })
     }
 

@@ -7,12 +7,13 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use async_util::blocking;
 use lifecycle::id::{RunId, WorkspaceId};
 
 use crate::bucket::Bucket;
 use crate::db::Db;
 use crate::sql::recovery::{self, LatestApply};
-use crate::{Digest, Error, blocking};
+use crate::{Digest, Error};
 
 const DIRECTORY: &str = "applies";
 

@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
+use async_util::blocking;
 use files::Replacement;
 use serde::{Deserialize, Serialize};
 
@@ -78,7 +79,7 @@ impl Binding {
             let text = serde_json::to_vec(&binding).map_err(io::Error::from);
             text.and_then(|text| replace(&path, &text)).map_err(|error| Error::data_dir(&path, &error))
         };
-        crate::blocking(write).await
+        blocking(write).await
     }
 
     /// The pending ID, which is saved before it is first used.

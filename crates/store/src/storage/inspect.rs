@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use async_util::blocking;
+
 use super::Storage;
 use super::apply_markers::Markers;
 use super::binding::{Binding, Local};
@@ -74,7 +76,7 @@ impl Storage {
         let Some(bucket) = bucket else { return Ok(()) };
         if directory.is_some() {
             let bucket = bucket.clone();
-            crate::blocking(move || bucket.keys()).await?;
+            blocking(move || bucket.keys()).await?;
         }
         let markers = Markers::list(Some(&bucket)).await?;
         match readers {

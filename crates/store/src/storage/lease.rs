@@ -50,7 +50,7 @@ impl Lease {
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
             outage: watch::Sender::new(None),
         }));
-        tokio::spawn(lease.clone().keep_alive());
+        async_util::spawn(lease.clone().keep_alive());
         Ok(Some(lease))
     }
 

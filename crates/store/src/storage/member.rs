@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use async_util::blocking;
 use lifecycle::id::RunId;
 
 use super::Storage;
@@ -13,7 +14,7 @@ use super::ownership::{self, Installation};
 use crate::data_dir::DataDir;
 use crate::db::{Db, migrations};
 use crate::disk_probe::DiskProbe;
-use crate::{DatabaseFailure, Error, NotOwner, blocking, sql};
+use crate::{DatabaseFailure, Error, NotOwner, sql};
 
 /// How often the number of commits is saved. It lets this daemon refuse a database that was rolled back.
 const SAVE_EVERY: Duration = Duration::from_secs(2);

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use async_util::blocking;
+
 use super::binding::{Binding, Local, retire_sqlite};
 use super::election::LeaseRow;
 use super::lease::Lease;
@@ -13,7 +15,7 @@ use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 use crate::db::postgres::{self, Pool};
 use crate::db::{DatabaseUrl, Db, Readers, sqlite};
-use crate::{Error, NotOwner, blocking};
+use crate::{Error, NotOwner};
 
 /// The parts of a store.
 pub(crate) struct Opened {

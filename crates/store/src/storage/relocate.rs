@@ -3,6 +3,8 @@
 //! The binding changes only after everything was copied and read back. Until then the data directory is complete, and the
 //! move can be repeated.
 
+use async_util::blocking;
+
 use super::Storage;
 use super::binding::{DatabaseBinding, retire_sqlite};
 use super::open::{Server, claim};
@@ -11,7 +13,7 @@ use crate::blobs::{BlobStore, KeysInUse};
 use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 use crate::db::{Db, Statement, sqlite};
-use crate::{Error, blocking, sql};
+use crate::{Error, sql};
 
 /// The result of a storage move.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -57,7 +57,7 @@ impl Store {
         let Some(bucket) = self.blobs.bucket().cloned() else { return };
         let (readers, mut changes) = (self.readers.clone(), self.changes());
         let awaited = Change::Run { workspace: started.workspace, run: started.run };
-        tokio::spawn(async move {
+        async_util::spawn(async move {
             while !changes.is_closed() {
                 match mark_end(&readers, &bucket, started).await {
                     Ok(true) | Err(Error::Closed | Error::NotFound(_)) => return,

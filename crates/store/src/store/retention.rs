@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
+use async_util::blocking;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::retention::Retention;
@@ -110,7 +111,7 @@ impl Store {
         referred_to.extend(run_files.into_iter().map(|file| file.digest));
         referred_to.extend(self.needed_archive_parts().await?);
         let may_delete = move || lease.as_ref().is_none_or(crate::Lease::is_valid);
-        crate::blocking(move || blobs.sweep(&referred_to, now, &may_delete)).await
+        blocking(move || blobs.sweep(&referred_to, now, &may_delete)).await
     }
 
     /// The parts of large configurations. Forgets those that no record needs.

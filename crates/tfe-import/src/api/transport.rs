@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use async_util::Backoff;
 use bytes::Bytes;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue, LOCATION};
 use reqwest::{Method, RequestBuilder, Response};
@@ -13,6 +14,7 @@ use crate::error::{Error, Result};
 
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_FAILURES: u32 = 9;
+const BACKOFF: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(15) };
 const MAX_REDIRECTS: usize = 5;
 const MAX_THROTTLING: Duration = Duration::from_secs(15 * 60);
 /// HCP Terraform's requests per second, until a response reports the limit.
@@ -178,7 +180,7 @@ impl Api {
                 }
                 Err(AttemptError::Transient(cause)) if failures == MAX_FAILURES => break cause,
                 Err(AttemptError::Transient(_)) => {
-                    sleep(Duration::from_millis(50 << failures)).await;
+                    sleep(BACKOFF.pause(failures)).await;
                     failures += 1;
                 }
             }

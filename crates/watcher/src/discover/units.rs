@@ -72,7 +72,7 @@ async fn store(
     context: &WatcherPort,
     read: impl FnOnce() -> Vec<(String, Option<Unit>)> + Send + 'static,
 ) -> Result<(), Error> {
-    let found = tokio::task::spawn_blocking(read).await.map_err(|error| Error::Other(error.to_string()))?;
+    let found = async_util::spawn_blocking(read).await.map_err(|error| Error::Other(error.to_string()))?;
     let (derived, mut units) = (context.derived(), Vec::new());
     for (workspace, unit) in found {
         let (Some(unit), before) = (unit, derived.units.get(&workspace).cloned().unwrap_or_default()) else {

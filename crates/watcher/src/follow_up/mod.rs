@@ -15,6 +15,7 @@ mod triggers;
 use std::collections::HashSet;
 use std::time::Duration;
 
+use async_util::Backoff;
 use jiff::SignedDuration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use store::{Change, Delivery, JournalEntry};
@@ -32,9 +33,9 @@ const JOURNAL_BATCH_SIZE: u32 = 100;
 /// Deliveries run concurrently, so that an unresponsive endpoint does not block the others.
 const MAX_IN_FLIGHT: usize = 16;
 
-/// The maximum number of delivery attempts, with exponential backoff.
+/// The maximum number of delivery attempts.
 const MAX_ATTEMPTS: u32 = 6;
-const FIRST_PAUSE: SignedDuration = SignedDuration::from_secs(5);
+const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_mins(5) };
 
 /// How long transient errors are retried for one journal entry.
 const RETRY_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
@@ -69,7 +70,7 @@ impl Actor for FollowUp {
         myself: ActorRef<Self::Msg>,
         context: Self::Arguments,
     ) -> Result<FollowUpState, ActorProcessingErr> {
-        let listener = tokio::spawn(listen(context.store().changes(), myself.clone())).abort_handle();
+        let listener = async_util::spawn(listen(context.store().changes(), myself.clone())).abort_handle();
         myself.send_message(FollowUpMessage::Poll)?;
         myself.send_interval(POLL_INTERVAL, || FollowUpMessage::Poll);
         Ok(FollowUpState { context, sending: HashSet::new(), listener })
@@ -174,7 +175,7 @@ impl FollowUpState {
         for delivery in due {
             self.sending.insert(delivery.id.clone());
             let (context, myself) = (self.context.clone(), myself.clone());
-            tokio::spawn(async move {
+            async_util::spawn(async move {
                 let id = delivery.id.clone();
                 if let Err(error) = deliver(&context, delivery).await {
                     tracing::error!(target: "engine::follow_up", %error, "can't record a notification's delivery; it will be sent again");
@@ -206,7 +207,7 @@ async fn deliver(context: &WatcherPort, delivery: Delivery) -> Result<(), store:
     let answer = context.send_notification(&notification.data, &delivery.body).await?;
     let attempts = delivery.attempts + 1;
     let is_over = answer.successful || attempts >= MAX_ATTEMPTS || !notification.data.enabled;
-    let pause = FIRST_PAUSE * (1 << attempts.min(16));
+    let pause = BACKOFF.pause(attempts);
     if !answer.successful {
         let (why, code) = (&answer.body, answer.code);
         tracing::warn!(target: "engine::follow_up", notification = %notification.id, ?code, %why, is_over, "a notification was not accepted");
