@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use vcs::{ForgeKind, Hosted, Site};
 
@@ -90,10 +89,11 @@ pub(crate) fn untracked(base: &Path) -> Vec<PathBuf> {
 }
 
 fn git(base: &Path, arguments: &[&str]) -> Option<String> {
-    let mut git = Command::new("git");
-    // `core.fsmonitor` can name a program.
-    git.args(["-c", "core.fsmonitor=", "-C"]).arg(base).args(arguments);
-    let output = git.stdin(Stdio::null()).output().ok().filter(|output| output.status.success())?;
+    let output = git::with_user_configuration(base)
+        .args(arguments)
+        .output()
+        .ok()
+        .filter(|output| output.status.success())?;
     let text = String::from_utf8(output.stdout).ok()?.trim_end_matches('\n').to_owned();
     Some(text).filter(|text| !text.is_empty())
 }

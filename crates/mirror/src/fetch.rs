@@ -117,20 +117,15 @@ impl Mirror {
     /// Packs objects and removes old unreachable ones, if there are many.
     pub async fn compact(&self) -> Result<(), Error> {
         let _guard = self.writing.lock().await;
-        self.text(&["gc", "--auto", "--quiet"]).await.map(drop)
+        // Other commands disable collection, so this restores git's default threshold.
+        self.text(&["-c", "gc.auto=6700", "-c", "gc.autoDetach=false", "gc", "--auto", "--quiet"])
+            .await
+            .map(drop)
     }
 
     async fn fetch_refs(&self, access: &Access, refspecs: &[&str]) -> Result<(), Error> {
-        let fetch = [
-            "-c",
-            "gc.auto=0",
-            "fetch",
-            "--quiet",
-            "--prune",
-            "--no-tags",
-            "--no-recurse-submodules",
-            "--update-shallow",
-        ];
+        let fetch =
+            ["fetch", "--quiet", "--prune", "--no-tags", "--no-recurse-submodules", "--update-shallow"];
         self.remote(access, &[&fetch[..], &["--", &access.url], refspecs].concat()).await.map(drop)
     }
 

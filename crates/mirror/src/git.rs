@@ -8,7 +8,6 @@ use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rustix::fs::{Access, access};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Command;
@@ -113,21 +112,7 @@ impl Mirror {
 
     /// Like [`Self::command`], with another `PATH`.
     pub(crate) fn command_in(&self, search_path: &OsStr, arguments: &[&str]) -> Command {
-        // Given a bare name, the standard library forks the whole daemon instead of using `posix_spawn`.
-        let is_program =
-            |path: &PathBuf| path.is_absolute() && path.is_file() && access(path, Access::EXEC_OK).is_ok();
-        let found =
-            std::env::split_paths(search_path).map(|directory| directory.join("git")).find(is_program);
-        let mut command = Command::new(found.unwrap_or_else(|| "git".into()));
-        command.env_clear().env("PATH", search_path).current_dir("/");
-        for setting in [
-            "protocol.ext.allow=never",
-            "core.hooksPath=/dev/null",
-            "maintenance.auto=false",
-            "gc.autoDetach=false",
-        ] {
-            command.args(["-c", setting]);
-        }
+        let mut command = Command::from(git::isolated(Some(search_path)));
         command.args(["--no-replace-objects", "--git-dir"]).arg(&self.path).args(arguments);
         command
     }

@@ -18,13 +18,13 @@ const MAX_TEXT_BYTES: usize = 256 << 20;
 /// Selects the files whose text a [`Tree`] should have.
 pub type Wanted = fn(&str) -> bool;
 
-pub(crate) const LINK: &str = "120000";
-pub(crate) const SUBMODULE: &str = "160000";
+pub(crate) const LINK: &str = git::TreeEntry::LINK;
+pub(crate) const SUBMODULE: &str = git::TreeEntry::SUBMODULE;
 
 /// The first 160 bits of an object's name, and whether the file is JSON.
 type CacheKey = ([u8; 40], bool);
 
-/// A line of `git ls-tree`.
+/// A [`git::TreeEntry`] whose path is text.
 #[derive(Clone, Copy)]
 pub(crate) struct Entry<'a> {
     pub(crate) mode: &'a str,
@@ -41,16 +41,9 @@ impl Entry<'_> {
 }
 
 pub(crate) fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
-    listed.split_terminator('\0').filter_map(|line| {
-        let (about, path) = line.split_once('\t')?;
-        let mut fields = about.split_ascii_whitespace();
-        let (mode, object) = (fields.next()?, fields.nth(1)?);
-        Some(Entry {
-            mode,
-            object,
-            size: fields.next().and_then(|size| size.parse().ok()).unwrap_or(usize::MAX),
-            path,
-        })
+    git::tree_entries(listed.as_bytes()).filter_map(|git::TreeEntry { mode, object, size, path }| {
+        let size = size.and_then(|size| size.try_into().ok()).unwrap_or(usize::MAX);
+        Some(Entry { mode, object, size, path: path.to_str()? })
     })
 }
 

@@ -1,10 +1,10 @@
 //! The git commands. Their error output is discarded, because the engine repeats whatever fails and reports it.
 
 use std::ffi::OsStr;
+use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::{fs, str};
+use std::process::Stdio;
 
 use cli_config::Environment;
 
@@ -15,10 +15,6 @@ use crate::refs::{Refs, Revision};
 const MAX_OUTPUT_BYTES: u64 = 16 << 20;
 const MAX_PACKAGE_BYTES: u64 = 64 << 20;
 const MAX_PACKAGE_FILES: usize = 20_000;
-
-/// Options that stop git from running a program of the repository, or one that outlives the command.
-const OPTIONS: [&str; 4] =
-    ["core.hooksPath=/dev/null", "core.fsmonitor=false", "gc.auto=0", "maintenance.auto=false"];
 
 pub(crate) struct Git<'e> {
     pub(crate) environment: &'e Environment,
@@ -74,14 +70,9 @@ impl Git<'_> {
 
     /// Returns the standard output, or `None` if it is too long.
     fn run(&self, location: &[&OsStr], command: &str, arguments: &[&str]) -> io::Result<Option<Vec<u8>>> {
-        let mut git = Command::new("git");
-        git.args(OPTIONS.iter().flat_map(|option| ["-c", option]))
-            .args(location)
-            .arg(command)
-            .args(arguments);
-        // In any other directory, git could find a repository and read its configuration.
-        git.current_dir("/").env_clear().envs(self.environment);
-        let mut child = git.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+        let mut git = git::isolated(self.environment.get("PATH").map(OsStr::new));
+        git.args(location).arg(command).args(arguments).envs(self.environment);
+        let mut child = git.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
         let mut output = Vec::new();
         // Closing the pipe ends a command that has more to write.
         let read = child.stdout.take().map(|pipe| pipe.take(MAX_OUTPUT_BYTES).read_to_end(&mut output));
@@ -98,13 +89,13 @@ const TOO_LARGE: &str = "it is too large";
 
 /// Why a commit cannot be cached, given its `git ls-tree -r -l -z`.
 fn refusal(listing: &[u8]) -> Option<&'static str> {
-    let Ok(listing) = str::from_utf8(listing) else { return Some("a file name is not valid UTF-8") };
     let mut bytes = 0_u64;
-    for (index, line) in listing.split_terminator('\0').enumerate() {
+    for (index, entry) in git::tree_entries(listing).enumerate() {
+        if entry.path.to_str().is_none() {
+            return Some("a file name is not valid UTF-8");
+        }
         // Only submodules have no size.
-        let Some(size) = line.split_whitespace().nth(3).and_then(|size| size.parse().ok()) else {
-            return Some("it has submodules");
-        };
+        let Some(size) = entry.size else { return Some("it has submodules") };
         bytes = bytes.saturating_add(size);
         if bytes > MAX_PACKAGE_BYTES || index >= MAX_PACKAGE_FILES {
             return Some(TOO_LARGE);

@@ -15,7 +15,7 @@ use crate::error::Error;
 use crate::git::{FetchedCommit, GitSource};
 use crate::ignore::Verdict;
 use crate::lfs;
-use crate::listing::Listed;
+use crate::listing::checked_path;
 use crate::repository::{Failure, KillOnDrop};
 use crate::unpack::{self, Export, UnpackContext};
 
@@ -34,7 +34,7 @@ pub(crate) fn export(
     let conversions = conversions(fetched);
     let (mut export, mut named, mut has_reused) = (Export::default(), Vec::new(), false);
     for listed in fetched.listing.iter() {
-        let path = below.join(listed.checked_path()?);
+        let path = below.join(checked_path(&listed)?);
         let origin = conversions.and_then(|conversions| origin(conversions, &listed));
         match (taking.selection.verdict(&path, listed.is_directory()), listed.is_directory()) {
             (Verdict::Include, true) => taking.tree.directory(&path)?,
@@ -60,7 +60,7 @@ pub(crate) fn export(
 
 /// Combines 160 bits of the object's name with its mode and the start of `conversions`. Hashing them for every file would take a
 /// tenth of the fetch.
-fn origin(mut conversions: Checksum, listed: &Listed<'_>) -> Option<Checksum> {
+fn origin(mut conversions: Checksum, listed: &git::TreeEntry<'_>) -> Option<Checksum> {
     let (about, object) = conversions.split_at_mut(12);
     about[10..].copy_from_slice(&u16::from_str_radix(listed.mode, 8).ok()?.to_le_bytes());
     for (index, byte) in object.iter_mut().enumerate() {

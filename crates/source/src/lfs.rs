@@ -164,7 +164,7 @@ impl Ending {
 fn download(repository: &Repository, declared: u64) -> io::Result<Ending> {
     // A file that is renamed during a measurement can count twice.
     let limit = declared.saturating_mul(2).saturating_add(1 << 20);
-    let mut command = repository.program("git-lfs");
+    let mut command = repository.inside(git::extension("git-lfs", repository.path()));
     // Standard output has only progress. Errors reach the log.
     let mut child = KillOnDrop(command.args(["fetch", "origin", BRANCH]).stdout(Stdio::null()).spawn()?);
     while child.0.try_wait()?.is_none() {

@@ -1,10 +1,11 @@
 //! The entries of a commit, from `git ls-tree`.
 
-use std::ffi::OsStr;
 use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 use std::process::Stdio;
+
+use git::TreeEntry;
 
 use crate::error::Error;
 use crate::repository::{Failure, KillOnDrop, Repository};
@@ -19,29 +20,11 @@ const MIN_LIMIT: u64 = 64 << 20;
 #[derive(Debug)]
 pub(crate) struct Listing(Vec<u8>);
 
-pub(crate) struct Listed<'a> {
-    pub(crate) mode: &'a str,
-    pub(crate) object: &'a str,
-    /// Not validated.
-    pub(crate) path: &'a Path,
-}
-
-impl Listed<'_> {
-    /// Git does not check the names in a tree that it fetches.
-    pub(crate) fn checked_path(&self) -> Result<&Path, Error> {
-        let mut names = self.path.as_os_str().as_bytes().split(|byte| *byte == b'/');
-        let is_normal = names.all(|name| !matches!(name, b"" | b"." | b".."));
-        if is_normal { Ok(self.path) } else { Err(Error::EntryEscapes { path: self.path.to_owned() }) }
-    }
-
-    pub(crate) fn is_submodule(&self) -> bool {
-        self.mode == "160000"
-    }
-
-    /// A submodule is an empty directory until it is fetched.
-    pub(crate) fn is_directory(&self) -> bool {
-        self.mode == "040000" || self.is_submodule()
-    }
+/// An entry's path, unless it leads out of its tree.
+pub(crate) fn checked_path<'a>(entry: &TreeEntry<'a>) -> Result<&'a Path, Error> {
+    let mut names = entry.path.as_os_str().as_bytes().split(|byte| *byte == b'/');
+    let is_normal = names.all(|name| !matches!(name, b"" | b"." | b".."));
+    if is_normal { Ok(entry.path) } else { Err(Error::EntryEscapes { path: entry.path.to_owned() }) }
 }
 
 impl Listing {
@@ -70,19 +53,7 @@ impl Listing {
     }
 
     /// Each directory comes before its contents.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = Listed<'_>> {
-        let mut rest = self.0.as_slice();
-        std::iter::from_fn(move || {
-            // MODE TYPE OBJECT <tab> PATH <NUL>
-            let line = std::ffi::CStr::from_bytes_until_nul(rest).ok()?.to_bytes();
-            rest = &rest[line.len() + 1..];
-            let (about, path) = line.split_at(line.iter().position(|byte| *byte == b'\t')?);
-            let (mode, about) = str::from_utf8(about).ok()?.split_once(' ')?;
-            Some(Listed {
-                mode,
-                object: about.split_once(' ')?.1,
-                path: Path::new(OsStr::from_bytes(&path[1..])),
-            })
-        })
+    pub(crate) fn iter(&self) -> impl Iterator<Item = TreeEntry<'_>> {
+        git::tree_entries(&self.0)
     }
 }

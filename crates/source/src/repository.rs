@@ -157,31 +157,16 @@ impl Repository {
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = self.program("git");
-        command.args(["-c", "protocol.ext.allow=never", "-c", "core.hooksPath=/dev/null"]);
-        command.args(["-c", "gc.auto=0", "-c", "maintenance.auto=false"]);
+        let mut command = self.inside(git::with_user_configuration(self.path()));
         command.args(arguments);
         command
     }
 
-    /// Builds a command that runs in this repository, with the remote's credentials.
-    pub(crate) fn program(&self, name: &str) -> Command {
-        let mut command = Command::new(name);
-        command.env("GIT_DIR", self.path());
-        // Keep the user's git config for its credentials, but drop variables that point to another repository.
-        for name in [
-            "GIT_WORK_TREE",
-            "GIT_INDEX_FILE",
-            "GIT_OBJECT_DIRECTORY",
-            "GIT_ALTERNATE_OBJECT_DIRECTORIES",
-            "GIT_COMMON_DIR",
-            "GIT_NAMESPACE",
-            "GIT_SHALLOW_FILE",
-        ] {
-            command.env_remove(name);
-        }
-        command.envs(self.environment.0.iter().map(|(name, value)| (name, value)));
-        command.env("GIT_TERMINAL_PROMPT", "0").current_dir(self.path()).stdin(Stdio::null());
+    /// Makes a command use this repository, with the remote's credentials.
+    pub(crate) fn inside(&self, mut command: Command) -> Command {
+        command
+            .env("GIT_DIR", self.path())
+            .envs(self.environment.0.iter().map(|(name, value)| (name, value)));
         command
     }
 

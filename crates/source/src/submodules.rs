@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::process::Command;
 
+use crate::listing::checked_path;
 use text::escaped;
 
 use crate::display::{display_path, without_credentials};
@@ -18,7 +18,6 @@ use crate::error::Error;
 use crate::export::export;
 use crate::git::{FetchedCommit, GitSource, Storage};
 use crate::ignore::Verdict;
-use crate::listing::Listed;
 use crate::repository::Repository;
 use crate::unpack::UnpackContext;
 use crate::withheld::Withheld;
@@ -55,13 +54,13 @@ impl Submodules<'_> {
         below: &Path,
         depth: usize,
     ) -> Result<(), Error> {
-        let links = Vec::from_iter(fetched.listing.iter().filter(Listed::is_submodule));
+        let links = Vec::from_iter(fetched.listing.iter().filter(git::TreeEntry::is_submodule));
         if links.is_empty() {
             return Ok(());
         }
         let mappings = mappings(&fetched.repository, &fetched.commit.sha);
         for link in links {
-            let place = below.join(link.checked_path()?);
+            let place = below.join(checked_path(&link)?);
             if self.context.selection.verdict(&place, true) == Verdict::Exclude {
                 continue;
             }
@@ -128,7 +127,8 @@ fn mappings(repository: &Repository, commit: &str) -> Vec<Mapping> {
 
 /// Reads a `.gitmodules` file. Returns no entries if git is not installed.
 pub(crate) fn mappings_in(gitmodules: &Path) -> Vec<Mapping> {
-    let listing = Command::new("git").args(["config", "-z", "--list", "--file"]).arg(gitmodules).output();
+    let mut git = git::with_user_configuration(Path::new("."));
+    let listing = git.args(["config", "-z", "--list", "--file"]).arg(gitmodules).output();
     listing.map(|listed| read_mappings(&String::from_utf8_lossy(&listed.stdout))).unwrap_or_default()
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
@@ -62,9 +61,8 @@ pub(super) fn fetch(source: &str) -> Result<Vec<u8>, String> {
 }
 
 fn git(place: &Path, arguments: &[&str]) -> Result<Vec<u8>, String> {
-    let mut command = Command::new("git");
-    command.args(arguments).current_dir(place).env("GIT_TERMINAL_PROMPT", "0").stdin(Stdio::null());
-    let done = command.output().map_err(|error| format!("git can't be run: {error}"))?;
+    let done = git::with_user_configuration(place).args(arguments).output();
+    let done = done.map_err(|error| format!("git can't be run: {error}"))?;
     if done.status.success() {
         return Ok(done.stdout);
     }
