@@ -31,7 +31,7 @@ pub fn location(error: &str) -> Option<String> {
     let (file, rest) = place.split_once(" line ")?;
     let line: u32 = rest.split([',', ' ']).next()?.parse().ok()?;
     let is_path = file.chars().all(|char| char.is_alphanumeric() || "._-/".contains(char));
-    (is_path && (vcs::is_configuration_file(file) || file.ends_with(".tfvars")))
+    (is_path && (change_impact::is_configuration_file(file) || file.ends_with(".tfvars")))
         .then(|| format!("{file} line {line}"))
 }
 

@@ -15,6 +15,7 @@
 //!
 //! The records are stored as JSON, so later releases must be able to read them.
 
+pub mod comment;
 pub mod dataflow;
 mod dependencies;
 pub mod discovery;

@@ -29,7 +29,7 @@ pub fn reads_text_of(path: &str) -> bool {
 ///
 /// # Errors
 /// If its `atlantis.yaml` is invalid.
-pub fn scan(commit: &Arc<vcs::Tree>, branch: &str) -> Result<Scan, InvalidAtlantis> {
+pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str) -> Result<Scan, InvalidAtlantis> {
     let (tree, mut notes) = (Tree::of_commit(commit), Notes::default());
     let Found { mut workspaces, modules, units, atlantis, .. } = find(&tree, false, &mut notes)?;
     let is_for_branch =

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use change_impact::ModuleCalls;
 use module_reader::{Backend, ModuleFile};
 use source::{DetectedStorage, Dialect, Survey};
 use terragrunt::{Entry, Files as _};
-use vcs::ModuleCalls;
 
 /// Larger files are not read.
 const MAX_BYTES: u64 = 4 << 20;
@@ -17,7 +17,7 @@ const MAX_BYTES: u64 = 4 << 20;
 pub(crate) enum Storage {
     #[default]
     Disk,
-    Commit(Arc<vcs::Tree>),
+    Commit(Arc<change_impact::Tree>),
 }
 
 fn in_commit(path: &Path) -> &str {

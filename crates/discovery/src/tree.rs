@@ -39,7 +39,7 @@ impl Tree {
     }
 
     /// Indexes a commit by the same rules. Its tree must list all files.
-    pub(crate) fn of_commit(commit: &Arc<vcs::Tree>) -> Self {
+    pub(crate) fn of_commit(commit: &Arc<change_impact::Tree>) -> Self {
         let mut tree = Self { base: "/".into(), storage: Storage::Commit(commit.clone()), ..Self::default() };
         let is_visited = |path: &&str| {
             !is_invalid(path)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use vcs::{FileChange, FileVersion};
+use change_impact::{FileChange, FileVersion};
 
 use crate::git::{Error, Mirror};
 

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use change_impact::is_configuration_file;
 use text::matches_wildcard;
-use vcs::is_configuration_file;
 
 const MAX_BYTES: usize = 100 << 20;
 const MAX_ENTRIES: usize = 20_000;

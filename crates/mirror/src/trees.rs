@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use vcs::{ModuleCalls, Tree, is_configuration_file, is_unit_file, text_of};
+use change_impact::{ModuleCalls, Tree, is_configuration_file, is_unit_file, text_of};
 
 use crate::git::{Error, Mirror};
 

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use change_impact::{Changes, Root, Triggers};
 use mirror::{Access, Error, Mirror};
-use vcs::{Changes, Root, Triggers};
 
 fn sh(directory: &Path, script: &str) -> String {
     let mut command = Command::new("sh");

@@ -9,10 +9,10 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use change_impact::{Changes, ModuleCalls, Root, Tree, Triggers};
 use checkout::Node;
 use module_reader::{is_configuration_file, template_ignores_read_errors};
 use text::escaped;
-use vcs::{Changes, ModuleCalls, Root, Tree, Triggers};
 
 use crate::display::{display_path, log_line};
 use crate::error::{Error, Placeholder};

@@ -77,11 +77,12 @@ impl PathPatterns {
     }
 
     /// The pattern that includes the path.
-    pub(crate) fn including(&self, path: &str) -> Option<&str> {
+    pub fn including(&self, path: &str) -> Option<&str> {
         self.last_match(path).filter(|pattern| !is_exclusion(pattern))
     }
 
-    pub(crate) fn excludes(&self, path: &str) -> bool {
+    /// Whether the last pattern that matches the path is an exclusion.
+    pub fn excludes(&self, path: &str) -> bool {
         self.last_match(path).is_some_and(is_exclusion)
     }
 
@@ -90,7 +91,8 @@ impl PathPatterns {
     }
 }
 
-pub(crate) fn is_exclusion(pattern: &str) -> bool {
+/// Whether a pattern excludes the paths that it matches.
+pub fn is_exclusion(pattern: &str) -> bool {
     pattern.starts_with('!')
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io::Read as _;
 
+use automation::comment::{Comment, Details, Line, Row};
 use automation::statuses::Pages;
 use automation::{Entry, Provisional, PullRequest};
 use lifecycle::State;
@@ -10,7 +11,6 @@ use lifecycle::id::{RunId, WorkspaceId};
 use policy::PolicyReport;
 use review::{PlanDiff, Review};
 use store::Run;
-use vcs::comment::{Comment, Details, Line, Row};
 
 use engine::WatcherPort;
 use engine::repositories::Repository;

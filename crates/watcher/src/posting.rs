@@ -1,10 +1,10 @@
 //! Writes one status or comment. Its record is marked unconfirmed first, so that a lost response is never forgotten.
 
 use authz::new_token;
+use automation::comment::marker;
 use automation::outbox::{Change, Kind};
 use automation::{PostedComment, PostedStatus, PullRequest};
 use store::{Digest, Tracked as _};
-use vcs::comment::marker;
 
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;

@@ -3,9 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use change_impact::Tree;
 use config::{DiscoverBlock, Scan, Source};
 use engine::repositories::{Error, Repository};
-use vcs::{Position, Refs, Tip, Tree};
+use vcs::{Position, Refs, Tip};
 
 /// Trees by commit, with whether they have all that discovery reads.
 #[derive(Default)]

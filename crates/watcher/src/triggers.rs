@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use automation::Impact;
+use change_impact::{Changes, Triggers};
 use terragrunt::Overrides;
-use vcs::{Changes, Triggers};
 
 use crate::trees::Trees;
 use engine::repositories::{Repository, Watch};

@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
+use change_impact::Moves;
 use config::{Discovered, Root};
-use vcs::{Moves, Tip};
+use vcs::Tip;
 
 /// A stored workspace.
 #[derive(Debug, Clone, Default)]

@@ -80,8 +80,10 @@ async fn add_contributors(
         return Ok(Some("no forge names its authors".to_owned()));
     };
     // An excluded path starts no run, but its changes are applied all the same.
-    let root =
-        watch.root.clone().map(|root| vcs::Root { patterns: root.patterns.without_exclusions(), ..root });
+    let root = watch
+        .root
+        .clone()
+        .map(|root| change_impact::Root { patterns: root.patterns.without_exclusions(), ..root });
     let (commits, is_cut_off) = repository.commits_affecting(root.as_ref(), since, commit).await?;
     // A force push can remove code without leaving a commit.
     let is_rewritten = match since {

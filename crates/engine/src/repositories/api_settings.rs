@@ -1,9 +1,10 @@
 //! The VCS settings of a workspace that is managed through the API.
 
+use change_impact::Root;
 use config::PullRequestConfig;
 use serde_json::Value;
 use store::{Settings, VcsRepo, Workspace};
-use vcs::{PathPatterns, Root, TagFilter};
+use vcs::{PathPatterns, TagFilter};
 
 use super::watched::{OnPush, Watch};
 use crate::Refusal;

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use change_impact::Tree;
 use forge::{Forge, PullRequest, Status};
 use mirror::{Access, Mirror};
-use vcs::{Connection, Pipeline, Refs, Secret, Tree};
+use vcs::{Connection, Pipeline, Refs, Secret};
 use webhooks::EgressPolicy;
 
 /// Creates the clients of a watched repository.
@@ -75,7 +76,11 @@ pub trait Git: Send + Sync {
     /// See [`Mirror::tree`].
     async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error>;
     /// See [`Mirror::moved_files`].
-    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<vcs::FileChange>, mirror::Error>;
+    async fn moved_files(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<change_impact::FileChange>, mirror::Error>;
     /// See [`Mirror::package`].
     async fn package(
         &self,
@@ -141,7 +146,11 @@ impl Git for Mirror {
         Self::tree(self, commit, wanted).await
     }
 
-    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<vcs::FileChange>, mirror::Error> {
+    async fn moved_files(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<change_impact::FileChange>, mirror::Error> {
         Self::moved_files(self, from, to).await
     }
 

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use automation::Dependencies;
+use change_impact::Root;
 use config::schedule::Schedule;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::{OAuthClientId, WorkspaceId};
 use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, StoredRelations, Workspace};
-use vcs::{Connection, Credentials, Root, Secret, Site};
+use vcs::{Connection, Credentials, Secret, Site};
 
 use super::api_settings;
 use super::remote::{Link, Remote, Tenant, mirror_path};

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use automation::Dependencies;
+use change_impact::Root;
 use config::{
     Config, DiscoverBlock, Discovery, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig,
 };
@@ -13,7 +14,7 @@ use jiff::Timestamp;
 use lifecycle::id::{ChangeId, WorkspaceId};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
 use tokio::time::Instant;
-use vcs::{Connection, Refs, Root, TagFilter};
+use vcs::{Connection, Refs, TagFilter};
 
 use super::ports::{ForgeApi, Git};
 use super::remote::Remote;
@@ -136,7 +137,7 @@ impl Repository {
     /// If git cannot read the mirror.
     pub async fn commits_affecting(
         &self,
-        root: Option<&vcs::Root>,
+        root: Option<&change_impact::Root>,
         since: Option<&str>,
         commit: &str,
     ) -> Result<(Vec<mirror::LoggedCommit>, bool), mirror::Error> {
@@ -144,9 +145,9 @@ impl Repository {
         let is_cut_off = log.len() == mirror::MAX_LOGGED;
         if let Some(root) = root {
             let tree = self.live.mirror.tree(commit, None).await?;
-            let triggers = vcs::Triggers::of(root, &tree);
+            let triggers = change_impact::Triggers::of(root, &tree);
             log.retain(|one| {
-                triggers.affected_by(&vcs::Changes::new(one.paths.clone(), &tree, [root])).is_some()
+                triggers.affected_by(&change_impact::Changes::new(one.paths.clone(), &tree, [root])).is_some()
             });
         }
         Ok((log, is_cut_off))

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use automation::discovery::{Comparison, Existing, Facts, Resolution};
+use change_impact::Moves;
 use config::{Config, Derived, DiscoverBlock, Presence, Root, RootId, Scan, Source};
 use engine::WatcherPort;
 use engine::repositories::{Error, Repository};
 use lifecycle::id::OrganizationId;
 use store::{Origin, Settings};
-use vcs::{Moves, Tip};
+use vcs::Tip;
 
 /// A block, and the commit that it is compared with.
 pub(super) struct Search<'a> {

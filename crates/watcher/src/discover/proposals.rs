@@ -86,7 +86,7 @@ fn parent(path: &str) -> &str {
 }
 
 fn is_code(path: &str) -> bool {
-    vcs::is_configuration_file(path) || vcs::is_unit_file(path)
+    change_impact::is_configuration_file(path) || change_impact::is_unit_file(path)
 }
 
 struct Proposer<'a> {

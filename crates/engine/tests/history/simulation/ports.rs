@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use change_impact::{FileChange, FileVersion, ModuleCalls, Tree};
 use engine::repositories::{Connector, ForgeApi, Git};
 use forge::PullRequestState;
 use mirror::Access;
-use vcs::{Connection, FileChange, FileVersion, ModuleCalls, Refs, Secret, Tree};
+use vcs::{Connection, Refs, Secret};
 
 use super::forge::{Author, Forge, Outage, PullRequest, Status};
 use super::outside::{Outside, Shared};

@@ -7,9 +7,9 @@ use std::collections::{BTreeSet, HashSet};
 
 use module_reader::{ModuleSource, is_configuration_file};
 use terragrunt::{Overrides, ReadKind, Source, Subject, Unit};
+use vcs::{PathPatterns, is_exclusion};
 
 use crate::listing::is_unit_file;
-use crate::patterns::{PathPatterns, is_exclusion};
 use crate::relative_path::{RelativePath, Wildcard};
 use crate::tree::{Read, Tree, contents_prefix, is_settings_file, parent};
 

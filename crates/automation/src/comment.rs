@@ -4,8 +4,7 @@ use std::fmt::Write as _;
 
 use review::edits::{Block, Grouper};
 use review::{Action, PlanDiff, StepKind};
-
-use crate::status::{Outcome, StatusState};
+use vcs::{Outcome, StatusState};
 
 /// GitHub allows 65,536 characters.
 const MAX_BYTES: usize = 60_000;
