@@ -6,18 +6,19 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use cli::context::Context;
+use cli::failure::Exit;
+use cli::follow::{self, PromptMode};
+use cli::output::Output;
+use cli::{change, paint};
 use client::{Client, Decision, NewRun, RunExtras, RunVariable};
 use config::{Config, Host, SystemHost, TokenDigest};
 use page::Site;
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::cli::args::admin::DemoArgs;
-use crate::cli::context::Context;
-use crate::cli::failure::Exit;
-use crate::cli::follow::{self, PromptMode};
-use crate::cli::output::Output;
-use crate::cli::{change, paint, terraform, token};
+use crate::commands::args::admin::DemoArgs;
+use crate::commands::{terraform, token};
 use crate::daemon::Daemon;
 
 /// The embedded files of `config/demo`.
@@ -150,7 +151,7 @@ impl Demo {
         id = Box::pin(self.plan_change()) => id?,
         _ = tokio::signal::ctrl_c() => return Ok(Exit::Interrupted),
         };
-        let view = crate::cli::review::View::default();
+        let view = cli::review::View::default();
         let review = change::show::fetch(&id, &view, &self.context).await?;
         output.note(&format!("\n{}", change::show::text(&review, &view, output.notes)));
         let selected = change::decide::plans_to_confirm(&review, &[], &[], None, output)?;

@@ -1,6 +1,6 @@
 //! The `signalbox` binary: the CLI, the daemon and its helper processes.
 
-mod cli;
+mod commands;
 #[cfg(daemon)]
 mod daemon;
 #[cfg(daemon)]
@@ -17,5 +17,5 @@ fn main() -> ExitCode {
     if let Some(exit) = helpers::run() {
         return exit;
     }
-    cli::main(std::env::args_os())
+    commands::main(std::env::args_os())
 }

@@ -150,7 +150,7 @@ impl Daemon {
         // A placeholder token: each web UI request uses the signed-in user's token.
         let client = Client::new(public_url.as_str(), "nobody")?;
         let shutdown = CancellationToken::new();
-        let host = HostEnvironment::from_env(crate::cli::terraform::user_toolchain_dir());
+        let host = HostEnvironment::from_env(crate::commands::terraform::user_toolchain_dir());
         let executor = LocalExecutor::default();
         executor.stand_by();
         let (engine, actors) = Engine::start(Parts {

@@ -16,7 +16,7 @@ use wire::RejectedReload;
 
 use super::config_files::ConfigFiles;
 use super::notify_systemd;
-use crate::cli::check::check_policy_sets;
+use crate::commands::check::check_policy_sets;
 
 /// The debounce interval, because editors write a file in several steps.
 const DEBOUNCE: Duration = Duration::from_millis(150);

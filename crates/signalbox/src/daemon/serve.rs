@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 
+use cli::credentials;
 use config::{Config, Loaded};
 use engine::Engine;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -12,7 +13,6 @@ use super::config_files::ConfigFiles;
 use super::environment::warn_about_environment;
 use super::follower::Follower;
 use super::{CAN_NOT_START, Daemon, Role, container_init, metrics, notify_systemd, reload};
-use crate::cli::credentials;
 
 /// Runs the daemon until SIGINT or SIGTERM. `colour` applies to config diagnostics.
 ///

@@ -1,0 +1,152 @@
+//! Selects runs of a change, and confirms or discards them.
+
+use std::collections::{HashMap, HashSet};
+
+use client::{Decision, PlanFingerprint};
+use serde_json::json;
+use wire::{ChangeReview, ChangeRun};
+
+use super::show;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::Output;
+use crate::review::View;
+use crate::terminal;
+
+/// Selects the plans that `change confirm` applies.
+pub fn plans_to_confirm<'c>(
+    change: &'c ChangeReview,
+    only: &[String],
+    include: &[String],
+    shown: Option<PlanFingerprint>,
+    output: Output,
+) -> Result<Vec<&'c ChangeRun>, Failure> {
+    let help = format!("review it with: signalbox change show {}", terminal::line(&change.summary.id));
+    let waiting = shown.unwrap_or_else(|| PlanFingerprint::of(&change.runs)).find(&change.runs);
+    let mut waiting = waiting.ok_or_else(|| {
+        Failure::refused("a plan has changed or was decided since it was shown; nothing was confirmed", &help)
+    })?;
+    if let Some(name) = include.iter().find(|name| waiting.iter().all(|run| run.workspace != **name)) {
+        return Err(Failure::usage(
+            format!("--include {name} is not the name of a workspace whose plan you can confirm"),
+            help,
+        ));
+    }
+    check_patterns(change, only)?;
+    waiting.retain(|run| {
+        include.contains(&run.workspace) || matches(run, only) && !run.needs_explicit_selection()
+    });
+    let selected: HashSet<_> = waiting.iter().map(|run| &run.id).collect();
+    for run in change
+        .runs
+        .iter()
+        .filter(|run| !run.token.is_empty() && matches(run, only) && !selected.contains(&run.id))
+    {
+        let name = &run.workspace;
+        let why = match run.warnings.first() {
+            _ if !run.can_confirm => format!("you cannot confirm it ({})", run.state_name),
+            Some(warning) => format!("{warning}; add --include {name}"),
+            None if run.destructive => format!("it is destructive; add --include {name}"),
+            None => "it was not shown".to_owned(),
+        };
+        output.note(&terminal::line(&format!("{name}: left out, because {why}")));
+    }
+    match change.runs.iter().any(|run| !run.token.is_empty() && matches(run, only)) {
+        _ if !waiting.is_empty() => Ok(waiting),
+        true => Err(Failure::refused("no plan is selected", help)),
+        false => Err(Failure::refused("no plan is selected, because none waits for a confirmation", help)),
+    }
+}
+
+/// The runs that wait for others come first, so that none starts in between.
+pub(super) fn runs_to_discard<'c>(
+    change: &'c ChangeReview,
+    only: &[String],
+) -> Result<Vec<&'c ChangeRun>, Failure> {
+    check_patterns(change, only)?;
+    let runs: Vec<_> = change.runs.iter().rev().filter(|run| run.can_discard && matches(run, only)).collect();
+    if runs.is_empty() {
+        return Err(Failure::refused(
+            "there is no run that you can discard",
+            "stop a run in progress with `signalbox run cancel`",
+        ));
+    }
+    Ok(runs)
+}
+
+pub(super) fn matches(run: &ChangeRun, patterns: &[String]) -> bool {
+    patterns.is_empty() || patterns.iter().any(|pattern| text::matches_wildcard(pattern, &run.workspace))
+}
+
+fn check_patterns(change: &ChangeReview, patterns: &[String]) -> Result<(), Failure> {
+    match patterns.chunks(1).find(|pattern| !change.runs.iter().any(|run| matches(run, pattern))) {
+        Some(pattern) => Err(Failure::usage(
+            format!("--only {} matches no workspace of the change", pattern[0]),
+            "`*` matches any text",
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Shows the change, and prompts unless `yes` is set.
+pub(super) fn is_approved(
+    change: &ChangeReview,
+    decision: Decision,
+    selected: &[&ChangeRun],
+    yes: bool,
+    output: Output,
+) -> Result<bool, Failure> {
+    if !yes && !output.can_prompt {
+        return Err(Failure::usage(
+            "there is no terminal for the prompt",
+            "add --yes, or use the command that `signalbox change show` prints",
+        ));
+    }
+    if !output.json {
+        output.note(&show::text(change, &View::default(), output.notes));
+    }
+    let names: Vec<_> = selected.iter().map(|run| run.workspace.as_str()).collect();
+    let verb = if decision == Decision::Confirm { "Apply" } else { "Discard" };
+    let question =
+        format!("{verb} {} ({})?", text::count(names.len(), "run"), terminal::line(&names.join(", ")));
+    Ok(yes || output.confirm(&question)?)
+}
+
+/// Prints each result, and returns the IDs of the runs for which it succeeded.
+pub async fn send(
+    change: &ChangeReview,
+    decision: Decision,
+    selected: &[&ChangeRun],
+    comment: Option<&str>,
+    follows: bool,
+    Context { client, output }: &Context,
+) -> Result<HashSet<String>, Failure> {
+    let runs: Vec<_> = selected.iter().map(|run| run.select()).collect();
+    let results = client.decide_change(&change.summary.id, decision, &runs, comment).await?;
+    let pairs = selected.iter().zip(&results);
+    if output.json {
+        let shapes: Vec<_> = pairs
+            .map(|(run, result)| json!({ "id": run.id, "workspace": run.workspace, "error": result.error }))
+            .collect();
+        output.document(&json!({ "change": change.summary.id, "results": shapes }), follows)?;
+    } else {
+        let verb = decision.as_str();
+        // The decisions stand even if this read fails.
+        let now = match decision {
+            Decision::Confirm => client.change(&change.summary.id, false).await.ok(),
+            Decision::Discard => None,
+        };
+        let waiting = now.iter().flat_map(|change| &change.runs).filter(|run| !run.token.is_empty());
+        let waiting: HashMap<_, _> =
+            waiting.filter_map(|run| Some((&run.id, run.waits_for.as_ref()?))).collect();
+        for (run, result) in pairs {
+            let outcome = match (&result.error, waiting.get(&run.id)) {
+                (Some(error), _) => format!("not {verb}ed: {error}"),
+                (None, Some(what)) => format!("confirmation recorded; the apply waits for {what}"),
+                (None, None) => format!("{verb}ed"),
+            };
+            output.print(&(terminal::line(&format!("{}: {} {outcome}", run.workspace, run.id)) + "\n"))?;
+        }
+    }
+    Ok(results.into_iter().filter(|result| result.error.is_none()).map(|result| result.id).collect())
+}

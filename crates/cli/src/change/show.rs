@@ -1,0 +1,121 @@
+//! Prints changes and their grouped plans.
+
+use client::{PlanFingerprint, Tone};
+use jiff::Timestamp;
+use lifecycle::catalog::ClearedBy;
+use wire::{ChangeReview, ChangeSummary};
+
+use crate::context::Context;
+use crate::failure::{Exit, Failure};
+use crate::json_output::snake_case;
+use crate::output::Output;
+use crate::paint::{self, Paint};
+use crate::review::{self, View};
+use crate::table::{Cell, Table};
+use crate::terminal::line;
+
+pub(super) async fn list(limit: u32, Context { client, output }: &Context) -> Result<Exit, Failure> {
+    let found = client.list_changes(1, limit).await?;
+    if output.json {
+        output.document(&snake_case(&found), false)?;
+    } else if found.changes.is_empty() {
+        output.note("no changes yet");
+    } else {
+        let mut table = Table::new(["CHANGE", "RUNS", "STARTED BY", "QUEUED", "MESSAGE"]);
+        for change in &found.changes {
+            let queued = text::time::ago(change.created_at, Timestamp::now());
+            table.row(
+                [&change.id, &tally(change), &change.origin(), &queued, &change.title]
+                    .map(|text| line(text).into()),
+            );
+        }
+        output.print(&table.render(output.width, output.paint))?;
+    }
+    Ok(Exit::Success)
+}
+
+fn tally(change: &ChangeSummary) -> String {
+    change.states.iter().map(|count| format!("{} {}", count.runs, count.name)).collect::<Vec<_>>().join(", ")
+}
+
+/// Fetches the change with its edits, and for JSON also with its groups.
+pub async fn fetch(id: &str, view: &View, context: &Context) -> Result<ChangeReview, Failure> {
+    let change = context.client.change_with_edits(id, &view.filter, context.output.json).await?;
+    // An older daemon has only groups.
+    Ok(if change.edits.is_some() { change } else { context.client.change(id, true).await? })
+}
+
+pub(super) fn print(
+    change: &ChangeReview,
+    view: &View,
+    is_followed: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    // A token confirms whole plans, so a filtered change gets none.
+    let shown = view.filter.is_empty().then(|| PlanFingerprint::of(&change.runs).to_string());
+    if output.json {
+        let mut document = snake_case(change);
+        document["shown"] = shown.into();
+        return output.document(&document, is_followed);
+    }
+    output.print(&text(change, view, output.paint))?;
+    let Some(shown) = shown else {
+        output.note("\nthis is a part of the change; show it without --resource and --action to confirm it");
+        return Ok(());
+    };
+    if change.runs.iter().any(|run| run.can_confirm) {
+        output.note(&format!(
+            "\nconfirm these plans with: signalbox change confirm {} --shown {shown}",
+            line(&change.summary.id)
+        ));
+    }
+    if change.runs.iter().any(|run| run.can_confirm && run.needs_explicit_selection()) {
+        output.note("each plan that is destructive or has warnings also needs --include WORKSPACE");
+    }
+    // The first stopped run is the one to act on.
+    let mut waits = change
+        .runs
+        .iter()
+        .filter_map(|run| Some((run, run.wait_reasons.first().filter(|_| run.waits_for.is_some())?)));
+    if let Some((run, wait)) = waits.find(|(_, wait)| wait.cleared_by != ClearedBy::Daemon.as_str()) {
+        output.note(&line(&format!("{}: {}", run.workspace, wait.remedy)));
+    }
+    Ok(())
+}
+
+/// Renders a change.
+pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
+    let summary = &change.summary;
+    let mut lines = vec![
+        paint.with(paint::HEADING, &line(&summary.title)),
+        line(&format!("{}, {}: {}", summary.id, summary.origin(), tally(summary))),
+        String::new(),
+    ];
+    lines.extend(
+        change.edits.iter().flat_map(|edits| review::edits(edits, &change.workspaces(), view, paint)),
+    );
+    for group in change.groups.iter().filter(|_| change.edits.is_none()) {
+        lines.push(line(&format!(
+            "{}: {} (upgrade the daemon to see the edits)",
+            change.names(&group.plans),
+            group.summary
+        )));
+    }
+    let mut table = Table::new(["WORKSPACE", "STATE", "PLAN", "RUN", "NOTES"]);
+    for run in &change.runs {
+        let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
+        let wait = run.waits_for.as_ref().map(|what| format!("waits for {what}"));
+        let notes: Vec<_> =
+            run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
+        table.row([
+            line(&run.workspace).into(),
+            Cell::styled(line(run.state_label()), paint::tone(Tone::of(&run.state))),
+            Cell::counts(run.counts),
+            line(&run.id).into(),
+            line(&notes.join("; ")).into(),
+        ]);
+    }
+    // Warnings must not be cut off.
+    lines.push(table.render(None, paint));
+    lines.join("\n")
+}

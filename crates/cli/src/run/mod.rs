@@ -1,0 +1,73 @@
+//! `signalbox run …`.
+
+mod act;
+mod list;
+mod show;
+mod start;
+mod waiting;
+
+use super::args::RunCommand;
+use super::context::Context;
+use super::failure::{Exit, Failure};
+use super::names;
+
+pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, Failure> {
+    match command {
+        RunCommand::Start(args) => Box::pin(start::run(&args, context)).await,
+        RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
+        RunCommand::List(args) => list::run(&args, context).await,
+        RunCommand::Show { mut run, view } => {
+            names::resolve_run(&mut run, context).await?;
+            show::run(&run.run, crate::review::View::of(&view)?, context).await
+        }
+        RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
+            let meant = action.run.run.clone();
+            names::resolve_run(&mut action.run, context).await?;
+            // The name may resolve to a different run than the one that the user reviewed.
+            if !context.output.can_prompt && !yes && !meant.starts_with("run-") {
+                return Err(Failure::refused(
+                    format!(
+                        "{meant} now refers to {}, and there is no terminal to confirm that this is the plan that \
+                         you reviewed",
+                        action.run.run
+                    ),
+                    format!("name the run: signalbox run confirm {}; or add --yes", action.run.run),
+                ));
+            }
+            Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
+        }
+        RunCommand::Withdraw { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::withdraw(&action, context).await
+        }
+        RunCommand::Waiting => waiting::list(context).await.map(|()| Exit::Success),
+        RunCommand::Discard { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::discard(&action, context).await
+        }
+        RunCommand::Cancel { mut action, force } => {
+            names::resolve_run(&mut action.run, context).await?;
+            if force {
+                act::force_cancel(&action, context).await
+            } else {
+                act::cancel(&action, context).await
+            }
+        }
+        RunCommand::ForceExecute { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::force_execute(&action, context).await
+        }
+        RunCommand::Waive { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::waive(&action, context).await
+        }
+        RunCommand::Release { mut action } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::release(&action, context).await
+        }
+        RunCommand::Override { mut action, follow } => {
+            names::resolve_run(&mut action.run, context).await?;
+            act::override_policies(&action, follow, context).await
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! `signalbox config diff [FILE]`.
+
+use std::path::Path;
+
+use cli::context::Context;
+use cli::failure::{Exit, Failure};
+use cli::paint::{self, Paint};
+use cli::{rejected_reload, terminal};
+use config::diff::Snapshot;
+use config::{Config, Severity, SystemHost};
+use serde_json::{Value, json};
+use wire::{
+    ConfigAction, ConfigBlockChange, ConfigDiffRequest, ConfigPreview, ConfigSettingChange, ConfigStatus,
+    WorkspaceEffect, WorkspaceEffectKind,
+};
+
+pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<Exit, Failure> {
+    let (client, output) = (&context.client, context.output);
+    let status = client.config_status().await?;
+    let loaded = candidate.map(|file| Config::load_candidate(file, Path::new(&status.file), &SystemHost));
+    let preview = match loaded.transpose() {
+        Ok(loaded) => {
+            let candidate = loaded.map(|loaded| Snapshot::of(&loaded.config).0);
+            client.config_preview(&ConfigDiffRequest { candidate }).await?
+        }
+        Err(findings) => {
+            let errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
+            ConfigPreview::rejected(errors.map(ToString::to_string).collect())
+        }
+    };
+    let diff = &preview.diff;
+    // Otherwise the errors below are the reason for the rejection.
+    if candidate.is_some() || diff.errors.is_empty() {
+        rejected_reload::warn(context).await;
+    }
+    if output.json {
+        output.document(&document(&status, &preview), false)?;
+    } else if diff.errors.is_empty() {
+        output.print(&render_changes(&diff.changes, output.paint))?;
+        output.print(&render_effects(&preview.workspaces, output.paint))?;
+    } else {
+        diff.errors.iter().for_each(|error| output.note(&terminal::line(error)));
+        let bad = output.notes.with(paint::BAD, "error:");
+        output.note(&format!(
+            "{bad} a reload would be rejected, and the daemon would keep its running configuration"
+        ));
+    }
+    let holds = preview.workspaces.iter().any(|effect| effect.action == WorkspaceEffectKind::Hold);
+    Ok(if diff.errors.is_empty() && !holds { Exit::Success } else { Exit::Usage })
+}
+
+fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &ConfigPreview) -> Value {
+    let parsed =
+        |text: &Option<String>| text.as_deref().and_then(|text| serde_json::from_str::<Value>(text).ok());
+    let setting = |setting: &ConfigSettingChange| {
+        json!({
+            "name": setting.name,
+            "action": setting.action,
+            "before": parsed(&setting.before),
+            "after": parsed(&setting.after),
+            "needs_restart": setting.needs_restart,
+        })
+    };
+    let block = |block: &ConfigBlockChange| {
+        let settings: Vec<_> = block.settings.iter().map(setting).collect();
+        json!({ "address": block.address, "action": block.action, "settings": settings })
+    };
+    let effect = |effect: &WorkspaceEffect| {
+        json!({
+            "name": effect.name,
+            "action": effect.action,
+            "message": effect.message,
+            "renamed_from": effect.renamed_from,
+            "resource_count": effect.resource_count,
+        })
+    };
+    json!({
+        "file": status.file,
+        "valid": diff.errors.is_empty(),
+        "errors": diff.errors,
+        "changes": diff.changes.iter().map(block).collect::<Vec<_>>(),
+        "workspaces": workspaces.iter().map(effect).collect::<Vec<_>>(),
+        "rejected_reload": status.rejected_reload.as_ref().map(|rejected| json!({ "at": rejected.at, "errors": rejected.errors })),
+    })
+}
+
+fn render_changes(changes: &[ConfigBlockChange], paint: Paint) -> String {
+    if changes.is_empty() {
+        return "No changes: the daemon is running this configuration.\n".to_owned();
+    }
+    let sign = |action| match action {
+        ConfigAction::Add => paint.with(paint::GOOD, "+"),
+        ConfigAction::Change => paint.with(paint::ATTENTION, "~"),
+        ConfigAction::Remove => paint.with(paint::BAD, "-"),
+    };
+    let mut text = String::new();
+    for block in changes {
+        text += &format!(
+            "{} {}\n",
+            sign(block.action),
+            paint.with(paint::HEADING, &terminal::line(&block.address))
+        );
+        for setting in &block.settings {
+            text += &format!("    {} {}\n", sign(setting.action), terminal::line(&describe_setting(setting)));
+        }
+    }
+    let count = |action| changes.iter().filter(|block| block.action == action).count();
+    let [add, change, remove] = [ConfigAction::Add, ConfigAction::Change, ConfigAction::Remove].map(count);
+    text + &format!("\n{add} to add, {change} to change, {remove} to remove.\n")
+}
+
+fn render_effects(effects: &[WorkspaceEffect], paint: Paint) -> String {
+    let line = |effect: &WorkspaceEffect| {
+        let label = match effect.action {
+            WorkspaceEffectKind::Hold => paint.with(paint::BAD, "conflict:"),
+            WorkspaceEffectKind::Rename | WorkspaceEffectKind::Adopt => paint.with(paint::FAINT, "note:"),
+            _ => paint.with(paint::ATTENTION, "warning:"),
+        };
+        format!("{label} {}\n", terminal::line(&effect.message))
+    };
+    effects.iter().filter(|effect| effect.resource_count != Some(0)).map(line).collect()
+}
+
+fn describe_setting(setting: &ConfigSettingChange) -> String {
+    let [before, after] =
+        [&setting.before, &setting.after].map(|value| value.as_deref().unwrap_or("(hidden)"));
+    let value = match setting.action {
+        ConfigAction::Remove => before.to_owned(),
+        ConfigAction::Change if before != after => format!("{before} -> {after}"),
+        ConfigAction::Add | ConfigAction::Change => after.to_owned(),
+    };
+    format!("{} = {value}{}", setting.name, if setting.needs_restart { " (needs a restart)" } else { "" })
+}
