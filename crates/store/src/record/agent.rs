@@ -5,7 +5,7 @@ use lifecycle::id::{AgentId, AgentPoolId, RunId};
 use lifecycle::job::Job;
 use serde::{Deserialize, Serialize};
 
-use super::run::RunEvent;
+use super::run_writes::RunEvent;
 
 /// An agent that has contacted the daemon.
 #[derive(Debug, Clone, PartialEq, Eq)]

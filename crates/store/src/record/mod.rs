@@ -20,8 +20,11 @@ mod relations;
 mod reserved_tag_key;
 pub(crate) mod resources;
 mod run;
+mod run_filter;
+mod run_results;
 mod run_task;
 mod run_trigger;
+mod run_writes;
 mod settings;
 mod sign_in;
 mod signing_key;
@@ -63,12 +66,14 @@ pub use relations::StoredRelations;
 pub use reserved_tag_key::ReservedTagKey;
 pub use resources::Resources;
 pub use run::{
-    Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, NewRun, Operation, PlanSummary, PolicyCheckRecord,
-    PolicyCounts, Run, RunEvent, RunFilter, RunOptions, RunUpdate, SCHEDULE, TriggeredBy, Waiting,
+    Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Run, RunOptions, SCHEDULE, TriggeredBy, Waiting,
 };
 pub(crate) use run::{derive_cause, entry};
+pub use run_filter::RunFilter;
+pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};
 pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};
 pub use run_trigger::RunTrigger;
+pub use run_writes::{NewRun, RunEvent, RunUpdate};
 pub use settings::{ExecutionMode, Settings, Source};
 pub use sign_in::SignIn;
 pub use signing_key::SigningKey;

@@ -1,0 +1,137 @@
+//! The results of a run's plan and policy check.
+
+use lifecycle::PolicyOutcome;
+use lifecycle::approvals::Approvals;
+use lifecycle::baseline::Basis;
+use lifecycle::id::StateVersionId;
+use lifecycle::inputs::Input;
+use serde::{Deserialize, Serialize};
+
+use super::vcs::ReviewComparison;
+use crate::Digest;
+
+/// A summary of a plan file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PlanSummary {
+    /// Whether any resource or output changes.
+    pub has_changes: bool,
+    /// Resources to create.
+    pub additions: u64,
+    /// Resources to update in place.
+    pub changes: u64,
+    /// Resources to destroy.
+    pub destructions: u64,
+    /// Resources to import.
+    pub imports: u64,
+    /// Resources to remove from the state without destroying them; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forgets: Option<u64>,
+    /// Resources that get a new address; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moves: Option<u64>,
+    /// The digest of the plan file. Only this exact file may be applied.
+    pub plan_digest: Digest,
+    /// The blob with `terraform show -json` of the plan.
+    #[serde(default)]
+    pub plan_json: Option<Digest>,
+    /// The JSON plan with the workspace's sensitive values masked, if it contains any.
+    #[serde(default)]
+    pub masked_plan_json: Option<Digest>,
+    /// The provider schemas of a saved plan, which the Terraform CLI needs to render it.
+    #[serde(default)]
+    pub provider_schemas: Option<Digest>,
+    /// The state version that was planned against; `None` if there was none, or an external backend stores the state.
+    #[serde(default)]
+    pub state: Option<StateVersionId>,
+    /// The plan's other inputs; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<Box<Basis>>,
+    /// Whether Terraform generated configuration for imported resources.
+    #[serde(default)]
+    pub generated_configuration: bool,
+    /// Whether a non-destroy run would destroy every resource, which suggests an empty or wrong directory.
+    #[serde(default)]
+    pub destroys_all: bool,
+    /// The blob with the non-secret run variables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plain_variables: Option<Digest>,
+    /// For the run of a push: how it compares with the plan of the merged pull request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reviewed: Option<Box<ReviewComparison>>,
+    /// The workspaces whose outputs it has read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inputs: Vec<Input>,
+    /// The names of the outputs that it changes; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed_outputs: Option<Vec<String>>,
+    /// Its authors, confirmations and overrides.
+    #[serde(default, skip_serializing_if = "Approvals::is_empty")]
+    pub approvals: Box<Approvals>,
+    /// The Terraform version that created the plan.
+    pub terraform_version: String,
+}
+
+impl PlanSummary {
+    /// The resource counts.
+    pub fn counts(&self) -> review::Counts {
+        let Self { imports, additions, changes, destructions, .. } = *self;
+        let (forgets, moves) = (self.forgets.unwrap_or(0), self.moves.unwrap_or(0));
+        review::Counts { imports, additions, changes, destructions, forgets, moves }
+    }
+
+    /// Whether it is known to change outputs, and no resource.
+    pub fn changes_only_outputs(&self) -> bool {
+        self.has_changes
+            && self.forgets.is_some()
+            && self.counts() == review::Counts::default()
+            && self.changed_outputs.as_ref().is_some_and(|names| !names.is_empty())
+    }
+
+    /// Summarizes the plan: `1 to add, 0 to change, 0 to destroy, 1 to forget`.
+    pub fn in_one_line(&self) -> String {
+        match &self.changed_outputs {
+            _ if !self.has_changes => "no changes".to_owned(),
+            Some(names) if self.changes_only_outputs() => {
+                format!("no resource changes, {}", text::count(names.len(), "output change"))
+            }
+            _ => self.counts().to_string(),
+        }
+    }
+
+    /// Whether applying it may change an output.
+    pub fn may_change_outputs(&self) -> bool {
+        self.changed_outputs.as_ref().map_or(self.has_changes, |names| !names.is_empty())
+    }
+
+    /// The blob with the plan's JSON: the masked copy if there is one.
+    #[must_use]
+    pub fn shown_json(&self) -> Option<Digest> {
+        self.masked_plan_json.or(self.plan_json)
+    }
+}
+
+/// The result of a policy check.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PolicyCheckRecord {
+    /// The overall outcome.
+    pub outcome: PolicyOutcome,
+    /// The blob with the whole report.
+    pub report: Digest,
+    /// The number of policies with each result.
+    pub counts: PolicyCounts,
+}
+
+/// The number of policies with each result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PolicyCounts {
+    /// Policies that passed.
+    pub passed: u64,
+    /// Failures that cannot be overridden.
+    pub hard_failed: u64,
+    /// Failures that can be overridden.
+    pub soft_failed: u64,
+    /// Advisory failures, which do not block the run.
+    pub advisory_failed: u64,
+}
