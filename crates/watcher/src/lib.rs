@@ -28,6 +28,7 @@ mod follow_up;
 mod head_pipelines;
 mod measure;
 mod modules;
+mod order;
 mod plans;
 mod posting;
 mod publishing;

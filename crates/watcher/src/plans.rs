@@ -10,8 +10,8 @@ use lifecycle::{Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs::{GitName, Tip};
 
+use crate::order::QUEUED_AT_ONCE;
 use crate::pull_requests::PullRequests;
-use crate::pushes::QUEUED_AT_ONCE;
 use crate::records::SOURCE;
 use engine::Submission;
 use engine::{Refusal, RunRequest};

@@ -1,10 +1,9 @@
 //! Moves each workspace's cursor to its branch or current tag, and queues the runs of pushes.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use automation::{Cursor, Impact, Push};
-use futures::StreamExt as _;
 use lifecycle::id::RunId;
 use lifecycle::queue::is_in_apply_phase;
 use lifecycle::{RunCause, State};
@@ -12,6 +11,7 @@ use store::{Cause, Operation, PageRequest, RunFilter, RunOptions, Tracked as _};
 use vcs::{Movement, Position, Refs, Tip};
 
 use crate::discover;
+use crate::order::{After, queue_in_order};
 use crate::records::SOURCE;
 use crate::trees::Trees;
 use crate::triggers::Diffs;
@@ -20,9 +20,6 @@ use engine::WatcherPort;
 use engine::repositories::Error;
 use engine::repositories::{OnPush, Repository, Watch};
 use engine::{Refusal, RunRequest};
-
-/// Runs that are queued concurrently share disk syncs.
-pub(crate) const QUEUED_AT_ONCE: usize = 16;
 
 /// A push with more runs than this is recorded completely before any of them starts.
 const WIDE_PUSH: usize = 100;
@@ -78,7 +75,7 @@ pub(crate) async fn follow(
     }
     context.store().track(writes).await?;
     let _wide = if due.len() > WIDE_PUSH { Some(repository.live.wide_push.write().await) } else { None };
-    if due.is_empty() { Ok(()) } else { queue_in_order(context, repository, due).await }
+    if due.is_empty() { Ok(()) } else { queue_all(context, repository, &due).await }
 }
 
 /// Collects the facts that [`Cursor::advance`] decides on.
@@ -202,46 +199,32 @@ impl Observer<'_> {
     }
 }
 
-/// No run is recorded before those of its upstream workspaces, so a crash cannot let it start without them.
-async fn queue_in_order(
-    context: &WatcherPort,
-    repository: &Repository,
-    due: Vec<Due<'_>>,
-) -> Result<(), Error> {
-    let dependencies = &context.registry().await?.dependencies;
-    let (mut subjects, mut levels, mut refused) =
-        (HashMap::new(), BTreeMap::<_, Vec<_>>::new(), HashSet::new());
+async fn queue_all(context: &WatcherPort, repository: &Repository, due: &[Due<'_>]) -> Result<(), Error> {
+    let mut subjects = HashMap::new();
     for due in due {
         if let Some(tip) = due.new.position.tip.as_ref().filter(|tip| !subjects.contains_key(&tip.sha)) {
             subjects.insert(tip.sha.clone(), repository.live.mirror.subject(&tip.sha).await?);
         }
-        levels.entry(dependencies.depth(due.watch.workspace)).or_default().push(due);
     }
-    for level in levels.values() {
-        let queued: Vec<_> = level
-            .iter()
-            .map(|due| {
-                let is_blocked = !refused.is_empty()
-                    && dependencies.ancestors(due.watch.workspace).iter().any(|id| refused.contains(id));
-                queue_push(context, repository, due, &subjects, is_blocked)
-            })
-            .collect();
-        let results: Vec<_> = futures::stream::iter(queued).buffered(QUEUED_AT_ONCE).collect().await;
-        for (Due { watch, old, .. }, result) in level.iter().zip(results) {
-            let why = match result {
-                Ok(()) => continue,
+    let (registry, subjects) = (context.registry().await?, &subjects);
+    let due = Vec::from_iter(due.iter().map(|due| (due.watch.workspace, After::Upstream, due)));
+    queue_in_order(&registry.dependencies, due, |due, is_blocked| {
+        Box::pin(async move {
+            let why = match queue_push(context, repository, due, subjects, is_blocked).await {
+                Ok(()) => return Ok(true),
                 Err(Refusal::Failed(error)) if error.is_transient() => return Err(error.into()),
                 Err(why) => why.to_string(),
             };
             // The cursor stays, so the run is queued once the cause is fixed.
-            refused.insert(watch.workspace);
+            let Due { watch, old, .. } = due;
             if old.refuse(&why) != *old {
                 tracing::warn!(target: "engine::automation::pushes", workspace = %watch.name, why, "cannot queue the run of a push");
                 context.store().track(vec![old.refuse(&why).saved(watch.workspace)]).await?;
             }
-        }
-    }
-    Ok(())
+            Ok(false)
+        })
+    })
+    .await
 }
 
 async fn queue_push(

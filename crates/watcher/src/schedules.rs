@@ -1,20 +1,18 @@
 //! Queues scheduled runs, and requests drift checks, when they are due.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use automation::Dependencies;
 use config::ScheduledRun;
 use config::schedule::{Due, Schedule};
-use futures::StreamExt as _;
 use jiff::Timestamp;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{PlanOptions, RunCause};
 use store::{Digest, RunOptions, Tracked as _};
 
 use crate::drift;
-use crate::pushes::QUEUED_AT_ONCE;
+use crate::order::{After, queue_in_order};
 use crate::records::{CheckRequested, Fired};
 use engine::Submission;
 use engine::WatcherPort;
@@ -118,41 +116,19 @@ async fn fire_due(context: &WatcherPort, registry: &Registry) -> Result<Timestam
         records.iter().filter(|_| !registry.incomplete).map(|((owner, _), removed)| removed.removed(owner)),
     );
     context.store().track(writes).await?;
-    queue_in_order(context, &registry.dependencies, runs).await?;
+    let runs = runs.iter().map(|(id, kind, fired)| {
+        let after = match kind {
+            ScheduledRun::PlanOnly => After::Nothing,
+            ScheduledRun::Destroy => After::Downstream,
+            _ => After::Upstream,
+        };
+        (*id, after, (*id, *kind, fired))
+    });
+    queue_in_order(&registry.dependencies, runs.collect(), |(id, kind, fired), is_blocked| {
+        Box::pin(queue(context, id, kind, fired, is_blocked))
+    })
+    .await?;
     Ok(next)
-}
-
-/// Queues each run after those that it must wait for: upstream ones, or for a destroy, downstream ones.
-async fn queue_in_order(
-    context: &WatcherPort,
-    dependencies: &Dependencies,
-    due: Vec<(WorkspaceId, ScheduledRun, Fired)>,
-) -> Result<(), store::Error> {
-    let (mut levels, mut refused) = (BTreeMap::<_, Vec<_>>::new(), HashSet::new());
-    for (id, kind, fired) in due {
-        let depth = dependencies.depth(id);
-        levels
-            .entry(if kind == ScheduledRun::Destroy { usize::MAX - depth } else { depth })
-            .or_default()
-            .push((id, kind, fired));
-    }
-    for level in levels.into_values() {
-        let queued = level.iter().map(|(id, kind, fired)| {
-            let preceding = match kind {
-                _ if refused.is_empty() => Vec::new(),
-                ScheduledRun::PlanOnly => Vec::new(),
-                ScheduledRun::Destroy => dependencies.descendants(*id),
-                _ => dependencies.ancestors(*id),
-            };
-            queue(context, *id, *kind, fired, preceding.iter().any(|id| refused.contains(id)))
-        });
-        let queued: Vec<_> = queued.collect();
-        let results: Vec<_> = futures::stream::iter(queued).buffered(QUEUED_AT_ONCE).collect().await;
-        for ((id, kind, _), has_run) in level.iter().zip(results) {
-            refused.extend((!has_run? && *kind != ScheduledRun::PlanOnly).then_some(*id));
-        }
-    }
-    Ok(())
 }
 
 /// Queues a schedule's run, unless its previous one has not ended. Returns whether either is in the queue.
