@@ -17,8 +17,8 @@
 //!   that it was not Terraform's.
 //! * Memory use depends on the plan, not on the length of the log.
 //!
-//! Failure modes: the code of a run can write anything to its log, so progress is only displayed, and no decision depends
-//! on it. If the log lacks lines, the report says so ([`ApplyProgress::has_gaps`]).
+//! Failure modes: the code of a run can write anything to its log, so progress never decides its
+//! outcome. If the log lacks lines, the report says so ([`ApplyProgress::has_gaps`]).
 
 mod diagnostic;
 mod line;
@@ -28,5 +28,6 @@ mod resource;
 mod tests;
 mod tracker;
 
+pub use line::{Event, ProgressLine, ends_before_start};
 pub use report::{ApplyProgress, Operation, Outcome, ResourceProgress, Status, StatusCounts};
 pub use tracker::Tracker;

@@ -18,20 +18,25 @@ pub(crate) const MASK: &str = "****";
 
 /// A line about an operation, such as `aws_vpc.main: Creating...`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ProgressLine<'a> {
-    pub(crate) address: &'a str,
+pub struct ProgressLine<'a> {
+    /// The resource instance, as the log shows it.
+    pub address: &'a str,
     /// The key of a deposed object. Usually only the first line of its destruction has it.
-    pub(crate) deposed: Option<&'a str>,
-    pub(crate) operation: Operation,
-    pub(crate) event: Event,
+    pub deposed: Option<&'a str>,
+    /// The operation.
+    pub operation: Operation,
+    /// What happened to it.
+    pub event: Event,
 }
 
 /// What happened to an operation, with its duration so far in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Event {
+pub enum Event {
+    /// It began.
     Started,
     /// Printed every ten seconds.
     Heartbeat(u64),
+    /// It succeeded.
     Completed(u64),
 }
 
@@ -53,7 +58,8 @@ pub(crate) enum Milestone {
 }
 
 impl<'a> ProgressLine<'a> {
-    pub(crate) fn parse(line: &'a str) -> Option<Self> {
+    /// Reads a line without colors. `None` if it is about something else, or is a provisioner's output.
+    pub fn parse(line: &'a str) -> Option<Self> {
         let (address, rest) = split_address(line)?;
         let (deposed, message) = match rest.strip_prefix(" (deposed object ") {
             Some(rest) => rest.split_once("): ").map(|(key, message)| (Some(key), message))?,
@@ -90,6 +96,11 @@ impl Milestone {
         ];
         table.into_iter().find(|(start, _)| line.starts_with(start)).map(|(_, milestone)| milestone)
     }
+}
+
+/// Whether the line reports that the stage ended before Terraform started, so that all earlier output is that of hooks.
+pub fn ends_before_start(line: &str) -> bool {
+    Milestone::parse(line) == Some(Milestone::BeforeStart { is_last: true })
 }
 
 /// Splits a line after its address, which ends at the first space or colon outside a quoted key.

@@ -1,5 +1,6 @@
-//! Parses per-resource progress from an apply's log. It can flag a discrepancy, but never decides the run's outcome.
+//! Collects per-resource progress from an apply's log. It can flag a discrepancy, but never decides the run's outcome.
 
+use apply_progress::{Event, Operation, ProgressLine};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read};
 
@@ -30,6 +31,26 @@ pub(crate) struct ApplyLog {
 }
 
 impl ApplyLog {
+    fn add(&mut self, ProgressLine { address, operation, event, .. }: ProgressLine<'_>, text: &str) {
+        let address = address.to_owned();
+        match (operation, event) {
+            (Operation::Read, _) | (_, Event::Heartbeat(_)) => return,
+            (Operation::Create, Event::Started) => {
+                drop(self.progress.insert(address.clone(), Progress::Creating))
+            }
+            (Operation::Create, Event::Completed(_)) => {
+                self.progress.insert(address.clone(), Progress::Created { id: verbatim_id(text) });
+            }
+            (_, Event::Started) => drop(self.progress.entry(address.clone()).or_insert(Progress::Started)),
+            (_, Event::Completed(_)) => {}
+        }
+        if event == Event::Started {
+            self.unfinished.insert(address);
+        } else {
+            self.unfinished.remove(&address);
+        }
+    }
+
     pub(crate) fn describe_unfinished(&self) -> Option<String> {
         // Ten times Terraform's default parallelism.
         const MAX_LISTED: usize = 100;
@@ -41,52 +62,41 @@ impl ApplyLog {
 
 /// Reads the progress of the planned addresses. Other lines, such as those of a terraform in a provisioner, are ignored.
 pub(crate) fn read(log: impl Read, is_planned: impl Fn(&str) -> bool) -> ApplyLog {
-    const ENDS: [&str; 4] =
-        [": Creation complete", ": Modifications complete", ": Destruction complete", ": Import complete"];
     let mut log = BufReader::new(log.take(MAX_BYTES));
     let (mut found, mut line) = (ApplyLog::default(), Vec::new());
     while log.by_ref().take(MAX_LINE).read_until(b'\n', &mut line).is_ok_and(|length| length > 0) {
         let plain = text::without_colours(&String::from_utf8_lossy(&line));
-        if let Some((address, progress)) =
-            parse(plain.trim()).filter(|(address, _)| is_planned(address) || is_masked(address))
-        {
-            found.unfinished.insert(address.to_owned());
-            if progress != Progress::Started || !found.progress.contains_key(address) {
-                found.progress.insert(address.to_owned(), progress);
-            }
+        let plain = plain.trim();
+        if apply_progress::ends_before_start(plain) {
+            found = ApplyLog::default();
         }
-        if let Some((address, _)) = ENDS.iter().find_map(|end| plain.trim().split_once(end)) {
-            found.unfinished.remove(address);
+        // An address with a masked secret in its key cannot be looked up.
+        let is_relevant = |line: &ProgressLine<'_>| {
+            line.deposed.is_none() && (is_planned(line.address) || line.address.contains("***"))
+        };
+        if let Some(progress) = ProgressLine::parse(plain).filter(is_relevant) {
+            found.add(progress, plain);
         }
         line.clear();
     }
     found
 }
 
-/// Whether a secret in the address's key is masked, so that the address cannot be looked up.
-fn is_masked(address: &str) -> bool {
-    address.contains("***") && !address.contains("): ")
-}
-
-fn parse(line: &str) -> Option<(&str, Progress)> {
-    if let Some((address, rest)) = line.split_once(": Creation complete after") {
-        let id = rest.split_once(" [id=").and_then(|(_, id)| id.strip_suffix(']'));
-        // Anything else may have been masked, escaped or cut.
-        let verbatim = |id: &&str| id.chars().all(|c| c.is_ascii_alphanumeric() || "-_:/".contains(c));
-        return Some((address, Progress::Created { id: id.filter(verbatim).map(str::to_owned) }));
-    }
-    if let Some((address, _)) = line.split_once(": Creating...") {
-        return Some((address, Progress::Creating));
-    }
-    let (address, _) = [": Modifying...", ": Destroying...", ": Importing..."]
-        .iter()
-        .find_map(|verb| line.split_once(verb))?;
-    Some((address, Progress::Started))
+/// The ID at the end of a line, unless it may have been masked, escaped or cut.
+fn verbatim_id(line: &str) -> Option<String> {
+    let id = line.split_once(" [id=")?.1.strip_suffix(']')?;
+    id.chars().all(|c| c.is_ascii_alphanumeric() || "-_:/".contains(c)).then(|| id.to_owned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hook_output_is_ignored_if_terraform_never_started() {
+        let log = "t.a: Creation complete after 0s [id=1]\nsignalbox: terraform apply was not started\n";
+        assert!(read(log.as_bytes(), |_| true).progress.is_empty());
+    }
 
     #[test]
     fn progress_is_read_for_planned_addresses() {
