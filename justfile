@@ -122,9 +122,9 @@ bench *PARTS:
 chaos KILLS="100" SEED="":
     {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test blackbox -- chaos --nocapture
 
-# Random histories with a simulated Terraform. FOCUS is `machine`, `git` or `mixed`; by default, all run.
-histories COUNT="1000" SEED="1" FOCUS="":
-    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} SIGNALBOX_HISTORY_FOCUS={{FOCUS}} cargo test --workspace --test history random -- --nocapture
+# Random histories with a simulated Terraform. FEATURES, such as `rules,discovery`, are on in all of them.
+histories COUNT="1000" SEED="1" FEATURES="":
+    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} SIGNALBOX_HISTORY_FEATURES={{FEATURES}} cargo test --workspace --test history random -- --nocapture
 
 # Saves this release's data for upgrade tests. Run it once per release.
 keep-data:

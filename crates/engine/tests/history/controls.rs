@@ -1,19 +1,17 @@
-//! Users' approvals and freezes, and the checks that every run continues. `simulation::controls` judges each apply.
+//! Users' confirmations, approvals and freezes. `oracle::promises` judges each apply.
 
 use std::time::Duration;
 
 use authz::Principal;
-use engine::{ReviewStatus, RunAction, Selected};
+use engine::{Engine, Refusal, ReviewStatus, RunAction, Selected};
 use lifecycle::controls::Freeze;
 use lifecycle::id::RunId;
-use lifecycle::readiness::Blocker;
-use lifecycle::{State, Work, rollout};
+use store::Run;
 
-use crate::OWNER;
-use crate::actions::{Action, run_request};
-use crate::oracle::facts::{Request, Verdict, require};
+use crate::oracle::ledger::Confirmation;
+use crate::oracle::seen::SeenRun;
 use crate::process::{advance_now, now};
-use crate::settings::{Feature, Kind, Workspace};
+use crate::settings::Workspace;
 use crate::simulation::controls::{Person, Rule};
 use crate::world::World;
 
@@ -33,7 +31,7 @@ pub enum Control {
     Approve(Person, Route),
     Withdraw(Person),
     Reject,
-    Start(Person, Workspace, Kind),
+    Start(Person, Workspace),
     SetRule(Option<Rule>),
     /// Removes a person from the team, or adds them again.
     Transfer(Person),
@@ -48,36 +46,21 @@ pub enum Control {
 impl World {
     pub fn control(&mut self, control: Control) -> Option<()> {
         let overrides = matches!(control, Control::Approve(_, Route::OverrideFreeze));
-        let is_chosen =
-            |state: State| state.waits_for_person() || overrides && state == State::Applying(Work::Queued);
-        let waiting = self.unfinished_runs().into_iter().filter(|run| is_chosen(run.state));
-        let waiting = Vec::from_iter(waiting.map(|run| run.id));
+        let is_chosen = |run: &&SeenRun| run.state.waits_for_person() || overrides && run.has_waiting_plan();
+        let waiting = Vec::from_iter(self.oracle.unfinished().filter(is_chosen).map(|run| run.id));
         match control {
             Control::Approve(person, route) => {
-                waiting.into_iter().for_each(|run| self.approve(run, person, route))
+                waiting.first()?;
+                waiting.into_iter().for_each(|run| self.approve(run, person, route));
             }
             Control::Withdraw(person) => waiting.into_iter().for_each(|run| self.withdraw(run, person)),
-            Control::Reject => {
-                let run = *waiting.first()?;
-                self.call_engine(async |engine| engine.act(OWNER, run, RunAction::Discard, None).await)
-                    .ok()?;
-                let outside = &mut *self.outside.lock();
-                let key = outside.plan_key(run)?;
-                outside.settings.controls.confirmations.remove(&key);
-            }
-            Control::Start(person, workspace, kind) => {
-                let (id, request) =
-                    (*self.ids.get(&workspace)?, run_request(Request { kind, ..Request::default() }));
-                let user = Principal::User(person.name());
-                let run =
-                    self.request(|engine| async move { engine.queue_run(user, id, &request).await }).ok()?;
-                self.outside.lock().settings.controls.creators.insert(run.id, person);
-            }
+            Control::Reject => self.discard(*waiting.first()?)?,
+            Control::Start(person, workspace) => self.queue_as(person, workspace, Default::default())?,
             Control::SetRule(rule) => self.reload(|settings| settings.controls.rule = rule),
             Control::Transfer(person) => self.reload(|settings| {
-                // With fewer than two members, the config file would be refused.
+                // With fewer than two members who may apply, the config file would be refused.
                 let others = &mut settings.controls.outside_team;
-                if !others.remove(&person) && others.len() < 3 {
+                if !others.remove(&person) && others.len() < 2 {
                     others.insert(person);
                 }
             }),
@@ -87,20 +70,17 @@ impl World {
                     workspaces: vec!["*".to_owned()],
                     ..Freeze::default()
                 };
-                let started = self.call_engine(async |engine| engine.start_freeze(freeze).await.unwrap());
+                let started = self.call_engine(async |engine| engine.start_freeze(freeze).await).ok()?;
                 self.outside.lock().settings.controls.started.insert(started.name);
                 self.oracle.count("freezes");
             }
             Control::AddFreeze => self
                 .reload(|settings| settings.controls.frozen_until = Some(now() + Duration::from_hours(12))),
-            Control::EndFreezes => {
-                let started = std::mem::take(&mut self.outside.lock().settings.controls.started);
-                started
-                    .iter()
-                    .for_each(|name| self.call_engine(async |engine| engine.end_freeze(name).await.unwrap()));
-                self.reload(|settings| settings.controls.frozen_until = None);
-            }
+            Control::EndFreezes => self.end_freezes(),
             Control::Day => {
+                if self.has_work() || self.has_claims() {
+                    return None;
+                }
                 // Timers would make up for each tick that they have missed.
                 advance_now(Duration::from_hours(25));
                 self.advance(Duration::from_mins(1));
@@ -109,22 +89,44 @@ impl World {
         Some(())
     }
 
-    fn approve(&mut self, run: RunId, person: Person, route: Route) {
-        let Some(key) = self.outside.lock().plan_key(run) else { return };
-        // The apply may begin before the reply arrives.
-        let is_new = {
-            let controls = &mut self.outside.lock().settings.controls;
-            if route == Route::OverrideFreeze && person == Person::Owner {
-                let freezes = controls.freezes();
-                controls.overridden.entry(run).or_default().extend(freezes);
-            }
-            controls.confirmations.entry(key.clone()).or_default().insert(person)
+    fn end_freezes(&mut self) {
+        let started = self.outside.lock().settings.controls.started.clone();
+        for name in started {
+            self.outside.lock().settings.controls.started.remove(&name);
+            self.request(|engine| async move { engine.end_freeze(&name).await.unwrap() });
+        }
+        if self.outside.lock().settings.controls.frozen_until.is_some() {
+            self.reload(|settings| settings.controls.frozen_until = None);
+        }
+    }
+
+    /// Confirms a plan as the owner, and has the team approve it if a rule asks for that.
+    pub fn confirm(&mut self, run: RunId) {
+        let is_bound = {
+            let controls = &self.outside.lock().settings.controls;
+            controls.rule.is_some() || !controls.freezes(now()).is_empty()
         };
-        let (user, shown) =
-            (Principal::User(person.name()), self.waiting().into_iter().find(|(one, _)| one.id == run));
-        let token =
-            shown.map(|(run, readiness)| ReviewStatus::of(&run, &readiness).token).unwrap_or_default();
-        let reply = self.call_engine(async |engine| match route {
+        self.approve(run, Person::Owner, if is_bound { Route::Confirm } else { Route::Apply });
+        for person in [Person::Ada, Person::Bob, Person::Cyd].into_iter().filter(|_| is_bound) {
+            if self.find_run(run).is_some_and(|run| run.state.waits_for_person()) {
+                self.approve(run, person, Route::Confirm);
+            }
+        }
+    }
+
+    fn approve(&mut self, run: RunId, person: Person, route: Route) {
+        let user = Principal::User(person.name());
+        let shown =
+            (route == Route::Bulk).then(|| self.readiness().into_iter().find(|(one, _)| one.id == run));
+        let token = shown
+            .flatten()
+            .map(|(run, readiness)| ReviewStatus::of(&run, &readiness).token)
+            .unwrap_or_default();
+        if route == Route::OverrideFreeze && person == Person::Owner {
+            let outside = &mut *self.outside.lock();
+            outside.ledger.run(run).overridden.extend(outside.settings.controls.freezes(now()));
+        }
+        let reply = self.send_confirmation(run, person, async |engine| match route {
             Route::Confirm => engine.confirm(user, run, None, None).await,
             Route::Apply => engine.act(user, run, RunAction::Apply, None).await,
             Route::Bulk => {
@@ -132,94 +134,50 @@ impl World {
             }
             Route::OverrideFreeze => engine.confirm(user, run, None, Some("urgent".to_owned())).await,
         });
-        match reply {
-            Ok(run) if run.state.waits_for_person() && route == Route::Apply => {
-                self.fail("an apply was accepted, but waits")
-            }
-            Ok(run) if run.state.waits_for_person() => {
-                self.oracle.count("confirmations that were only recorded")
-            }
-            Ok(_) => self.oracle.count("confirmations that started an apply"),
-            Err(refusal) => {
-                self.oracle.trace.push(format!("  refused: {refusal}"));
-                let confirmations = &mut self.outside.lock().settings.controls.confirmations;
-                confirmations.entry(key).or_default().retain(|one| !is_new || *one != person);
-            }
+        match reply.map(|run| run.state.waits_for_person()) {
+            Some(true) if route == Route::Apply => self.fail("an apply was accepted, but waits"),
+            Some(true) => self.oracle.count("confirmations that were only recorded"),
+            Some(false) => self.oracle.count("confirmations that started an apply"),
+            None => {}
         }
+    }
+
+    /// Records the confirmation first, because the apply may begin before the reply arrives.
+    pub fn send_confirmation(
+        &mut self,
+        run: RunId,
+        by: Person,
+        send: impl AsyncFnOnce(&Engine) -> Result<Run, Refusal>,
+    ) -> Option<Run> {
+        let stored = self.find_run(run)?;
+        let was_warned = stored.plan.is_some() && self.was_warned(&stored);
+        let earlier = {
+            let outside = &mut *self.outside.lock();
+            let was_ignored = self.oracle.ignores(outside, run, by);
+            if was_warned {
+                outside.ledger.write_off_unknown_objects(run);
+            }
+            let confirmations = &mut outside.ledger.run(run).confirmations;
+            let earlier = confirmations.clone();
+            confirmations.retain(|one| one.by != by);
+            confirmations.push(Confirmation { by, at: now(), was_ignored });
+            earlier
+        };
+        let reply = self.call_engine(send);
+        if let Err(refusal) = &reply {
+            self.oracle.trace.push(format!("  refused: {refusal}"));
+            self.outside.lock().ledger.retract_confirmation(run, earlier);
+        }
+        reply.ok()
     }
 
     fn withdraw(&mut self, run: RunId, person: Person) {
         let user = Principal::User(person.name());
         if self.call_engine(async |engine| engine.withdraw_confirmation(user, run, None).await).is_ok() {
             self.oracle.count("withdrawn confirmations");
-            let outside = &mut *self.outside.lock();
-            let key = outside.plan_key(run).unwrap();
-            outside.settings.controls.confirmations.entry(key).or_default().remove(&person);
-            outside.settings.controls.overridden.retain(|other, _| *other != run || person != Person::Owner);
-        }
-    }
-
-    /// Checks that each remaining run needs a user or the end of a freeze, and says so.
-    pub fn check_controlled_runs(&self) -> Verdict {
-        let (all, is_frozen) = (self.waiting(), !self.outside.lock().settings.controls.freezes().is_empty());
-        for (run, readiness) in &all {
-            let names_freeze = readiness.blockers.iter().any(|blocker| matches!(blocker, Blocker::Freeze(_)));
-            require(is_frozen || !names_freeze, &format!("{} waits for a freeze that has ended", run.id))?;
-            require(
-                readiness.ending.is_none(),
-                &format!("{} can never continue, but has not ended", run.id),
-            )?;
-            let is_approved = readiness.approvals.iter().all(|tally| tally.is_met());
-            let is_confirmed = run.approvals().confirmations.iter().any(|one| !one.is_carried);
-            let needs_user = run.state.waits_for_person() && !(is_approved && is_confirmed);
-            require(needs_user || !readiness.blockers.is_empty(), &format!("{} is stuck", run.id))?;
-        }
-        let slots = self.call_engine(async |engine| engine.slot_counts());
-        require(slots == (0, 0), "a slot is in use, although every run waits")
-    }
-
-    /// Ends the freezes, and has everyone approve. Only a rule that too few people can meet may then hold a run.
-    pub fn finish_controlled_runs(&mut self) {
-        if !self.has(Feature::Controls) {
-            return;
-        }
-        self.after(&[Action::Control(Control::EndFreezes)]);
-        for _ in 0..20 {
-            if self.unfinished_runs().is_empty() {
-                return;
-            }
-            let before = Vec::from_iter(
-                self.waiting()
-                    .into_iter()
-                    .filter(|(run, _)| run.state.waits_for_person())
-                    .map(|(run, _)| run.id),
-            );
-            self.after(&Person::ALL.map(|person| Action::Control(Control::Approve(person, Route::Confirm))));
-            let left = Vec::from_iter(self.waiting().into_iter().filter(|(run, _)| before.contains(&run.id)));
-            if left
-                .iter()
-                .flat_map(|(_, readiness)| &readiness.approvals)
-                .any(|tally| !tally.remaining.is_empty())
-            {
-                self.fail("an approval was not counted");
-            }
-            if !left.is_empty() {
-                self.after(&[Action::Control(Control::SetRule(None))]);
-            }
-            self.release_held_runs();
-        }
-        self.fail("a run never ends");
-    }
-
-    /// Releases only the runs that wait for an upstream run that was not applied, so that any other wait stays a violation.
-    fn release_held_runs(&mut self) {
-        let is_held =
-            |blocker: &Blocker| matches!(blocker, Blocker::Upstream(_, rollout::Blocker::Failed(_)));
-        for (run, readiness) in self.waiting() {
-            if readiness.blockers.iter().any(is_held) {
-                let _ = self.call_engine(async |engine| engine.release_run(OWNER, run.id, None).await);
-                self.converge();
-            }
+            let ledger = &mut self.outside.lock().ledger;
+            ledger.run(run).confirmations.retain(|one| one.by != person);
+            ledger.run(run).overridden.retain(|_| person != Person::Owner);
         }
     }
 }

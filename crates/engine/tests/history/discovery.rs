@@ -1,45 +1,53 @@
-//! Users' actions on discovered workspaces, and the checks of them. A [`Workspace`] is both a directory and the end of a name.
+//! Users' actions on discovered workspaces, and the checks of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::RunAction;
-use store::Run;
+use lifecycle::{RunCause, State};
 
 use crate::OWNER;
-use crate::oracle::facts::{Verdict, require};
-use crate::settings::{FULL_CREDENTIALS, Feature, Workspace};
-use crate::simulation::forge::Author;
+use crate::actions::run_request;
+use crate::oracle::facts::{Request, Verdict, require};
+use crate::oracle::seen::SeenRun;
+use crate::settings::{DISCOVERED, Feature, Kind, Workspace};
 use crate::simulation::outside::Outside;
 use crate::simulation::repository::File;
 use crate::world::World;
 
 impl World {
     pub fn confirm_discovered(&mut self, with_destroys: bool) -> Option<()> {
-        let is_chosen = |run: &Run| run.state.waits_for_person() && (with_destroys || !is_destroy(run));
-        let waiting = Vec::from_iter(self.unfinished_runs().into_iter().filter(is_chosen));
-        for run in &waiting {
-            self.outside.lock().ledger.run(run.id).is_confirmed = true;
-            match self.call_engine(async |engine| engine.act(OWNER, run.id, RunAction::Apply, None).await) {
-                Ok(_) if is_destroy(run) => self.oracle.count("confirmed destroys of deleted roots"),
-                Ok(_) => self.oracle.count("confirmed plans of discovered roots"),
-                Err(_) => self.outside.lock().ledger.retract_confirmation(run.id),
-            }
-        }
+        let waiting = self.oracle.unfinished().filter(|run| {
+            run.workspace.is_discovered()
+                && run.state.waits_for_person()
+                && (with_destroys || !run.is_destroy)
+        });
+        let waiting = Vec::from_iter(waiting.map(|run| run.id));
+        waiting.iter().for_each(|run| self.confirm(*run));
         waiting.first().map(drop)
     }
 
-    /// Confirms everything. Afterwards, the infrastructure must be what the branch declares.
-    pub fn finish_discovered_runs(&mut self) {
+    /// Starts each run again that failed or was stopped. Afterwards, the infrastructure must be what the branch declares.
+    pub fn repair_discovered(&mut self) {
         if !self.has(Feature::Discovery) {
             return;
         }
-        for _ in 0..20 {
-            if self.confirm_discovered(true).is_none() {
-                break;
+        self.outside.lock().failing.clear();
+        let stored = self.call_engine(async |engine| engine.store().workspaces().await.unwrap());
+        for workspace in DISCOVERED {
+            let last = self.oracle.seen_in(workspace).rfind(|run| run.cause != RunCause::PullRequest);
+            let has_failed = |run: &&SeenRun| {
+                run.is_stopped || matches!(run.state, State::PlanErrored(_) | State::ApplyErrored)
+            };
+            let found = stored.iter().find(|one| one.name.ends_with(workspace.name()));
+            if let Some((_, found)) = last.filter(has_failed).zip(found) {
+                let kind = if found.removed_at.is_some() { Kind::Destroy } else { Kind::Normal };
+                let (id, request) = (found.id, run_request(Request { kind, ..Request::default() }));
+                let queued =
+                    self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await });
+                self.oracle.trace.push(format!("start {workspace:?} again: {:?}", queued.map(|run| run.id)));
+                self.settle();
+                self.verify_step();
+                self.converge().finish_runs();
             }
-            self.settle();
-            self.verify_step();
-            self.converge();
         }
         if let Err(violation) = self.check_infrastructure() {
             self.fail(&violation);
@@ -61,33 +69,29 @@ impl World {
             .collect()
     }
 
-    pub fn check_discovered_runs(&self) -> Verdict {
-        let Outside { ledger, checkouts, repository, executed, forge, .. } = &mut *self.outside.lock();
-        let proposal = |run| repository.get(checkouts[run].code.commit().unwrap()).proposal;
-        for (run, credentials) in executed.iter() {
-            let Some(head) = proposal(run) else { continue };
-            require(credentials != FULL_CREDENTIALS, "unmerged code got the full credentials")?;
-            let pull = forge.pull_requests.iter().find(|pull| pull.heads.contains(&head));
-            require(pull.is_some_and(|pull| pull.author != Author::Fork), "untrusted code was executed")?;
-        }
-        let confirmed = ledger.runs.values().filter(|record| record.is_confirmed);
+    /// Tells the ledger which applies of discovered workspaces needed no confirmation.
+    pub fn note_discovered_consent(&self) -> Verdict {
+        let Outside { ledger, checkouts, repository, .. } = &mut *self.outside.lock();
+        let confirmed = ledger.runs.values().filter(|record| record.is_confirmed());
         let established = BTreeSet::from_iter(confirmed.filter_map(|record| record.applied_in));
         for (run, record) in ledger.runs.iter_mut() {
-            let Some(workspace) = record.applied_in else { continue };
-            require(proposal(run).is_none(), "unmerged code was applied")?;
+            let Some(workspace) = record.applied_in.filter(|one| one.is_discovered()) else { continue };
+            let proposal = repository.get(checkouts[run].code.commit().unwrap()).proposal;
+            require(proposal.is_none(), "unmerged code was applied")?;
             // The first apply of a workspace needs a confirmation.
             record.was_queued_with_auto_apply = established.contains(&workspace);
         }
-        ledger.check_consent();
-        ledger.violations.first().cloned().map_or(Ok(()), Err)
+        Ok(())
     }
 
-    /// Checks that the workspaces equal the roots, and that every remaining run needs a user.
+    /// Checks that the workspaces equal the roots.
     pub fn check_discovered_workspaces(&self) -> Verdict {
+        if !self.has(Feature::Discovery) {
+            return Ok(());
+        }
         let status =
             self.call_engine(async |engine| watcher::Watcher::new(engine).discovery_status()).remove(0);
-        let (present, proposed, runs) = (self.discovered(), self.with_presence(true), self.unfinished_runs());
-        let names = self.call_engine(async |engine| engine.store().workspaces().await.unwrap());
+        let (present, proposed) = (self.discovered(), self.with_presence(true));
         let Outside { repository, forge, .. } = &*self.outside.lock();
         require(status.commit == Some(repository.main.hash()), "the last push was never searched")?;
         let refused = status.conflicts.iter().map(|note| Workspace::discovered_as(&note.directory));
@@ -102,14 +106,9 @@ impl World {
             proposed.values().all(|one| wanted.contains(one)),
             "a closed pull request left its workspace",
         )?;
-        for run in &runs {
-            let is_waiting = |other: &Run| other.workspace == run.workspace && other.state.waits_for_person();
-            require(runs.iter().any(is_waiting), &format!("{} is stuck", run.id))?;
-            let name = &names.iter().find(|one| one.id == run.workspace).unwrap().name;
-            let exists = present.contains_key(&Workspace::discovered_as(name));
-            require(!(is_destroy(run) && exists), "an existing root has a destroy run")?;
-        }
-        Ok(())
+        let is_destroyed =
+            self.oracle.unfinished().any(|run| run.is_destroy && present.contains_key(&run.workspace));
+        require(!is_destroyed, "an existing root has a destroy run")
     }
 
     fn check_infrastructure(&self) -> Verdict {
@@ -117,16 +116,16 @@ impl World {
         let status =
             self.call_engine(async |engine| watcher::Watcher::new(engine).discovery_status()).remove(0);
         let Outside { repository, ledger, .. } = &*self.outside.lock();
+        if ledger.is_disturbed {
+            return Ok(());
+        }
         for (workspace, directory) in &present {
             let declared = repository.get(repository.main).files.get(&(*directory, File::A));
             let is_applied = ledger.resources(*workspace).get("t.a") == declared;
             require(is_applied, &format!("a root was never applied: {workspace:?}"))?;
         }
-        let is_orphaned = ledger.objects.values().any(|object| !present.contains_key(&object.workspace));
+        let mut owners = ledger.objects.values().map(|object| object.workspace);
+        let is_orphaned = owners.any(|one| one.is_discovered() && !present.contains_key(&one));
         require(!is_orphaned || !status.conflicts.is_empty(), "a deleted root was never destroyed")
     }
-}
-
-const fn is_destroy(run: &Run) -> bool {
-    run.facts.destroy
 }

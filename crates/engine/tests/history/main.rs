@@ -17,6 +17,7 @@ mod scenarios;
 mod search;
 mod settings;
 mod simulation;
+mod switches;
 mod verify;
 mod world;
 

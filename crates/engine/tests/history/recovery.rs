@@ -5,8 +5,13 @@ use std::time::Duration;
 use lifecycle::State;
 use store::Run;
 
+use crate::OWNER;
 use crate::actions::{Action, Edit, Operation};
+use crate::controls::Control;
+use crate::oracle::seen::SeenRun;
+use crate::process::now;
 use crate::settings::{Kind, Workspace};
+use crate::simulation::controls::Person;
 use crate::world::{PAUSE, World};
 
 /// How long runs and jobs may stay unchanged while no Terraform is applying.
@@ -22,9 +27,9 @@ impl World {
             self.converge().perform(&[Action::Config(*workspace, Edit::Conflict)]);
         }
         self.converge().count_reports();
+        self.leave_smallest_team();
         self.finish_runs();
-        self.finish_discovered_runs();
-        self.finish_controlled_runs();
+        self.repair_discovered();
         self.verify_states();
         // An unattended run must be safe whatever came before.
         for workspace in blocks.into_keys() {
@@ -42,30 +47,70 @@ impl World {
         self.oracle.counts.insert("histories with a lost launch reply", usize::from(lost > 0));
     }
 
-    fn finish_runs(&mut self) {
+    /// Ends the freezes, and leaves a rule only the people that it needs: for one approval, a team of two.
+    fn leave_smallest_team(&mut self) {
+        let (rule, is_frozen) = {
+            let controls = &self.outside.lock().settings.controls;
+            (controls.rule, !controls.freezes(now()).is_empty())
+        };
+        if is_frozen {
+            self.perform(&[Action::Control(Control::EndFreezes)]).converge();
+        }
+        if let Some(rule) = rule {
+            let others =
+                [Person::Owner, Person::Eve].into_iter().chain((rule.count == 1).then_some(Person::Cyd));
+            self.oracle.trace.push("leave the smallest team".to_owned());
+            self.reload(|settings| settings.controls.outside_team = others.collect());
+            self.verify_step();
+            self.converge();
+        }
+    }
+
+    pub fn finish_runs(&mut self) {
         for _ in 0..100 {
-            let unfinished = self.oracle.runs.iter().filter(|run| !run.state.is_final());
             // A teardown is released only if nothing else can continue.
-            let next =
-                unfinished.map(|run| (run.is_teardown() && run.state == State::Pending, run.workspace));
-            let Some((_, workspace)) = next.min() else { return };
-            let is_locked = self.read_workspace(workspace).lock.is_some();
-            let operation = match self.oracle.runs_of(workspace).rfind(|run| run.state.waits_for_person()) {
+            let is_last =
+                |run: &SeenRun| run.is_destroy && run.cause.is_ordered() && run.state == State::Pending;
+            let next = self.oracle.unfinished().map(|run| (is_last(run), run.workspace, run.id));
+            let Some((_, workspace, id)) = next.min() else { return };
+            let id = self.find_run(id).unwrap().workspace;
+            let is_locked =
+                self.call_engine(async |engine| engine.store().workspace(id).await.unwrap()).lock.is_some();
+            let waiting = self.oracle.seen_in(workspace).rfind(|run| run.state.waits_for_person());
+            let waiting = waiting.map(|run| self.find_run(run.id).unwrap());
+            let operation = match &waiting {
                 None if is_locked => Operation::Unlock,
                 None => Operation::Release,
                 // Confirming a warning would excuse the duplicates that the last, unattended run must not create.
                 Some(run)
                     if workspace == Workspace::Local
                         || is_locked
-                        || run.kind == Kind::Saved
-                        || self.was_warned(&self.find_run(run.id).unwrap()) =>
+                        || run.facts.save_plan
+                        || self.was_warned(run) =>
                 {
                     Operation::Discard
                 }
                 Some(run) if run.state == State::PolicyOverride => Operation::Override,
                 Some(_) => Operation::Confirm,
             };
-            self.perform(&[Action::User(workspace, operation)]).converge();
+            if workspace.is_discovered() {
+                self.oracle.trace.push(format!("{operation:?} in {workspace:?}"));
+                match (operation, &waiting) {
+                    (Operation::Discard, Some(run)) => drop(self.discard(run.id)),
+                    (_, Some(run)) => self.confirm(run.id),
+                    (_, None) => {
+                        drop(self.call_engine(async |engine| engine.unlock_workspace(OWNER, id).await))
+                    }
+                }
+                self.perform(&[Action::Ticks(1)]);
+            } else {
+                self.perform(&[Action::User(workspace, operation)]);
+            }
+            self.converge();
+            let confirmed = waiting.filter(|_| matches!(operation, Operation::Confirm));
+            if let Some(run) = confirmed.filter(|run| self.oracle.seen(run.id).state.waits_for_person()) {
+                self.fail(&format!("the whole team has confirmed {}, but it still waits", run.id));
+            }
         }
         self.fail("a run never ends");
     }
@@ -100,7 +145,7 @@ impl World {
                 self.tick();
             } else if let Some(lost) = runs.iter().find(|run| waits_for_lost_agent(run) && !has_claims) {
                 self.oracle.trace.push(format!("force-cancel {}", lost.id));
-                self.force_cancel(self.oracle.run(lost.id).workspace, |run| run.id == lost.id);
+                self.force_cancel(self.oracle.seen(lost.id).workspace, |run| run.id == lost.id);
             } else if unchanged < STALL_LIMIT {
                 let pause =
                     if self.hosts.len() > 1 { 10 * PAUSE } else { unchanged.clamp(PAUSE, 10 * PAUSE) };

@@ -6,12 +6,15 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 use crate::generate::{self, History};
-use crate::oracle::facts::Counts;
-use crate::settings::Feature;
+use crate::oracle::facts::{Counts, Oracle};
+use crate::switches::Switch;
 use crate::world::World;
 
 /// How many smaller histories are tried for one violation.
 const SHRINK_ATTEMPTS: u64 = 200;
+
+/// In this many histories, every pair of features must meet.
+const LONG_SEARCH: u64 = 2500;
 
 fn setting(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
@@ -21,20 +24,25 @@ pub fn run(default_count: u64) {
     let count = setting("SIGNALBOX_HISTORIES").unwrap_or(default_count);
     let first = setting("SIGNALBOX_FIRST_HISTORY").unwrap_or(1);
     let seed = setting("PROPTEST_RNG_SEED").unwrap_or(1);
-    let only = std::env::var("SIGNALBOX_HISTORY_FOCUS").unwrap_or_default();
-    let histories = (first..).map(|number| (number, generate::history(seed, number)));
-    assert!(
-        ["", "machine", "git", "rollout", "mixed", "discovery", "controls"].contains(&only.as_str()),
-        "{only} is not a focus"
-    );
-    let histories =
-        histories.filter(|(_, (focus, _))| format!("{focus:?}").to_lowercase().starts_with(&only));
+    let names = std::env::var("SIGNALBOX_HISTORY_FEATURES").unwrap_or_default();
+    let required = Vec::from_iter(names.split_terminator(',').map(|name| {
+        let mut all = Switch::ODDS.into_iter().map(|(switch, _)| switch);
+        all.find(|switch| format!("{switch:?}").eq_ignore_ascii_case(name)).expect("not a feature")
+    }));
     let (mut totals, mut failures) = (Counts::new(), BTreeMap::<String, Vec<u64>>::new());
-    for (number, (_, history)) in histories.take(count as usize) {
+    let mut pairs = BTreeMap::from_iter(Switch::pairs().map(|pair| (pair, 0)));
+    for number in first..first + count {
+        let history = generate::history(seed, number, &required);
         *totals.entry("histories").or_default() += 1;
         match verify(&history) {
-            Ok(counts) => {
-                counts.into_iter().for_each(|(name, count)| *totals.entry(name).or_default() += count)
+            Ok(Oracle { counts, seen, .. }) => {
+                counts.into_iter().for_each(|(name, count)| *totals.entry(name).or_default() += count);
+                for ((one, other), count) in &mut pairs {
+                    *count += seen
+                        .iter()
+                        .filter(|run| run.switches.contains(one) && run.switches.contains(other))
+                        .count();
+                }
             }
             Err(report) => {
                 let numbers = failures.entry(violation(&report)).or_default();
@@ -49,11 +57,16 @@ pub fn run(default_count: u64) {
     for (situation, count) in totals {
         eprintln!("{count:>8} {situation}");
     }
+    for ((one, other), runs) in pairs.iter().filter(|_| count > default_count) {
+        eprintln!("{runs:>8} runs with {one:?} and {other:?}");
+    }
     assert!(failures.is_empty(), "the failing histories of seed {seed}, by violation: {failures:?}");
+    pairs.retain(|_, count| *count == 0);
+    assert!(count < LONG_SEARCH || pairs.is_empty(), "these features never acted on the same run: {pairs:?}");
 }
 
 /// The error is the panic's message.
-fn verify(history: &History) -> Result<Counts, String> {
+fn verify(history: &History) -> Result<Oracle, String> {
     thread_local!(static IS_SEARCHING: Cell<bool> = const { Cell::new(false) });
     static SILENCE: Once = Once::new();
     SILENCE.call_once(|| {
@@ -71,7 +84,7 @@ fn verify(history: &History) -> Result<Counts, String> {
     let result = panic::catch_unwind(AssertUnwindSafe(|| {
         let mut world = World::new(history.setup.clone());
         world.perform(&history.actions).recover_and_verify();
-        world.oracle.counts.clone()
+        std::mem::take(&mut world.oracle)
     }));
     IS_SEARCHING.set(false);
     result.map_err(|payload| text::panic_message(&*payload).to_owned())
@@ -105,14 +118,7 @@ fn shrink(history: History, report: String) -> (History, String) {
             end -= length;
         }
     }
-    for feature in best
-        .0
-        .setup
-        .features
-        .clone()
-        .into_iter()
-        .filter(|one| ![Feature::Discovery, Feature::Controls].contains(one))
-    {
+    for feature in best.0.setup.features.clone() {
         adopt(&mut best, &|history| history.setup.features.retain(|other| *other != feature));
     }
     best

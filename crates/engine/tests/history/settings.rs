@@ -13,9 +13,11 @@ use crate::simulation::controls::Controls;
 pub const SECRET: &str = "s3cret";
 pub const FULL_CREDENTIALS: &str = "s3cret-full";
 pub const WEAK_CREDENTIALS: &str = "s3cret-weak";
+const ACCESS: &str = r#"access = { writers = "write", readers = "read" }"#;
 pub const POOL_TOKEN: &str = "pool-token";
 
 /// The test workspaces. The first four form a dependency diamond, `Prod` follows tags, and `Local` has a directory source.
+/// Each of the last three is both a directory that discovery can find, and the end of a discovered workspace's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Workspace {
     Net,
@@ -24,12 +26,19 @@ pub enum Workspace {
     Web,
     Prod,
     Local,
+    Dns,
+    Cdn,
+    Vpn,
 }
 
 impl Workspace {
     /// The name before any rename.
     pub const fn name(self) -> &'static str {
-        ["net", "db", "app", "web", "prod", "local"][self as usize]
+        ["net", "db", "app", "web", "prod", "local", "dns", "cdn", "vpn"][self as usize]
+    }
+
+    pub fn is_discovered(self) -> bool {
+        DISCOVERED.contains(&self)
     }
 
     /// The workspace or directory that a discovered name or path ends with.
@@ -39,7 +48,7 @@ impl Workspace {
 }
 
 /// The directories that discovery can find.
-pub const DISCOVERED: [Workspace; 4] = [Workspace::Net, Workspace::Db, Workspace::App, Workspace::Web];
+pub const DISCOVERED: [Workspace; 3] = [Workspace::Dns, Workspace::Cdn, Workspace::Vpn];
 
 /// Which auto-apply settings are on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,10 +88,10 @@ pub enum Feature {
     LocalBackend,
     /// An apply changes one resource per tick, instead of all at once.
     GradualApplies,
-    /// One block discovers the directories below `live`, and there are no other workspaces.
+    /// One block discovers the directories below `live`.
     Discovery,
-    /// Several users, an approval rule and freezes.
-    Controls,
+    /// The daemon executes one plan or apply at a time.
+    FewSlots,
 }
 
 /// The options of a run.
@@ -157,6 +166,9 @@ pub struct Settings {
     pub agents: usize,
     /// How often the sensitive variable has changed.
     pub rotations: u32,
+    pub rotated_at: Vec<Timestamp>,
+    /// When the forge was connected.
+    pub connected_at: Timestamp,
     pub controls: Controls,
     /// Drift checks are scheduled once a year, at this time in the past, so only users and applies request them.
     drift_checked_at: Timestamp,
@@ -168,9 +180,15 @@ impl Settings {
         let mut settings = Self {
             workspaces: BTreeMap::new(),
             link,
+            connected_at: if features.contains(&Feature::NoConnection) {
+                Timestamp::MAX
+            } else {
+                Timestamp::MIN
+            },
             features,
             agents,
             rotations: 0,
+            rotated_at: Vec::new(),
             controls: Controls::default(),
             drift_checked_at,
         };
@@ -212,9 +230,9 @@ impl Settings {
 
     pub fn parents(&self, workspace: Workspace) -> Vec<Workspace> {
         let mut parents = match workspace {
-            Workspace::Net | Workspace::Prod | Workspace::Local => vec![],
             Workspace::Db | Workspace::App => vec![Workspace::Net],
             Workspace::Web => vec![Workspace::Db, Workspace::App],
+            _ => vec![],
         };
         parents.retain(|parent| self.link != Link::Independent && self.workspaces.contains_key(parent));
         parents
@@ -248,6 +266,7 @@ impl Settings {
 
     pub fn config(&self, root: &Path, data_dir: &Path) -> Arc<Config> {
         let [owner, pool] = ["owner", POOL_TOKEN].map(TokenDigest::of);
+        let slots = if self.has(Feature::FewSlots) { 1 } else { 32 };
         let mut text = format!(
             r#"
             server {{
@@ -255,7 +274,7 @@ impl Settings {
               force_cancel_after          = "0s"
               isolation                   = "off"
               min_free_space              = "1 MiB"
-              max_concurrent_runs         = 32
+              max_concurrent_runs         = {slots}
               max_concurrent_drift_checks = 1
             }}
             organization = "acme"
@@ -267,12 +286,11 @@ impl Settings {
             text += &format!("agent_pool \"pool\" {{ token_sha256 = \"{pool}\" }}\n");
         }
         if self.has(Feature::Discovery) {
-            text += &discover_block();
+            text += &self.discover_block();
         }
-        if self.has(Feature::Controls) {
-            text += &self.controls.blocks();
-        }
-        if !self.has(Feature::NoConnection) && self.watches_git() {
+        let has_forge = !self.has(Feature::NoConnection) && self.watches_git();
+        text += &self.controls.blocks(has_forge);
+        if has_forge {
             text += &format!(
                 "vcs \"gitea\" {{\nurl = \"https://forge.invalid\"\ntoken = \"{SECRET}-token\"\n}}\n"
             );
@@ -288,14 +306,12 @@ impl Settings {
 
     fn block(&self, workspace: Workspace, block: &Block) -> String {
         let (name, auto_apply) = (self.name(workspace), block.mode.auto_applies());
-        let mut text = format!("workspace {name:?} {{\nauto_apply = {auto_apply}\n");
+        let mut text = format!("workspace {name:?} {{\nauto_apply = {auto_apply}\n{ACCESS}\n");
         text += &self.source(workspace, block.source);
         let cron = |at: Timestamp| at.strftime("cron = \"%-M %-H %-d %-m *\"").to_string();
         let optional = [
             block.is_renamed.then(|| format!("renamed_from = {:?}\n", workspace.name())),
             block.has_terraform_workspace.then(|| "terraform_workspace = \"blue\"\n".to_owned()),
-            self.has(Feature::Controls)
-                .then(|| "access = { writers = \"write\", readers = \"read\" }\n".to_owned()),
             block.on_agents.then(|| "agent_pool = \"pool\"\n".to_owned()),
             self.has(Feature::DriftChecks)
                 .then(|| format!("drift_detection {{ {} }}\n", cron(self.drift_checked_at))),
@@ -368,21 +384,32 @@ impl Settings {
         }
         vcs
     }
-}
 
-fn discover_block() -> String {
-    format!(
-        r#"
-        workspace "site" {{
-          discover              = ["live/**"]
-          auto_apply            = true
-          sensitive_environment = {{ CREDENTIALS = "{FULL_CREDENTIALS}" }}
-          source "git" {{ url = "https://forge.invalid/acme/infra.git" }}
-          vcs {{
-            push = true
-            pull_requests {{ sensitive_environment = {{ CREDENTIALS = "{WEAK_CREDENTIALS}" }} }}
-          }}
-        }}
-        "#
-    )
+    fn discover_block(&self) -> String {
+        let (pool, supersede) =
+            (if self.agents > 0 { r#"agent_pool = "pool""# } else { "" }, self.has(Feature::Supersede));
+        let pull_requests = match self.has(Feature::NoConnection) {
+            true => String::new(),
+            false => format!(
+                r#"pull_requests {{ sensitive_environment = {{ CREDENTIALS = "{WEAK_CREDENTIALS}" }} }}"#
+            ),
+        };
+        format!(
+            r#"
+            workspace "site" {{
+              discover              = ["live/**"]
+              auto_apply            = true
+              sensitive_environment = {{ CREDENTIALS = "{FULL_CREDENTIALS}" }}
+              {ACCESS}
+              {pool}
+              source "git" {{ url = "https://forge.invalid/acme/infra.git" }}
+              vcs {{
+                push      = true
+                supersede = {supersede}
+                {pull_requests}
+              }}
+            }}
+            "#
+        )
+    }
 }

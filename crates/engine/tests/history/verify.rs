@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use lifecycle::readiness::Readiness;
-use lifecycle::{Stage, State};
+use lifecycle::readiness::{Blocker, Readiness};
+use lifecycle::{RunCause, Stage, State};
 use store::{PageRequest, Run};
 
 use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
@@ -13,6 +13,7 @@ use crate::process::now;
 use crate::settings::{Feature, Workspace};
 use crate::simulation::repository::Commit;
 use crate::simulation::state::{self, STATE_SECRET};
+use crate::switches::Switch;
 use crate::world::World;
 
 impl World {
@@ -24,21 +25,16 @@ impl World {
 
     fn check_step(&mut self) -> Verdict {
         require(!self.outside.has_panicked(), "the simulation panicked")?;
-        if self.has(Feature::Discovery) {
-            return self.check_discovered_runs();
-        }
-        if self.has(Feature::Controls) {
-            return self.outside.lock().ledger.violations.first().cloned().map_or(Ok(()), Err);
-        }
         let journal =
             if self.is_up() { self.read_journal().and_then(|()| self.check_slots()) } else { Ok(()) };
         let applying = self.applying();
+        self.note_discovered_consent()?;
         let outside = &mut *self.outside.lock();
         outside.ledger.violations.first().cloned().map_or(journal, Err)?;
         outside.ledger.check_consent();
         outside.ledger.violations.first().cloned().map_or(Ok(()), Err)?;
         for id in applying {
-            let has_ended = !outside.ledger.run(id).is_abandoned && self.oracle.run(id).state.is_final();
+            let has_ended = !outside.ledger.run(id).is_abandoned && self.oracle.seen(id).state.is_final();
             require(!has_ended, &format!("{id} ended while it was applying"))?;
         }
         self.oracle.check_effects(outside)
@@ -50,11 +46,31 @@ impl World {
             self.call_engine(async |engine| engine.store().journal_after(position, u32::MAX).await.unwrap());
         for entry in journal.iter().filter(|entry| entry.from.is_none()) {
             let run = self.find_run(entry.run).unwrap();
-            let (workspace, _) = self.ids.iter().find(|(_, id)| **id == run.workspace).unwrap();
-            self.oracle.add_run(&mut self.outside.lock(), *workspace, &run)?;
+            let explicit =
+                self.ids.iter().find(|(_, id)| **id == run.workspace).map(|(workspace, _)| *workspace);
+            let workspace = explicit.unwrap_or_else(|| {
+                let stored =
+                    self.call_engine(async |engine| engine.store().workspace(run.workspace).await.unwrap());
+                Workspace::discovered_as(&stored.name)
+            });
+            let outside = &mut *self.outside.lock();
+            self.oracle.see_run(outside, workspace, &run);
+            explicit.map_or(Ok(()), |workspace| self.oracle.add_run(outside, workspace, &run))?;
         }
-        let outside = &*self.outside.lock();
-        journal.iter().try_for_each(|entry| self.oracle.observe(outside, entry))
+        for entry in &journal {
+            let outside = &*self.outside.lock();
+            self.oracle.observe(outside, entry).and_then(|()| self.oracle.see_transition(outside, entry))?;
+        }
+        // The runs of a proposed workspace are deleted with it.
+        let proposed = self
+            .oracle
+            .unfinished()
+            .filter(|run| run.workspace.is_discovered() && run.cause == RunCause::PullRequest);
+        let deleted = Vec::from_iter(proposed.map(|run| run.id).filter(|id| self.find_run(*id).is_none()));
+        self.oracle.seen.retain(|run| !deleted.contains(&run.id));
+        let (_, waiting) = self.call_engine(async |engine| engine.slot_counts());
+        self.oracle.expose_runs(&self.outside.lock(), (waiting > 0).then_some(Switch::FewSlots), now());
+        Ok(())
     }
 
     /// How many runs hold a slot, or queue for one.
@@ -65,8 +81,7 @@ impl World {
 
     fn check_slots(&self) -> Verdict {
         let in_use = self.slots_in_use();
-        let is_executing = |run: &&RunFacts| run.state.execution().is_some();
-        if in_use <= self.oracle.runs.iter().filter(is_executing).count() {
+        if in_use <= self.oracle.unfinished().filter(|run| run.state.execution().is_some()).count() {
             return Ok(());
         }
         let is_entitled =
@@ -85,13 +100,13 @@ impl World {
 
     /// Checks that all remaining runs need a user, and that every report is accurate.
     pub fn check_rest(&self) -> Verdict {
-        if self.has(Feature::Discovery) {
-            return self.check_discovered_workspaces();
-        }
-        if self.has(Feature::Controls) {
-            return self.check_controlled_runs();
-        }
+        self.check_discovered_workspaces()?;
         for (stored, readiness) in self.readiness() {
+            self.check_progress(&stored, &readiness)
+                .map_err(|violation| format!("{} {violation}", stored.id))?;
+            if !self.ids.values().any(|id| *id == stored.workspace) {
+                continue;
+            }
             let run = self.oracle.run(stored.id);
             let newer = stored.options.commit.as_ref().map(|_| readiness.newer_commit.as_deref());
             newer
@@ -159,15 +174,24 @@ impl World {
         require(!(gives_way && outside.revisions.is_superseded(index)), "was not superseded")
     }
 
-    fn check_waiting(&self, run: &RunFacts, readiness: &Readiness) -> Verdict {
+    /// Checks that a run needs a user, or names what it waits for.
+    fn check_progress(&self, run: &Run, readiness: &Readiness) -> Verdict {
         require(readiness.ending.is_none(), "can never continue, but has not ended")?;
-        if run.is_full() && run.state.waits_for_person() {
+        let is_frozen = !self.outside.lock().settings.controls.freezes(now()).is_empty();
+        let names_freeze = readiness.blockers.iter().any(|blocker| matches!(blocker, Blocker::Freeze(_)));
+        require(is_frozen || !names_freeze, "waits for a freeze that has ended")?;
+        let needs_user = run.state == State::PolicyOverride
+            || run.state.waits_for_person() && !readiness.confirmations.is_empty();
+        require(needs_user || !readiness.blockers.is_empty(), "has no blocker, but does not start")
+    }
+
+    fn check_waiting(&self, run: &RunFacts, readiness: &Readiness) -> Verdict {
+        if self.oracle.seen(run.id).has_waiting_plan() {
             let outside = &*self.outside.lock();
             let is_outdated = self.oracle.has_outdated_inputs(outside, run, now());
             require(!is_outdated, "can be confirmed although outputs that it read have changed")?;
             return self.oracle.check_dependents(outside, run, &readiness.dependents);
         }
-        require(!readiness.blockers.is_empty(), "has no blocker, but does not start")?;
         if self.outside.lock().settings.workspaces[&run.workspace].is_held {
             return Ok(());
         }
@@ -216,7 +240,7 @@ impl World {
     }
 
     pub fn verify_logs(&self) {
-        let mut applied = Vec::from_iter(self.oracle.runs.iter().map(|run| run.id));
+        let mut applied = Vec::from_iter(self.oracle.seen.iter().map(|run| run.id));
         applied.retain(|id| self.outside.lock().ledger.run(*id).applied_in.is_some());
         let runs = self.call_engine(async |engine| engine.store().runs_with(&applied).await.unwrap());
         for run in runs.values() {

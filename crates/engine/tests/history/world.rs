@@ -1,6 +1,6 @@
 //! One daemon, its agents and their machines, and the clock that moves them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
@@ -42,6 +42,7 @@ pub struct Snapshot {
     pub oracle: Oracle,
     pub revisions: Revisions,
     pub forge: Forge,
+    pub freezes: BTreeSet<String>,
 }
 
 pub struct World {
@@ -142,11 +143,13 @@ impl World {
 
     /// Whether a stage is in progress, or waits for a machine.
     pub fn has_work(&self) -> bool {
-        let blocks = &self.outside.lock().settings.workspaces;
-        self.oracle.runs.iter().any(|run| {
-            let may_work =
-                !run.state.is_final() && !run.state.waits_for_person() && run.state != State::Pending;
-            run.state.execution().is_some() || may_work && !blocks[&run.workspace].is_held
+        let settings = &self.outside.lock().settings;
+        let is_frozen = !settings.controls.freezes(now()).is_empty();
+        self.oracle.unfinished().any(|run| {
+            let is_held = settings.workspaces.get(&run.workspace).is_some_and(|block| block.is_held)
+                || is_frozen && run.has_waiting_plan();
+            let may_work = !run.state.waits_for_person() && run.state != State::Pending;
+            run.state.execution().is_some() || may_work && !is_held
         })
     }
 
@@ -244,17 +247,12 @@ impl World {
 
     /// The unfinished runs, with the daemon's account of what each waits for.
     pub fn readiness(&self) -> Vec<(Run, Readiness)> {
-        if self.oracle.runs.iter().all(|run| run.state.is_final()) {
+        if self.oracle.unfinished().next().is_none() {
             return Vec::new();
         }
-        self.waiting()
-    }
-
-    /// As [`Self::readiness`], also for runs that the oracle does not follow.
-    pub fn waiting(&self) -> Vec<(Run, Readiness)> {
         self.call_engine(async |engine| {
             let runs = engine.store().non_final_runs().await.unwrap();
-            let ids = Vec::from_iter(self.ids.values().copied());
+            let ids = Vec::from_iter(runs.iter().map(|run| run.workspace));
             let workspaces = engine.store().workspaces_with(&ids).await.unwrap();
             let pairs = Vec::from_iter(runs.iter().map(|run| (run, &workspaces[&run.workspace])));
             let readiness = engine.readiness(crate::OWNER, &pairs).await.unwrap();
@@ -273,7 +271,10 @@ impl World {
     /// Whether the run's page warns that its plan may duplicate or destroy resources.
     pub fn was_warned(&self, run: &Run) -> bool {
         run.basis().is_some_and(|basis| basis.hazard.is_some())
-            || self.read_workspace(self.oracle.run(run.id).workspace).restored_at.is_some()
+            || self
+                .call_engine(async |engine| engine.store().workspace(run.workspace).await.unwrap())
+                .restored_at
+                .is_some()
     }
 
     pub fn fail(&self, violation: &str) -> ! {

@@ -1,13 +1,15 @@
 //! Commands that span workspaces: starting a change, reviewing it, and confirming what was reviewed.
 
 use engine::{ReviewStatus, Selected};
+use lifecycle::RunCause;
 use lifecycle::id::ChangeId;
 use store::Run;
 
 use super::users::run_request;
 use crate::OWNER;
-use crate::oracle::facts::{Origin, Request};
+use crate::oracle::facts::Request;
 use crate::settings::Kind;
+use crate::simulation::controls::Person;
 use crate::world::World;
 
 impl World {
@@ -29,6 +31,21 @@ impl World {
         }
     }
 
+    /// The command reports success for the runs that offer a discard, so none of the change's waiting plans may be applied.
+    pub fn discard_change(&mut self) -> Option<()> {
+        let runs = self.unfinished_runs();
+        let change = runs.iter().rev().find_map(|run| run.options.change.filter(|_| !run.facts.plan_only))?;
+        for run in runs.iter().rev().filter(|run| run.options.change == Some(change)) {
+            if lifecycle::wire::actions(run.state, false).is_discardable {
+                self.discard(run.id);
+            } else if self.oracle.seen(run.id).has_waiting_plan() {
+                self.outside.lock().ledger.run(run.id).is_rejected = true;
+            }
+        }
+        self.oracle.count("discarded changes");
+        Some(())
+    }
+
     /// Notes the tokens of all unfinished runs, including those that have no plan yet.
     pub fn review(&mut self) {
         let shown =
@@ -40,28 +57,20 @@ impl World {
     pub fn confirm_reviewed(&mut self) {
         for (run, shown_state, token) in self.oracle.reviewed.clone() {
             let selected = Selected { run, token: &token, is_explicit: false };
-            // The apply may begin before the reply arrives.
-            let was_confirmed =
-                std::mem::replace(&mut self.outside.lock().ledger.run(run).is_confirmed, true);
-            let Ok(stored) =
-                self.call_engine(async |engine| engine.confirm_selected(OWNER, selected, None).await)
-            else {
-                self.outside.lock().ledger.run(run).is_confirmed = was_confirmed;
+            let Some(stored) = self.send_confirmation(run, Person::Owner, async |engine| {
+                engine.confirm_selected(OWNER, selected, None).await
+            }) else {
                 self.oracle.count("refused bulk confirmations");
                 continue;
             };
             self.oracle.count("bulk confirmations");
-            let facts = self.oracle.run(run);
-            let is_outdated = facts.origin == Origin::Push && {
+            let facts = self.oracle.seen(run);
+            let is_outdated = facts.cause == RunCause::Push && !facts.workspace.is_discovered() && {
                 let revisions = &self.outside.lock().revisions;
-                revisions.find(facts.workspace, facts.commit.unwrap()) != revisions.current(facts.workspace)
+                revisions.find(facts.workspace, facts.pinned.unwrap()) != revisions.current(facts.workspace)
             };
             let violations = [
                 (!shown_state.waits_for_person(), "had no plan when it was reviewed"),
-                (
-                    !self.oracle.confirmed.insert(run) && !self.oracle.requests.contains_key(&run),
-                    "was confirmed before",
-                ),
                 (self.was_warned(&stored), "has a warning"),
                 (stored.plan.unwrap().destructions > 0, "is destructive"),
                 (is_outdated, "is outdated"),

@@ -5,7 +5,6 @@ use std::time::Duration;
 use lifecycle::{State, Work};
 
 use super::kinds::Edit;
-use crate::oracle::facts::Origin;
 use crate::process::now;
 use crate::settings::{Block, Kind, Mode, Settings, Workspace};
 use crate::world::{PAUSE, World};
@@ -17,7 +16,7 @@ impl World {
             edit(&mut outside.settings);
             for run in self.oracle.runs.iter().filter(|run| !run.state.is_final()) {
                 let has_started = matches!(run.state, State::Applying(Work::Executing(_)));
-                let is_on = outside.settings.may_auto_apply(run.workspace, run.origin == Origin::Push);
+                let is_on = outside.settings.may_auto_apply(run.workspace, run.is_of_push);
                 outside.ledger.run(run.id).lost_auto_apply = !is_on && !has_started;
             }
         }

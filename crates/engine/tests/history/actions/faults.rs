@@ -115,7 +115,8 @@ impl World {
         assert_eq!(backup.contents.problems, []);
         let outside = self.outside.lock();
         let (revisions, forge) = (outside.revisions.clone(), outside.forge.clone());
-        self.backup = Some(Snapshot { oracle: self.oracle.clone(), revisions, forge });
+        let freezes = outside.settings.controls.started.clone();
+        self.backup = Some(Snapshot { oracle: self.oracle.clone(), revisions, forge, freezes });
     }
 
     pub fn interrupt_adoption(&mut self) {
@@ -159,7 +160,7 @@ impl World {
     }
 
     /// The daemon cannot know what it did or reported after the backup. Only the ledger remembers.
-    fn forget_since(&mut self, Snapshot { oracle, revisions, forge }: Snapshot) {
+    fn forget_since(&mut self, Snapshot { oracle, revisions, forge, freezes }: Snapshot) {
         let Oracle { trace, counts, .. } = std::mem::take(&mut self.oracle);
         self.oracle = Oracle { trace, counts, ..oracle };
         // The states of running applies are the only ones that certainly survive.
@@ -170,6 +171,7 @@ impl World {
             object.connected_ticks = 0;
         }
         outside.ledger.runs.values_mut().for_each(|record| record.is_abandoned = true);
+        outside.settings.controls.started = freezes;
         (outside.revisions, outside.forge.statuses) = (revisions, forge.statuses);
         for (index, pull) in outside.forge.pull_requests.iter_mut().enumerate() {
             pull.comments =

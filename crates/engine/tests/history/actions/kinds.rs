@@ -87,6 +87,8 @@ pub enum Action {
     Teardown {
         is_confirmed: bool,
     },
+    /// Discards what `change discard` would, in the newest change that has unfinished runs.
+    DiscardChange,
     Review,
     ConfirmReviewed,
 

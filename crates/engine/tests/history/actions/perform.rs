@@ -6,8 +6,10 @@ use lifecycle::State;
 
 use super::kinds::{Action, Operation, Target};
 use crate::oracle::facts::{Request, RunFacts};
+use crate::process::now;
 use crate::settings::{Feature, Kind};
 use crate::simulation::forge::Outage;
+use crate::switches::Switch;
 use crate::world::{DAEMON, TICK, World};
 
 /// Errors more than two minutes apart would not count as one series.
@@ -24,6 +26,7 @@ impl Action {
                 | Control(_)
                 | StartChange
                 | Teardown { .. }
+                | DiscardChange
                 | Review
                 | ConfirmReviewed
                 | Configure(..)
@@ -43,6 +46,10 @@ impl World {
                 self.perform(&[Action::Restart(Target::Daemon)]);
             }
             self.oracle.trace.push(format!("{action:?}"));
+            let acting = action.switch().filter(|switch| {
+                matches!(switch, Switch::ConfigEdits | Switch::Crashes | Switch::MachineFaults)
+            });
+            self.oracle.expose_runs(&self.outside.lock(), acting, now());
             if self.begin(*action).is_some() {
                 self.settle();
                 if !matches!(action, Action::Ticks(_) | Action::Hours) {
@@ -82,6 +89,7 @@ impl World {
             Action::Teardown { is_confirmed: confirms_destroy } => {
                 self.start_change(Request { kind: Kind::Destroy, confirms_destroy, ..Request::default() });
             }
+            Action::DiscardChange => self.discard_change()?,
             Action::Review => self.review(),
             Action::ConfirmReviewed if self.oracle.reviewed.is_empty() => return None,
             Action::ConfirmReviewed => self.confirm_reviewed(),
@@ -91,12 +99,19 @@ impl World {
             Action::ScheduleAll(kind) => self.schedule_all(kind),
             Action::RotateSecret => {
                 self.oracle.count("secret rotations");
-                self.reload(|settings| settings.rotations += 1);
+                self.reload(|settings| {
+                    settings.rotations += 1;
+                    settings.rotated_at.push(now());
+                });
             }
             Action::Connect => {
                 // A restore would make the open pull requests older than the connection.
                 self.backup.take_if(|_| self.outside.lock().settings.has(Feature::NoConnection));
-                self.outside.lock().settings.features.retain(|feature| *feature != Feature::NoConnection);
+                {
+                    let settings = &mut self.outside.lock().settings;
+                    settings.features.retain(|feature| *feature != Feature::NoConnection);
+                    settings.connected_at = settings.connected_at.min(now());
+                }
                 self.restart(DAEMON);
             }
             // Without work, one step of the clock has the same effect as many, and costs less.
@@ -148,10 +163,8 @@ impl World {
         (!is_unnoticed).then_some(())
     }
 
-    fn is_quiet(&self) -> bool {
-        self.oracle.runs.iter().all(|run| run.state.is_final() || run.state.waits_for_person())
-            && !self.has(Feature::Discovery)
-            && !self.has(Feature::Controls)
+    pub fn is_quiet(&self) -> bool {
+        self.oracle.unfinished().all(|run| run.state.waits_for_person())
             && !self.has_claims()
             && self.applying().is_empty()
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use authz::Principal;
 use engine::{Engine, RunAction, RunRequest, StatePush};
 use lifecycle::State;
 use lifecycle::id::RunId;
@@ -10,8 +11,10 @@ use store::{PageRequest, RunOptions};
 use super::kinds::Operation;
 use crate::OWNER;
 use crate::oracle::facts::{Origin, Request, RunFacts};
+use crate::oracle::seen::SeenRun;
 use crate::process::now;
 use crate::settings::{Kind, Workspace};
+use crate::simulation::controls::Person;
 use crate::simulation::forge::Author;
 use crate::simulation::state;
 use crate::world::{PAUSE, World};
@@ -30,10 +33,10 @@ impl World {
             }
             Operation::Confirm => self.confirm(newest(0, |run| run.state.waits_for_person())?),
             Operation::Discard => {
-                self.act(workspace, RunAction::Discard, |run| run.state.waits_for_person())?;
+                self.discard(self.oracle.seen_in(workspace).rfind(|run| run.has_waiting_plan())?.id)?
             }
             Operation::Cancel => {
-                self.act(workspace, RunAction::Cancel, RunFacts::is_queued)?;
+                self.act(workspace, RunAction::Cancel, |run| self.oracle.run(run.id).is_queued())?;
             }
             Operation::ForceCancel => self.force_cancel(workspace, |run| run.state.execution().is_some())?,
             Operation::ForceExecute => {
@@ -94,6 +97,12 @@ impl World {
         Some(())
     }
 
+    pub fn discard(&self, run: RunId) -> Option<()> {
+        self.call_engine(async |engine| engine.act(OWNER, run, RunAction::Discard, None).await).ok()?;
+        self.outside.lock().ledger.run(run).is_rejected = true;
+        Some(())
+    }
+
     fn retry(&mut self, original: RunId, kind: Kind) -> Option<()> {
         let RunFacts { workspace, commit, .. } = self.oracle.run(original);
         // Without a commit, a retry is an upload, which may replace the source's resources.
@@ -102,14 +111,18 @@ impl World {
     }
 
     fn queue(&mut self, workspace: Workspace, asked: Request) -> Option<()> {
+        self.queue_as(Person::Owner, workspace, asked)
+    }
+
+    pub fn queue_as(&mut self, person: Person, workspace: Workspace, asked: Request) -> Option<()> {
         let mut request = run_request(asked);
         if let Some(original) = asked.retries {
             request.configuration_version = Some(self.find_run(original)?.configuration_version?);
         }
-        let id = self.ids[&workspace];
-        match self.request(|engine| async move { engine.queue_run(OWNER, id, &request).await }) {
+        let (id, user) = (*self.ids.get(&workspace)?, Principal::User(person.name()));
+        match self.request(|engine| async move { engine.queue_run(user, id, &request).await }) {
             Ok(run) => self.oracle.requests.extend([(run.id, asked)]),
-            Err(refusal) if workspace == Workspace::Local => {
+            Err(refusal) if workspace == Workspace::Local && person != Person::Eve => {
                 self.fail(&format!("a run was refused: {refusal}"))
             }
             Err(refusal) => self.oracle.trace.push(format!("  refused: {refusal}")),
@@ -122,28 +135,13 @@ impl World {
         &self,
         workspace: Workspace,
         action: RunAction,
-        matches: impl Fn(&RunFacts) -> bool,
+        matches: impl Fn(&SeenRun) -> bool,
     ) -> Option<RunId> {
-        let mut runs = self.oracle.runs_of(workspace).rev().filter(|run| matches(run)).map(|run| run.id);
+        let mut runs = self.oracle.seen_in(workspace).rev().filter(|run| matches(run)).map(|run| run.id);
         runs.find(|run| self.call_engine(async |engine| engine.act(OWNER, *run, action, None).await.is_ok()))
     }
 
-    fn confirm(&mut self, run: RunId) {
-        // The apply may begin before the reply arrives.
-        self.outside.lock().ledger.run(run).is_confirmed = true;
-        if self.was_warned(&self.find_run(run).unwrap()) {
-            self.outside.lock().ledger.write_off_unknown_objects(run);
-        }
-        match self.call_engine(async |engine| engine.act(OWNER, run, RunAction::Apply, None).await) {
-            Ok(_) => self.oracle.confirmed.extend([run]),
-            Err(refusal) => {
-                self.oracle.trace.push(format!("  refused: {refusal}"));
-                self.outside.lock().ledger.retract_confirmation(run);
-            }
-        }
-    }
-
-    pub fn force_cancel(&mut self, workspace: Workspace, matches: impl Fn(&RunFacts) -> bool) -> Option<()> {
+    pub fn force_cancel(&mut self, workspace: Workspace, matches: impl Fn(&SeenRun) -> bool) -> Option<()> {
         let canceled = self.act(workspace, RunAction::Cancel, &matches);
         let Some(run) = self.act(workspace, RunAction::ForceCancel, &matches) else {
             return canceled.map(drop);

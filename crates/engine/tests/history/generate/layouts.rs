@@ -4,12 +4,16 @@ use super::rounds::Rounds;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::{Layout, Target};
+use crate::controls::Control::Approve;
+use crate::controls::Route;
 use crate::settings::DISCOVERED;
+use crate::simulation::controls::Person;
 use crate::simulation::forge::{Author, Outage};
+use crate::simulation::outside::Command;
 
 impl Rounds {
     pub(super) fn layout_round(&mut self) {
-        let [one, other] = [(); 2].map(|()| self.dice.pick(&DISCOVERED[..3]));
+        let [one, other] = [(); 2].map(|()| self.dice.pick(&DISCOVERED));
         if self.dice.chance(0.6) {
             self.actions
                 .extend([Git(PushLayout(Layout::Write(one))), ConfirmDiscovered { with_destroys: false }]);
@@ -20,6 +24,7 @@ impl Rounds {
             (2, Layout::Delete(one)),
         ]);
         self.maybe(0.3, Self::outage);
+        self.one_of(0.15, &[Fail(one, Command::Apply), Fail(one, Command::Plan)]);
         if self.dice.chance(0.4) {
             self.actions.push(Git(PushLayout(layout)));
         } else {
@@ -30,6 +35,7 @@ impl Rounds {
         }
         self.git(0.25, &[Revert, Revert, Rewind, Reopen]);
         self.one_of(0.6, &[Heal]);
+        self.maybe(0.3, |this| Control(Approve(this.dice.pick(&[Person::Ada, Person::Bob]), Route::Confirm)));
         self.maybe(0.6, |this| ConfirmDiscovered { with_destroys: this.dice.chance(0.5) });
     }
 

@@ -1,4 +1,5 @@
-//! Generates histories. Each has a focus, which weights its setup and its rounds, because uniformly random actions rarely get far.
+//! Generates histories. Each switches its features on or off independently, and follows a few pieces of work from start to end,
+//! because uniformly random actions rarely get far.
 
 mod controls;
 mod dice;
@@ -6,27 +7,14 @@ mod layouts;
 mod rollouts;
 mod rounds;
 
+use std::collections::BTreeSet;
+
 use self::dice::Dice;
 use self::rounds::{Round, Rounds};
 use crate::actions::Action;
 use crate::settings::Workspace::{self, App, Db, Local, Net, Prod, Web};
-use crate::settings::{DISCOVERED, Feature, Link, Setup};
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Focus {
-    /// Applies of a directory source, with machine faults.
-    Machine,
-    /// Pushes and pull requests, with forge faults.
-    Git,
-    /// Changes and teardowns of workspaces that depend on each other, with any fault.
-    Rollout,
-    /// The rounds of `Machine` and `Git`, and upkeep, with every kind of fault.
-    Mixed,
-    /// Directories that come and go under a block with `discover`.
-    Discovery,
-    /// Approvals, withdrawals, edits of the rule and the team, and freezes.
-    Controls,
-}
+use crate::settings::{Feature, Link, Setup};
+use crate::switches::Switch;
 
 #[derive(Debug, Clone)]
 pub struct History {
@@ -34,84 +22,86 @@ pub struct History {
     pub actions: Vec<Action>,
 }
 
-/// The history with this number. It does not depend on the ones before it.
-pub fn history(seed: u64, number: u64) -> (Focus, History) {
+/// The history with this number, with the `required` features on. It does not depend on the ones before it.
+pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
     let mut dice = Dice::new(seed, number);
-    let focus = dice.weighted(&[
-        (1, Focus::Machine),
-        (1, Focus::Git),
-        (1, Focus::Rollout),
-        (2, Focus::Mixed),
-        (1, Focus::Discovery),
-        (1, Focus::Controls),
+    let on = Switch::ODDS.into_iter().filter(|(_, odds)| dice.chance(*odds)).map(|(switch, _)| switch);
+    let on = BTreeSet::from_iter(on.chain(required.iter().copied()));
+    let workspaces = dice.weighted::<&[_]>(&[
+        (5, &[Local]),
+        (8, &[Net]),
+        (2, &[Prod]),
+        (12, &[Net, App]),
+        (1, &[Net, Local]),
+        (1, &[Net, App, Web]),
+        (1, &[Net, Db, App, Web]),
     ]);
-    let workspaces = workspaces(&mut dice, focus);
-    let setup = setup(&mut dice, focus, workspaces);
-    let (count, weights) = match focus {
-        Focus::Machine => (dice.between(1, 4), [6, 0, 1, 0, 0, 0]),
-        Focus::Git => (dice.between(1, if workspaces.len() == 1 { 3 } else { 2 }), [0, 1, 0, 0, 0, 0]),
-        Focus::Rollout => (dice.pick(&[1, 1, 2]), [0, 0, 0, 1, 0, 0]),
-        Focus::Mixed => (dice.between(1, 3), [2, 2, 3, 0, 0, 0]),
-        Focus::Discovery => (dice.between(2, 4), [0, 0, 0, 0, 1, 0]),
-        Focus::Controls => (dice.between(1, 3), [0, 0, 0, 0, 0, 1]),
-    };
-    let kinds = Vec::from_iter(weights.into_iter().zip([
-        Round::Apply,
-        Round::Git,
-        Round::Upkeep,
-        Round::Rollout,
-        Round::Layout,
-        Round::Approval,
-    ]));
-    let mixes_faults = matches!(focus, Focus::Rollout | Focus::Mixed);
-    let mut rounds = Rounds { dice, workspaces, mixes_faults, actions: Vec::new() };
-    for _ in 0..count {
+    let mut rounds = Rounds { dice, workspaces, on, actions: Vec::new() };
+    let setup = rounds.setup();
+    let is_on = |switch| usize::from(rounds.on.contains(&switch));
+    let in_git = usize::from(workspaces != [Local]);
+    let kinds = [
+        (if in_git == 0 { 6 } else { 2 }, Round::Apply),
+        (3 * in_git, Round::Git),
+        (2, Round::Upkeep),
+        (5 * usize::from(workspaces.contains(&App)) * is_on(Switch::Order), Round::Rollout),
+        (12 * is_on(Switch::Discovery), Round::Layout),
+        (
+            3 * usize::from(workspaces.contains(&Net)) * (is_on(Switch::Rules) + is_on(Switch::Freezes)),
+            Round::Approval,
+        ),
+    ];
+    for _ in 0..rounds.dice.between(1, if workspaces.len() > 2 { 2 } else { 3 }) {
         let round = rounds.dice.weighted(&kinds);
         rounds.add(round);
     }
-    (focus, History { setup, actions: rounds.actions })
+    rounds.add_controls();
+    let Rounds { on, mut actions, .. } = rounds;
+    actions.retain(|action| action.switch().is_none_or(|switch| on.contains(&switch)));
+    History { setup, actions }
 }
 
-fn workspaces(dice: &mut Dice, focus: Focus) -> &'static [Workspace] {
-    dice.weighted::<&[_]>(match focus {
-        Focus::Machine => &[(1, &[Local])],
-        Focus::Discovery => &[(1, &DISCOVERED)],
-        Focus::Controls => &[(3, &[Net]), (1, &[Net, App])],
-        Focus::Git => {
-            &[(5, &[Net]), (3, &[Prod]), (8, &[Net, App]), (1, &[Net, App, Web]), (1, &[Net, Db, App, Web])]
+impl Rounds {
+    fn setup(&mut self) -> Setup {
+        let is_on = |switch| self.on.contains(&switch);
+        let link = match (is_on(Switch::Order), is_on(Switch::Triggers)) {
+            (false, _) => Link::Independent,
+            (true, false) => Link::DependsOn,
+            (true, true) => Link::Triggers,
+        };
+        let has_machine_faults = is_on(Switch::MachineFaults);
+        let switched = [
+            (Switch::Supersede, Feature::Supersede),
+            (Switch::Policies, Feature::Policies),
+            (Switch::Drift, Feature::DriftChecks),
+            (Switch::Discovery, Feature::Discovery),
+            (Switch::FewSlots, Feature::FewSlots),
+        ];
+        let mut features =
+            Vec::from_iter(switched.into_iter().filter_map(|(switch, one)| is_on(switch).then_some(one)));
+        let agents = if is_on(Switch::Agents) { self.dice.pick(&[1, 1, 2]) } else { 0 };
+        let details = [
+            (
+                if self.workspaces == [Local] {
+                    1.0
+                } else if has_machine_faults {
+                    0.3
+                } else {
+                    0.1
+                },
+                Feature::GradualApplies,
+            ),
+            (0.1, Feature::LocalBackend),
+            (0.4, Feature::DistrustBots),
+            (0.03, Feature::NoConnection),
+        ];
+        features.extend(details.into_iter().filter(|(odds, _)| self.dice.chance(*odds)).map(|(_, one)| one));
+        let workspaces: &[Workspace] = self.workspaces;
+        Setup {
+            workspaces: workspaces.iter().map(|one| (*one, self.mode())).collect(),
+            link,
+            features,
+            agents,
         }
-        Focus::Rollout => &[(8, &[Net, App]), (2, &[Net, App, Web]), (1, &[Net, Db, App, Web])],
-        Focus::Mixed => &[(9, &[Net]), (2, &[Prod]), (5, &[Net, App]), (2, &[Net, Local])],
-    })
-}
-
-fn setup(dice: &mut Dice, focus: Focus, workspaces: &[Workspace]) -> Setup {
-    let (agents, [gradual, backend, drift, git]): (&[_], _) = match focus {
-        Focus::Machine => (&[0, 1, 2, 2], [1.0, 0.25, 0.15, 0.0]),
-        Focus::Git => (&[0], [0.0, 0.0, 0.0, 1.0]),
-        Focus::Rollout => (&[0, 0, 0, 0, 1], [0.1, 0.0, 0.1, 0.6]),
-        Focus::Mixed => (&[0, 0, 0, 1, 2], [0.4, 0.1, 0.5, 0.6]),
-        Focus::Discovery => return Setup::discovery(),
-        Focus::Controls => return controls::setup(dice, workspaces),
-    };
-    let features = [
-        (gradual, Feature::GradualApplies),
-        (backend, Feature::LocalBackend),
-        (drift, Feature::DriftChecks),
-        (git * 0.5, Feature::Supersede),
-        (git * 0.5, Feature::Policies),
-        (git * 0.5, Feature::DistrustBots),
-        (git * 0.05, Feature::NoConnection),
-    ];
-    let mut mode = |workspace| match focus {
-        Focus::Git | Focus::Rollout => rounds::mode(dice),
-        Focus::Mixed if workspace != Local && dice.chance(0.5) => rounds::mode(dice),
-        _ => crate::settings::Mode::Auto,
-    };
-    Setup {
-        workspaces: workspaces.iter().map(|workspace| (*workspace, mode(*workspace))).collect(),
-        link: dice.pick(&[Link::DependsOn, Link::Triggers]),
-        features: features.into_iter().filter(|(odds, _)| dice.chance(*odds)).map(|(_, one)| one).collect(),
-        agents: dice.pick(agents),
     }
 }

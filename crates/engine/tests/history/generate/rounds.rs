@@ -1,5 +1,7 @@
 //! The rounds of a history. Each follows one piece of work from start to end, with every step optional.
 
+use std::collections::BTreeSet;
+
 use super::dice::Dice;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::{self, *};
@@ -11,6 +13,7 @@ use crate::simulation::forge::{Author, Outage};
 use crate::simulation::machine::Fault;
 use crate::simulation::outside::Command;
 use crate::simulation::repository::File::*;
+use crate::switches::Switch;
 
 pub const RUN: Operation = Queue(Kind::Normal);
 
@@ -47,15 +50,10 @@ pub enum Round {
     Approval,
 }
 
-pub fn mode(dice: &mut Dice) -> Mode {
-    dice.weighted(&[(3, Mode::Auto), (1, Mode::Manual), (1, Mode::Reviewed), (2, Mode::AutoAndReviewed)])
-}
-
 pub struct Rounds {
     pub dice: Dice,
     pub workspaces: &'static [Workspace],
-    /// Whether a round also gets the faults of the other kinds of round.
-    pub mixes_faults: bool,
+    pub on: BTreeSet<Switch>,
     pub actions: Vec<Action>,
 }
 
@@ -69,6 +67,16 @@ impl Rounds {
             Round::Rollout => self.rollout_round(),
             Round::Layout => self.layout_round(),
             Round::Approval => self.approval_round(workspace),
+        }
+    }
+
+    pub(super) fn mode(&mut self) -> Mode {
+        let mut has = |switch, odds| self.on.contains(&switch) && self.dice.chance(odds);
+        match (has(Switch::AutoApply, 0.9), has(Switch::AutoApplyReviewed, 0.8)) {
+            (false, false) => Mode::Manual,
+            (true, false) => Mode::Auto,
+            (false, true) => Mode::Reviewed,
+            (true, true) => Mode::AutoAndReviewed,
         }
     }
 
@@ -136,7 +144,7 @@ impl Rounds {
             self.pull_request();
         }
         self.one_of(0.4, &[Heal]);
-        self.one_of(0.15, &[StartChange]);
+        self.one_of(0.2, &[StartChange, StartChange, StartChange, DiscardChange]);
         self.one_of(0.5, &[Review]);
         self.one_of(0.3, &[ConfirmReviewed]);
         self.user(0.8, &[Confirm, Confirm, Discard, Discard, Cancel, Cancel, Release]);
@@ -265,8 +273,7 @@ impl Rounds {
     fn anything(&mut self, workspace: Workspace) -> Action {
         let operation =
             self.dice.pick(&[Cancel, Confirm, Discard, ForceCancel, ForceExecute, PushState, Unlock]);
-        let fault =
-            if self.mixes_faults && self.dice.chance(0.5) { self.git_fault() } else { self.machine_fault() };
+        let fault = if self.dice.chance(0.5) { self.git_fault() } else { self.machine_fault() };
         let options = [
             (10, self.edit(workspace)),
             (10, self.queue(workspace)),
@@ -280,7 +287,7 @@ impl Rounds {
 
     pub(super) fn disturbance(&mut self) -> Action {
         let workspace = self.dice.pick(self.workspaces);
-        if self.mixes_faults && self.dice.chance(0.6) { self.anything(workspace) } else { self.git_fault() }
+        if self.dice.chance(0.6) { self.anything(workspace) } else { self.git_fault() }
     }
 
     fn machine_fault(&mut self) -> Action {
@@ -329,7 +336,7 @@ impl Rounds {
             (3, Fail(workspace, command)),
             (1, Fail(workspace, Command::Hook)),
             (4, Slow(workspace, command)),
-            (2, Configure(self.dice.weighted(&[(3, workspace), (1, App)]), mode(&mut self.dice))),
+            (2, Configure(self.dice.weighted(&[(3, workspace), (1, App)]), self.mode())),
             (2, CrashAfter(Target::Daemon, self.wakes())),
             (3, self.dice.pick(&[RotateSecret, RotateSecret, Stop(Target::Daemon), Connect])),
         ];

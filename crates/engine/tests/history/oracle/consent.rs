@@ -26,10 +26,10 @@ impl Oracle {
     pub fn check_apply(&mut self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Verdict {
         let proposal = run.commit.and_then(|commit| outside.repository.get(commit).proposal);
         require(proposal.is_none(), "unmerged code was applied")?;
-        if !outside.ledger.runs[&run.id].is_confirmed && self.has_new_source(run) {
+        if !outside.ledger.runs[&run.id].is_confirmed() && self.has_new_source(run) {
             return Err(format!("{} was applied unattended, although the source has changed", run.id));
         }
-        if !outside.ledger.runs[&run.id].is_confirmed
+        if !outside.ledger.runs[&run.id].is_confirmed()
             && let Some(failed) = self.upstream_failure(outside, run, at)
         {
             return Err(format!(
@@ -37,7 +37,7 @@ impl Oracle {
                 run.id
             ));
         }
-        if self.confirmed.contains(&run.id) {
+        if outside.ledger.runs[&run.id].is_confirmed() || self.confirmed_in_advance.contains(&run.id) {
             self.count("applies with a confirmation");
             return Ok(());
         }
@@ -57,7 +57,7 @@ impl Oracle {
     pub fn objection(&self, outside: &Outside, run: &RunFacts, at: Timestamp) -> Option<&'static str> {
         let Outside { settings, revisions, .. } = outside;
         let needs_review = settings.needs_review(run.workspace);
-        if !settings.may_auto_apply(run.workspace, run.origin == Origin::Push) {
+        if !settings.may_auto_apply(run.workspace, run.is_of_push) {
             return Some("withheld: auto-apply is off");
         }
         if run.kind == Kind::Destroy {
@@ -72,11 +72,12 @@ impl Oracle {
             || accepted
                 .is_some_and(|accepted| revisions.all[accepted].commits.contains(&revision.commits[0]));
         let is_outdated = run.is_outdated(outside, at);
-        let is_indirect = matches!(run.origin, Origin::Trigger | Origin::Schedule);
+        let is_indirect = matches!(run.origin, Origin::Trigger | Origin::Schedule) && !run.is_of_push;
         let destroys = || outside.plans[&run.id].changes().values().any(Option::is_none);
         let objections = [
             (self.rejected.contains(&index) && !is_accepted, "withheld: rejected"),
             (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
+            (is_indirect && self.repeats_rejected_plan(outside, run), "withheld: rejected plan"),
             (is_outdated && run.origin == Origin::Retry, "withheld: outdated retry"),
             (
                 is_outdated && run.origin == Origin::Push && settings.has(Feature::Supersede),
@@ -92,6 +93,19 @@ impl Oracle {
             ),
         ];
         objections.into_iter().find_map(|(applies, why)| applies.then_some(why))
+    }
+
+    /// Whether a user has discarded a plan with the same changes, and nothing was applied since.
+    fn repeats_rejected_plan(&self, outside: &Outside, run: &RunFacts) -> bool {
+        let earlier = self.runs_of(run.workspace).rev().skip_while(|other| other.id != run.id);
+        earlier.take_while(|other| other.state != lifecycle::State::Applied).any(|other| {
+            outside.ledger.runs[&other.id].is_rejected
+                && outside.plans.get(&other.id).is_some_and(|plan| {
+                    plan.ended_at > plan.started_at
+                        && !plan.has_failed()
+                        && plan.changes() == outside.plans[&run.id].changes()
+                })
+        })
     }
 
     /// Whether each change was in a plan of a pull request's last head before its merge.

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use lifecycle::State;
 use lifecycle::id::{ChangeId, RunId};
 
+use super::seen::SeenRun;
 use crate::settings::{Kind, Source, Workspace};
 use crate::simulation::outside::Outside;
 use crate::simulation::repository::Commit;
@@ -54,6 +55,8 @@ pub struct RunFacts {
     pub id: RunId,
     pub workspace: Workspace,
     pub origin: Origin,
+    /// Whether it is the run of a push, or repeats one.
+    pub is_of_push: bool,
     pub kind: Kind,
     pub batch: Option<Batch>,
     pub triggered_by: Option<RunId>,
@@ -104,10 +107,12 @@ impl RunFacts {
 
 #[derive(Default, Clone)]
 pub struct Oracle {
-    /// Oldest first.
+    /// The runs of all workspaces, as users see them, oldest first.
+    pub seen: Vec<SeenRun>,
+    /// The runs of the workspaces that have blocks of their own, oldest first.
     pub runs: Vec<RunFacts>,
     pub requests: BTreeMap<RunId, Request>,
-    pub confirmed: BTreeSet<RunId>,
+    pub confirmed_in_advance: BTreeSet<RunId>,
     /// The runs of the last review, with their states and tokens.
     pub reviewed: Vec<(RunId, State, String)>,
     pub released: BTreeSet<RunId>,

@@ -7,6 +7,7 @@ use lifecycle::id::RunId;
 
 use crate::process::now;
 use crate::settings::{Kind, Workspace};
+use crate::simulation::controls::Person;
 use crate::simulation::outputs::Outputs;
 use crate::simulation::plan::Plan;
 use crate::simulation::state::{Resources, State};
@@ -41,6 +42,15 @@ pub struct OutputVersion {
     pub by: Option<RunId>,
 }
 
+/// A confirmation that the daemon has accepted.
+#[derive(Debug, Clone, Copy)]
+pub struct Confirmation {
+    pub by: Person,
+    pub at: Timestamp,
+    /// Whether a rule then kept it from counting.
+    pub was_ignored: bool,
+}
+
 /// A run's observed history, which a restore does not undo. Times are values of [`Ledger::moment`].
 #[derive(Debug, Default)]
 pub struct RunRecord {
@@ -48,7 +58,11 @@ pub struct RunRecord {
     pub was_queued_with_auto_apply: bool,
     /// Auto-apply was turned off before its apply left the queue, and is still off.
     pub lost_auto_apply: bool,
-    pub is_confirmed: bool,
+    pub confirmations: Vec<Confirmation>,
+    /// The freezes that the owner has overridden for it.
+    pub overridden: BTreeSet<String>,
+    /// Whether a user was told that it is discarded.
+    pub is_rejected: bool,
     pub is_confirmed_in_advance: bool,
     pub has_failed_hook: bool,
     /// Whether a force-cancel or restore abandoned the run.
@@ -60,6 +74,12 @@ pub struct RunRecord {
     /// The workspace in which its apply began.
     pub applied_in: Option<Workspace>,
     result_arrived_at: Option<u64>,
+}
+
+impl RunRecord {
+    pub const fn is_confirmed(&self) -> bool {
+        !self.confirmations.is_empty()
+    }
 }
 
 /// A user accepted that these applies may have left objects other than the known ones.
@@ -142,10 +162,17 @@ impl Ledger {
         self.write_offs.push(WriteOff { by, workspace, applies, known });
     }
 
-    /// The daemon refused the confirmation.
-    pub fn retract_confirmation(&mut self, run: RunId) {
-        self.run(run).is_confirmed = false;
-        self.write_offs.retain(|entry| entry.by != run);
+    /// Restores a run's earlier confirmations, because the daemon has refused another.
+    pub fn retract_confirmation(&mut self, run: RunId, earlier: Vec<Confirmation>) {
+        self.write_offs.retain(|entry| entry.by != run || !earlier.is_empty());
+        self.run(run).confirmations = earlier;
+    }
+
+    pub fn carry_confirmations(&mut self, from: RunId, to: RunId) {
+        self.run(to).confirmations = self.runs[&from].confirmations.clone();
+        if self.write_offs.iter().any(|entry| entry.by == from) {
+            self.write_off_unknown_objects(to);
+        }
     }
 
     fn is_written_off(&self, id: &str) -> bool {
@@ -174,6 +201,7 @@ impl Ledger {
             .chain(self.pushed_at.iter().copied())
             .any(|(other, at)| other == workspace && planned_at < at && at < self.moment);
         self.require(!was_applied, run, "was applied twice");
+        self.require(!self.runs[&run].is_rejected, run, "was applied after a user had discarded it");
         self.require(!self.locked.contains(&workspace), run, "was applied in a locked workspace");
         self.require(!is_outdated, run, "was applied although another state had arrived since its plan");
         self.require(self.is_disturbed || plan.before == self.resources(workspace), run, "has a stale plan");
@@ -200,7 +228,7 @@ impl Ledger {
                 && record.was_queued_with_auto_apply
                 && !record.lost_auto_apply
                 && !record.destroys_all;
-            let has_consent = record.is_confirmed || record.is_confirmed_in_advance || by_setting;
+            let has_consent = record.is_confirmed() || record.is_confirmed_in_advance || by_setting;
             self.require(has_consent, run, "was applied without consent");
         }
     }
@@ -252,7 +280,7 @@ impl Ledger {
 
     pub fn destroy(&mut self, run: RunId, source: &str, id: &str) {
         let Some(object) = self.objects.get(id) else { return };
-        let is_allowed = object.source == source || self.runs[&run].is_confirmed || self.is_written_off(id);
+        let is_allowed = object.source == source || self.runs[&run].is_confirmed() || self.is_written_off(id);
         self.require(is_allowed, run, "destroyed another source's resource without a confirmation");
         self.objects.remove(id);
     }

@@ -6,7 +6,7 @@ use lifecycle::{Stage, State};
 use vcs::StatusState::{self, Canceled, Failure, Pending, Success};
 
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
-use crate::settings::Workspace;
+use crate::settings::{Feature, Workspace};
 use crate::simulation::forge::{PullRequest, Status};
 use crate::simulation::outputs::Reading;
 use crate::simulation::outside::Outside;
@@ -30,6 +30,7 @@ pub fn check(oracle: &Oracle, outside: &mut Outside, states: &States) -> Verdict
     let reports = Reports { oracle, outside, states };
     reports.check_pushes()?;
     reports.check_applies_in_comments()?;
+    oracle.check_green_commits(outside)?;
     reports.check_pending()
 }
 
@@ -61,6 +62,7 @@ impl Reports<'_> {
         let Outside { settings, repository, forge, .. } = self.outside;
         let summary = forge.status(pull.head(), "signalbox").ok_or("no summary status")?.state;
         if !settings.in_git().any(|workspace| settings.plans_pull_requests(workspace))
+            && !settings.has(Feature::Discovery)
             && settings.in_git().any(|workspace| settings.has_pull_requests_block(workspace))
         {
             return require(summary == Success, "a pull request for an unwatched branch is not a success");
@@ -80,6 +82,15 @@ impl Reports<'_> {
                     .map_err(|violation| format!("{workspace:?}: {violation}"))?;
                 states.push(status.state);
             }
+        }
+        if repository.changed(repository.main, merged).iter().any(|(directory, _)| directory.is_discovered())
+        {
+            let own = forge
+                .statuses
+                .iter()
+                .filter(|((commit, context), _)| *commit == pull.head() && !context.ends_with("(apply)"));
+            let has_passed = own.map(|(_, status)| status.state).chain(states).all(|state| state == Success);
+            return require(summary != Success || has_passed, "the summary hides a status");
         }
         let worst = [Failure, Canceled, Pending].into_iter().find(|state| states.contains(state));
         require(summary == worst.unwrap_or(Success), "the summary is not the worst status")
@@ -218,7 +229,7 @@ impl Reports<'_> {
             };
             let expected = match self.expected(run) {
                 Success => "✅",
-                Pending if run.state.waits_for_person() => "⏳ Waiting",
+                Pending if run.state.waits_for_person() && !row.contains("Confirmed") => "⏳ Waiting",
                 Pending => "⏳",
                 Canceled => "🚫",
                 Failure => "❌",
@@ -233,7 +244,7 @@ impl Reports<'_> {
         let forge = &self.outside.forge;
         for ((commit, context), status) in forge.statuses.iter().filter(|(_, status)| status.state == Pending)
         {
-            let is_waiting = status.run.is_some_and(|run| !self.oracle.run(run).state.is_final())
+            let is_waiting = status.run.is_some_and(|run| self.oracle.unfinished().any(|one| one.id == run))
                 || forge.pull_requests.iter().any(|pull| pull.is_open && pull.head() == *commit);
             require(is_waiting, &format!("{context} stays pending on {commit:?}"))?;
         }

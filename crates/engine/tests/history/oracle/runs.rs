@@ -42,11 +42,12 @@ impl Oracle {
         };
         let is_confirmed =
             kind == Kind::ConfirmedInAdvance || request.is_some_and(|one| one.confirms_destroy);
-        self.confirmed.extend(is_confirmed.then_some(run.id));
+        self.confirmed_in_advance.extend(is_confirmed.then_some(run.id));
         let record = outside.ledger.run(run.id);
         (record.kind, record.is_confirmed_in_advance) = (kind, is_confirmed);
-        record.was_queued_with_auto_apply =
-            outside.settings.may_auto_apply(workspace, origin == Origin::Push);
+        let repeated = run.options.triggered_by.filter(|by| by.workspace == run.workspace);
+        let is_of_push = origin == Origin::Push || repeated.is_some_and(|by| self.run(by.run).is_of_push);
+        record.was_queued_with_auto_apply = outside.settings.may_auto_apply(workspace, is_of_push);
         let pinned =
             run.options.commit.as_ref().map(|commit| {
                 Commit::parse(commit.merge.as_ref().map_or(&commit.sha, |merge| &merge.commit))
@@ -56,6 +57,7 @@ impl Oracle {
             id: run.id,
             workspace,
             origin,
+            is_of_push,
             kind,
             batch,
             triggered_by: run.options.triggered_by.map(|by| by.run),
@@ -74,8 +76,7 @@ impl Oracle {
     }
 
     pub fn observe(&mut self, outside: &Outside, entry: &JournalEntry) -> Verdict {
-        self.journal_position = entry.seq;
-        let run = self.runs.iter_mut().find(|run| run.id == entry.run).unwrap();
+        let Some(run) = self.runs.iter_mut().find(|run| run.id == entry.run) else { return Ok(()) };
         let checkout = outside.checkouts.get(&run.id).and_then(|checkout| checkout.code.commit());
         (run.state, run.exists, run.commit) = (entry.to, true, run.commit.or(checkout));
         run.revision = run.revision.or_else(|| outside.revisions.find(run.workspace, run.commit?));
@@ -162,7 +163,7 @@ impl Oracle {
                 let fires = settings.link == Link::Triggers && run.kind != Kind::Destroy;
                 self.triggered.extend(children.filter(|_| fires));
             }
-            State::NoChanges if self.confirmed.contains(&id) => self.accept(&run),
+            State::NoChanges if self.confirmed_in_advance.contains(&id) => self.accept(&run),
             State::NoChanges
                 if origin == Origin::Push
                     && outside.forge.pull_requests.iter().any(|pull| pull.merged.is_some()) =>
@@ -173,6 +174,13 @@ impl Oracle {
             State::ApplyErrored => {
                 self.count("failed applies");
                 self.accept(&run);
+            }
+            State::Discarded(_)
+                if entry.by == Actor::System
+                    && entry.from.is_some_and(State::waits_for_person)
+                    && self.may_have_lost_consent(outside, id) =>
+            {
+                self.count("discarded plans whose consent had lapsed")
             }
             State::Discarded(_)
                 if entry.by == Actor::System
@@ -241,7 +249,10 @@ impl Oracle {
                 head.is_none_or(|head| self.may_plan(outside, workspace, head)),
                 "untrusted code ran unapproved",
             )?;
-            let expected = if head.is_some() { WEAK_CREDENTIALS } else { FULL_CREDENTIALS };
+            // A pull request that deletes a root plans the destruction of merged code.
+            let is_preview =
+                self.seen.iter().any(|one| one.id == run && one.cause == lifecycle::RunCause::PullRequest);
+            let expected = if head.is_some() || is_preview { WEAK_CREDENTIALS } else { FULL_CREDENTIALS };
             require(credentials == expected, &format!("{run} got {credentials:?} instead of {expected:?}"))?;
         }
         self.check_outdated_applies(outside)?;

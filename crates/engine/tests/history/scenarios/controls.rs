@@ -7,7 +7,7 @@ use crate::actions::Target::{Daemon, FirstAgent};
 use crate::controls::Control::*;
 use crate::controls::Route;
 use crate::settings::Workspace::{App, Net};
-use crate::settings::{Feature, Link, Mode, Setup};
+use crate::settings::{Link, Mode, Setup};
 use crate::simulation::controls::Person::{self, *};
 use crate::simulation::controls::Rule;
 use crate::simulation::forge::Author::Member;
@@ -21,7 +21,7 @@ const fn approve(person: Person) -> Action {
 }
 
 fn with_rule(count: usize, only_deletes: bool) -> World {
-    let mut world = net(Mode::Auto, &[Feature::Controls]);
+    let mut world = net(Mode::Auto, &[]);
     world.after(&[Control(SetRule(Some(Rule { count, only_deletes })))]);
     world
 }
@@ -31,7 +31,7 @@ impl World {
     fn expect_applies(&mut self, count: usize) -> &mut Self {
         let found = self.outside.lock().ledger.runs.values().filter(|run| run.applied_in.is_some()).count();
         if found != count {
-            self.fail(&format!("expected {count} applies, found {found}: {:?}", self.waiting()));
+            self.fail(&format!("expected {count} applies, found {found}: {:?}", self.readiness()));
         }
         self
     }
@@ -77,14 +77,14 @@ fn approved_plan_waits_for_the_freeze_and_is_repeated_after_a_day() {
         .after(&MERGE)
         .after(&[approve(Bob), Restart(Daemon), Control(Day)])
         .expect_applies(0);
-    let (old, _) = world.waiting().remove(0);
+    let (old, _) = world.readiness().remove(0);
     world.after(&[Control(EndFreezes)]).after(&[Ticks(3)]).expect_applies(1);
     assert!(world.outside.lock().ledger.run(old.id).applied_in.is_none());
 }
 
 #[test]
 fn confirmation_carries_over_a_commit_of_another_workspace() {
-    let (workspaces, features) = (vec![(Net, Mode::Manual), (App, Mode::Manual)], vec![Feature::Controls]);
+    let (workspaces, features) = (vec![(Net, Mode::Manual), (App, Mode::Manual)], Vec::new());
     World::new(Setup { workspaces, link: Link::Independent, features, agents: 0 })
         .after(&[Control(StartFreeze), Git(Push(&[(App, B)]))])
         .after(&[approve(Bob), Control(Day)])
@@ -97,7 +97,7 @@ fn confirmation_carries_over_a_commit_of_another_workspace() {
 
 #[test]
 fn queued_apply_waits_for_a_freeze_that_began_after_its_confirmation() {
-    let features = vec![Feature::Controls];
+    let features = Vec::new();
     World::new(Setup { workspaces: vec![(Net, Mode::Manual)], link: Link::Independent, features, agents: 1 })
         .after(&MERGE)
         .perform(&[Stop(FirstAgent), approve(Bob), Control(StartFreeze), Heal, Ticks(6)])
@@ -109,11 +109,78 @@ fn queued_apply_waits_for_a_freeze_that_began_after_its_confirmation() {
 
 #[test]
 fn only_an_owner_overrides_a_freeze() {
-    net(Mode::Auto, &[Feature::Controls])
+    net(Mode::Auto, &[])
         .after(&[Control(AddFreeze)])
         .after(&MERGE)
         .after(&[Control(Approve(Bob, Route::OverrideFreeze)), Control(Approve(Bob, Route::Apply))])
         .expect_applies(0)
         .after(&[Control(Approve(Owner, Route::OverrideFreeze))])
         .expect_applies(1);
+}
+
+#[test]
+fn revert_during_a_freeze_replaces_the_plan() {
+    for mode in [Mode::Auto, Mode::Manual] {
+        net(mode, &[])
+            .after(&[Git(Push(&[(Net, A)]))])
+            .after(&[approve(Bob), Control(StartFreeze), Git(Push(&[(Net, B)]))])
+            .after(&[approve(Bob)])
+            .after(&[Git(Revert), Control(EndFreezes)])
+            .expect_applies(1);
+    }
+}
+
+#[test]
+fn discarding_a_change_stops_its_frozen_apply() {
+    net(Mode::Auto, &[])
+        .after(&[Control(StartFreeze)])
+        .after(&MERGE)
+        .after(&[DiscardChange, Control(EndFreezes)])
+        .expect_applies(0);
+}
+
+#[test]
+fn changed_variable_repeats_an_automatic_plan() {
+    let mut world = net(Mode::Auto, &[]);
+    world.after(&[Control(StartFreeze)]).after(&MERGE);
+    let (old, _) = world.readiness().remove(0);
+
+    world.after(&[RotateSecret, Ticks(3)]).after(&[Control(EndFreezes)]).expect_applies(1);
+
+    assert!(world.outside.lock().ledger.run(old.id).applied_in.is_none());
+}
+
+#[test]
+fn removing_a_rule_does_not_apply_what_only_the_author_confirmed() {
+    with_rule(1, false)
+        .after(&MERGE)
+        .after(&[approve(Ada), Control(SetRule(None))])
+        .expect_applies(0)
+        .after(&[approve(Ada)])
+        .expect_applies(1);
+}
+
+#[test]
+fn two_colleagues_approve_a_plan_with_a_pull_request_of_each() {
+    with_rule(1, false)
+        .after(&MERGE)
+        .after(&[Control(Reject), Git(Open(Member, 0, &[(Net, B)])), Git(Merge(0))])
+        .after(&[approve(Bob)])
+        .expect_applies(0)
+        .after(&[approve(Ada)])
+        .expect_applies(1);
+}
+
+#[test]
+fn two_reviewed_merges_during_a_freeze_stay_reviewed() {
+    for wait in [Ticks(1), Control(Day)] {
+        net(Mode::Reviewed, &[])
+            .after(&[Control(StartFreeze), MERGE[0]])
+            .after(&[Git(Merge(0))])
+            .after(&[Git(Open(Member, 0, &[(Net, B)]))])
+            .after(&[Git(Merge(0))])
+            .after(&[wait, Control(EndFreezes)])
+            .after(&[Ticks(3)])
+            .expect_applies(1);
+    }
 }

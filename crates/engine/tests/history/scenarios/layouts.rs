@@ -42,35 +42,35 @@ impl World {
 
 #[test]
 fn moved_root_keeps_its_workspace_and_its_name_stays_taken() {
-    applied(&[Net])
-        .after(&[Git(OpenLayout(Member, Move(Net, App))), Stop(Daemon), Git(Merge(0)), Heal])
-        .after(&[Git(PushLayout(Write(Net)))])
-        .expect_layout(&[(Net, App)], &[Net])
+    applied(&[Dns])
+        .after(&[Git(OpenLayout(Member, Move(Dns, Vpn))), Stop(Daemon), Git(Merge(0)), Heal])
+        .after(&[Git(PushLayout(Write(Dns)))])
+        .expect_layout(&[(Dns, Vpn)], &[Dns])
         .recover_and_verify();
 }
 
 #[test]
 fn deleted_root_is_destroyed_only_after_a_confirmation() {
-    applied(&[Net, App])
-        .after(&[Forge(GitDown), Git(PushLayout(Delete(Net))), Restart(Daemon), Heal, CONFIRM, Hours])
-        .expect_layout(&[(App, App)], &[Net, App])
+    applied(&[Dns, Vpn])
+        .after(&[Forge(GitDown), Git(PushLayout(Delete(Dns))), Restart(Daemon), Heal, CONFIRM, Hours])
+        .expect_layout(&[(Vpn, Vpn)], &[Dns, Vpn])
         .after(&[DESTROY])
-        .expect_layout(&[(App, App)], &[App]);
+        .expect_layout(&[(Vpn, Vpn)], &[Vpn]);
 }
 
 #[test]
 fn restored_root_is_not_destroyed() {
-    applied(&[Net])
-        .after(&[Git(PushLayout(Delete(Net)))])
+    applied(&[Dns])
+        .after(&[Git(PushLayout(Delete(Dns)))])
         .after(&[Git(Revert), DESTROY])
-        .expect_layout(&[(Net, Net)], &[Net]);
+        .expect_layout(&[(Dns, Dns)], &[Dns]);
 }
 
 #[test]
 fn root_can_move_to_where_a_deleted_one_was() {
-    applied(&[Net, App])
-        .after(&[Git(PushLayout(Delete(Net)))])
-        .after(&[DESTROY, Git(PushLayout(Move(App, Net)))])
-        .expect_layout(&[(App, Net)], &[App])
+    applied(&[Dns, Vpn])
+        .after(&[Git(PushLayout(Delete(Dns)))])
+        .after(&[DESTROY, Git(PushLayout(Move(Vpn, Dns)))])
+        .expect_layout(&[(Vpn, Dns)], &[Vpn])
         .recover_and_verify();
 }

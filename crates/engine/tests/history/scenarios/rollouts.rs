@@ -89,7 +89,7 @@ fn only_missing_output_excuses_failure() {
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
         .after(&[Git(Open(Member, 0, &[(Net, A), (App, NeedsNet), (App, Broken)]))])
         .expect_summary(Failure)
-        .expect_comment("signalbox run waive")
+        .expect_comment("plan-failed --reason TEXT")
         .after(&[User(App, Waive)])
         .expect_summary(Success);
 }

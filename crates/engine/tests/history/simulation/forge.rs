@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use lifecycle::id::RunId;
 use vcs::StatusState;
 
+use super::controls::Person;
 use super::repository::Commit;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +34,11 @@ pub struct PullRequest {
 impl PullRequest {
     pub fn head(&self) -> Commit {
         *self.heads.last().unwrap()
+    }
+
+    /// The user whom the forge names as its contributor.
+    pub const fn contributor(&self) -> Person {
+        if self.number % 2 == 1 { Person::Ada } else { Person::Bob }
     }
 
     pub fn branch(&self) -> String {
@@ -81,6 +87,10 @@ pub struct Forge {
 impl Forge {
     pub fn get(&mut self, number: u64) -> Option<&mut PullRequest> {
         self.pull_requests.iter_mut().find(|pull| pull.number == number)
+    }
+
+    pub fn merged_as(&self, commit: Commit) -> Option<&PullRequest> {
+        self.pull_requests.iter().find(|pull| pull.merged.is_some_and(|(merged, _)| merged == commit))
     }
 
     pub fn status(&self, commit: Commit, context: &str) -> Option<&Status> {

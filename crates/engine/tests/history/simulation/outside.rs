@@ -70,6 +70,22 @@ pub struct Outside {
 }
 
 impl Outside {
+    /// What users confirmed for an equal plan, which was neither applied nor rejected, also covers this one.
+    pub fn carry_confirmations(&mut self, run: RunId) {
+        let (workspace, changes) = (self.checkouts[&run].workspace, self.plans[&run].changes());
+        let earlier = self.ledger.runs.iter().filter(|(id, record)| {
+            **id != run
+                && !record.confirmations.is_empty()
+                && record.applied_in.is_none()
+                && !record.is_rejected
+                && self.checkouts[id].workspace == workspace
+                && self.plans[id].changes() == changes
+        });
+        if let Some((earlier, _)) = earlier.max_by_key(|(id, _)| self.plans[id].started_at) {
+            self.ledger.carry_confirmations(*earlier, run);
+        }
+    }
+
     /// What a plan of the commit reads now. With run triggers, every commit reads the parents' outputs.
     pub fn read_outputs(&self, workspace: Workspace, commit: Commit) -> Vec<Reading> {
         let Self { settings, repository, ledger, .. } = self;

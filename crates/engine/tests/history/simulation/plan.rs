@@ -95,6 +95,7 @@ impl Plan {
         json!({
             "format_version": "1.2",
             "terraform_version": VERSION,
+            "configuration": { "root_module": { "variables": { "key": { "sensitive": true } } } },
             "resource_changes": Value::from_iter(changes),
             "resource_drift": Value::from_iter(drift),
             "output_changes": Value::Object(outputs.collect()),

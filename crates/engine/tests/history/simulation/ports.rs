@@ -16,7 +16,7 @@ use super::forge::{Author, Forge, Outage, PullRequest, Status};
 use super::outside::{Outside, Shared};
 use super::repository::{Commit, Files};
 use crate::process::now;
-use crate::settings::{Feature, SECRET, Source, Workspace};
+use crate::settings::{SECRET, Source, Workspace};
 
 impl Connector for Shared {
     fn git(&self, _: PathBuf, _: String) -> Arc<dyn Git> {
@@ -100,15 +100,13 @@ impl Git for Shared {
 
     async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
         let changed = self.lock().repository.changed(Commit::parse(from), Commit::parse(to));
-        if self.lock().settings.has(Feature::Discovery) {
-            return Ok(changed.into_iter().map(|(directory, _)| discovered_file(directory)).collect());
-        }
-        Ok(changed
-            .iter()
-            .flat_map(|(workspace, file)| {
-                Source::directories(*workspace).map(|directory| format!("{directory}/{}.tf", file.name()))
-            })
-            .collect())
+        let paths = changed.into_iter().flat_map(|(workspace, file)| match workspace.is_discovered() {
+            true => vec![discovered_file(workspace)],
+            false => Source::directories(workspace)
+                .map(|directory| format!("{directory}/{}.tf", file.name()))
+                .into(),
+        });
+        Ok(paths.collect())
     }
 
     async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
@@ -144,12 +142,9 @@ impl Git for Shared {
     async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
         const TEXT: &[u8] = b"resource \"t\" \"a\" {}";
         let (outside, mut tree) = (self.lock(), Tree::default());
-        if outside.settings.has(Feature::Discovery) {
-            for path in outside.repository.directories(Commit::parse(commit)).into_iter().map(discovered_file)
-            {
-                tree.add_text(&path, TEXT);
-                tree.add_file(path.clone(), ModuleCalls::read(&path, TEXT));
-            }
+        for path in outside.repository.directories(Commit::parse(commit)).into_iter().map(discovered_file) {
+            tree.add_text(&path, TEXT);
+            tree.add_file(path.clone(), ModuleCalls::read(&path, TEXT));
         }
         Ok(tree)
     }
@@ -157,7 +152,7 @@ impl Git for Shared {
     async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
         let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
         let only = |one: &Files, other: &Files| {
-            let own = one.iter().filter(|(path, _)| !other.contains_key(path));
+            let own = one.iter().filter(|(path, _)| path.0.is_discovered() && !other.contains_key(path));
             Vec::from_iter(own.map(|(path, content)| FileVersion {
                 path: discovered_file(path.0),
                 object: content.to_string(),
@@ -208,20 +203,16 @@ impl ForgeApi for Shared {
 
     async fn forget_git_login(&self) {}
 
-    /// Every pull request is by the account with the ID 1.
     async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
         let commit = Commit::parse(commit);
         self.request(None, |forge| {
-            forge
-                .pull_requests
-                .iter()
-                .find(|pull| pull.merged.is_some_and(|(merged, _)| merged == commit))?;
-            Some(forge::Contributors { accounts: [1].into(), has_unknown: false })
+            let account = forge.merged_as(commit)?.contributor() as i64;
+            Some(forge::Contributors { accounts: [account].into(), has_unknown: false })
         })
     }
 
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error> {
-        self.request(None, |_| (login == "contributor").then_some(1))
+        self.request(None, |_| login.strip_prefix("account-")?.parse().ok())
     }
 
     async fn open_pull_requests(&self) -> Result<Vec<forge::PullRequest>, forge::Error> {

@@ -109,8 +109,22 @@ impl Repository {
         from.keys().chain(to.keys()).filter(|path| from.get(path) != to.get(path)).copied().collect()
     }
 
+    /// The directories that discovery can find.
     pub fn directories(&self, commit: Commit) -> BTreeSet<Workspace> {
-        self.get(commit).files.keys().map(|(directory, _)| *directory).collect()
+        self.get(commit)
+            .files
+            .keys()
+            .map(|(directory, _)| *directory)
+            .filter(|one| one.is_discovered())
+            .collect()
+    }
+
+    /// The commits up to `tip` that changed the directory, along first parents and newest first.
+    pub fn changes_of(&self, directory: Workspace, tip: Commit) -> impl Iterator<Item = Commit> {
+        let parent = |commit: &Commit| self.get(*commit).parents.first().copied();
+        std::iter::successors(Some(tip), parent).filter(move |commit| {
+            parent(commit).is_some_and(|parent| self.affects(directory, parent, *commit))
+        })
     }
 
     pub fn affects(&self, workspace: Workspace, from: Commit, to: Commit) -> bool {

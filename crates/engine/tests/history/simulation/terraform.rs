@@ -144,6 +144,7 @@ impl Terraform {
             outside.ledger.write_off_unknown_objects(self.run);
         }
         outside.plans.insert(self.run, plan);
+        outside.carry_confirmations(self.run);
         Some(code)
     }
 
@@ -191,10 +192,6 @@ impl Terraform {
             let plan = Plan::read(&step.require[0].path);
             self.state = self.read_state(outside);
             outside.ledger.begin_apply(self.run, workspace, &plan);
-            if outside.settings.has(Feature::Controls) {
-                let objection = outside.objection_to(self.run);
-                outside.ledger.violations.extend(objection.map(|why| format!("{} {why}", self.run)));
-            }
             if self.state != plan.prior {
                 return Some(1);
             }
@@ -315,7 +312,7 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
         None => [&request.workspace, directory].map(|text| Workspace::discovered_as(text)),
     };
     let is_missing = |commit| !outside.repository.directories(commit).contains(&files);
-    if outside.settings.has(Feature::Discovery) && code.commit().is_some_and(is_missing) {
+    if files.is_discovered() && code.commit().is_some_and(is_missing) {
         return 1;
     }
     fs::create_dir_all(&root).unwrap();

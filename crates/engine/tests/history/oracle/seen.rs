@@ -1,0 +1,154 @@
+//! What a user sees of each run, in any workspace.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use lifecycle::id::RunId;
+use lifecycle::{Consent, RunCause, State, Work};
+use store::{Actor, JournalEntry, Run};
+
+use super::facts::{Oracle, Verdict};
+use crate::settings::{Feature, Link, Workspace};
+use crate::simulation::controls::Person;
+use crate::simulation::outside::Outside;
+use crate::simulation::repository::Commit;
+use crate::switches::Switch;
+
+#[derive(Debug, Clone)]
+pub struct SeenRun {
+    pub id: RunId,
+    pub workspace: Workspace,
+    pub cause: RunCause,
+    pub is_destroy: bool,
+    /// Whether the daemon may apply it without a confirmation.
+    pub has_consent: bool,
+    /// The commit that it was queued for.
+    pub pinned: Option<Commit>,
+    /// For a destroy that discovery has queued, the commit that deleted the root.
+    pub deleted_in: Option<Commit>,
+    pub creator: Option<Person>,
+    pub queued_at: Timestamp,
+    pub state: State,
+    /// Whether a user ended it.
+    pub is_stopped: bool,
+    /// The features that have acted on it.
+    pub switches: BTreeSet<Switch>,
+}
+
+impl SeenRun {
+    pub const fn has_succeeded(&self) -> bool {
+        matches!(self.state, State::Applied | State::NoChanges)
+    }
+
+    /// Whether it has a plan to apply, and Terraform has not started on it.
+    pub fn has_waiting_plan(&self) -> bool {
+        self.state.waits_for_person() || self.state == State::Applying(Work::Queued)
+    }
+}
+
+impl Oracle {
+    pub fn seen(&self, id: RunId) -> &SeenRun {
+        self.seen.iter().find(|run| run.id == id).unwrap()
+    }
+
+    pub fn seen_in(&self, workspace: Workspace) -> impl DoubleEndedIterator<Item = &SeenRun> {
+        self.seen.iter().filter(move |run| run.workspace == workspace)
+    }
+
+    pub fn unfinished(&self) -> impl Iterator<Item = &SeenRun> {
+        self.seen.iter().filter(|run| !run.state.is_final())
+    }
+
+    pub fn see_run(&mut self, outside: &Outside, workspace: Workspace, run: &Run) {
+        let (settings, facts) = (&outside.settings, run.facts);
+        let pinned = run.options.commit.as_ref().map(|commit| Commit::parse(&commit.sha));
+        let is_explicit = !workspace.is_discovered();
+        let has_parents = is_explicit && !settings.parents(workspace).is_empty();
+        let has_consent = facts.consent != Consent::None;
+        let switches = [
+            (Switch::Agents, facts.on_agent),
+            (Switch::Pushes, pinned.is_some_and(|commit| outside.repository.get(commit).proposal.is_none())),
+            (
+                Switch::PullRequests,
+                facts.cause == RunCause::PullRequest
+                    || pinned.is_some_and(|commit| outside.forge.merged_as(commit).is_some()),
+            ),
+            (
+                Switch::AutoApply,
+                has_consent && (!is_explicit || settings.workspaces[&workspace].mode.auto_applies()),
+            ),
+            (Switch::AutoApplyReviewed, has_consent && is_explicit && settings.needs_review(workspace)),
+            (Switch::Supersede, settings.has(Feature::Supersede) && pinned.is_some()),
+            (Switch::Order, has_parents && facts.cause.is_ordered()),
+            (Switch::Triggers, has_parents && settings.link == Link::Triggers),
+            (Switch::Schedules, facts.cause == RunCause::Schedule),
+            (Switch::Discovery, !is_explicit),
+        ];
+        // A drift check plans what the last successful run has applied.
+        if facts.cause == RunCause::DriftCheck {
+            let checked = self.seen.iter_mut().rfind(|one| one.workspace == workspace && one.has_succeeded());
+            checked.into_iter().for_each(|one| one.switches.extend([Switch::Drift]));
+        }
+        self.seen.push(SeenRun {
+            id: run.id,
+            workspace,
+            cause: facts.cause,
+            is_destroy: facts.destroy,
+            has_consent,
+            pinned,
+            deleted_in: run
+                .options
+                .message
+                .split_once(" was deleted in ")
+                .map(|(_, hash)| Commit::parse(hash)),
+            creator: Person::ALL.into_iter().find(|person| person.name() == run.created_by),
+            queued_at: run.created_at,
+            state: State::Pending,
+            is_stopped: false,
+            switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
+        });
+    }
+
+    pub fn see_transition(&mut self, outside: &Outside, entry: &JournalEntry) -> Verdict {
+        self.journal_position = entry.seq;
+        // The runs of a proposed workspace are deleted with it.
+        let Some(run) = self.seen.iter_mut().find(|run| run.id == entry.run) else { return Ok(()) };
+        run.state = entry.to;
+        run.is_stopped |= matches!(entry.by, Actor::User(_))
+            && entry.from.is_some()
+            && (entry.to.is_final() || entry.to.execution().is_some());
+        if run.workspace.is_discovered() && entry.to.execution().is_none() {
+            let (SeenRun { id, workspace, cause, pinned, .. }, why) =
+                (&*run, entry.why.as_deref().unwrap_or_default());
+            self.trace.push(format!("  {id} {workspace:?} {cause:?} {pinned:?}: {:?} {why}", entry.to));
+        }
+        run.switches.extend(conditions(outside, run, entry.at));
+        if entry.from == Some(State::Applying(Work::Queued)) && entry.to.execution().is_some() {
+            return self.check_launch(outside, self.seen(entry.run), entry.at);
+        }
+        Ok(())
+    }
+
+    /// Notes the conditions that the unfinished runs are exposed to, and a feature that acts on all of them.
+    pub fn expose_runs(&mut self, outside: &Outside, acting: Option<Switch>, at: Timestamp) {
+        for run in self.seen.iter_mut().filter(|run| !run.state.is_final()) {
+            run.switches.extend(conditions(outside, run, at).chain(acting));
+        }
+    }
+}
+
+fn conditions(outside: &Outside, run: &SeenRun, at: Timestamp) -> impl Iterator<Item = Switch> + use<> {
+    let Outside { settings, forge, failing, slow, .. } = outside;
+    let has_failed = matches!(run.state, State::PlanErrored(_) | State::ApplyErrored);
+    let conditions = [
+        (Switch::Rules, run.has_waiting_plan() && settings.controls.rule.is_some()),
+        (Switch::Freezes, run.has_waiting_plan() && !settings.controls.freezes(at).is_empty()),
+        (Switch::Policies, matches!(run.state, State::PolicyCheck(_))),
+        (Switch::ForgeFaults, forge.outage.is_some()),
+        (
+            Switch::CommandFaults,
+            has_failed || failing.iter().chain(slow).any(|(one, _)| *one == run.workspace),
+        ),
+    ];
+    conditions.into_iter().filter_map(|(switch, holds)| holds.then_some(switch))
+}
