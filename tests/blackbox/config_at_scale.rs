@@ -145,6 +145,48 @@ async fn config_diff_shows_changes_without_secrets() {
     assert_eq!((status, &serde_json::from_str::<Value>(&document).unwrap()["valid"]), (2, &json!(false)));
 }
 
+#[tokio::test]
+async fn config_diff_names_what_leaves_a_control_and_the_applies_that_start() {
+    let controls = "freeze \"close\" {\nworkspaces = [\"frozen-*\"]\nfrom = \"2020-01-01\"\n}\n\
+                    approval \"two\" {\nworkspaces = [\"ruled-*\"]\ncount = 2\n}";
+    // The operator starts the runs, and so is their author.
+    let cases = [
+        ("frozen-confirmed", Some("operator"), true),
+        ("frozen-undecided", None, false),
+        ("ruled-approved", Some("admin"), true),
+        ("ruled-by-author", Some("operator"), false),
+    ];
+    let setup = cases.iter().fold(Setup::new(), |setup, (name, ..)| setup.workspace(name, terraform::SIMPLE));
+    let world = setup.block(controls).start();
+    let (mut expected, mut starting) = (Vec::new(), Vec::new());
+    for (name, confirmer, starts) in cases {
+        let run = world.queue(name).await;
+        world.reaches(&run, "Needs Confirmation").await;
+        if let Some(user) = confirmer {
+            let (status, _, errors) = cli(&world, user, &["run", "confirm", &run.resource.id, "--yes"]);
+            assert_eq!(status, 0, "{errors}");
+        }
+        expected.push(json!([name, "leave-control", null]));
+        expected.extend(starts.then(|| json!([name, "start-apply", run.resource.id])));
+        starting.extend(starts.then_some(run));
+    }
+
+    let copy = tempfile::tempdir().unwrap();
+    let file = copy.path().join("signalbox.hcl");
+    std::fs::write(&file, std::fs::read_to_string(world.config_file()).unwrap().replace(controls, ""))
+        .unwrap();
+    let (status, document, _) = cli(&world, "owner", &["config", "diff", file.to_str().unwrap(), "--json"]);
+    let document: Value = serde_json::from_str(&document).unwrap();
+    let effects = document["workspaces"].as_array().unwrap().iter();
+    let effects: Vec<_> = effects.map(|one| json!([one["name"], one["action"], one["run"]])).collect();
+    assert_eq!((status, effects), (0, expected));
+
+    world.change_config(|text| text.replace(controls, "")).await;
+    for run in &starting {
+        world.reaches(run, "Applied").await;
+    }
+}
+
 async fn included_files_are_hidden(start: fn(Setup) -> World) {
     let setup = Setup::new();
     let directory = setup.path().join("conf.d");

@@ -244,6 +244,9 @@ async fn run_uses_settings_from_queue_time() {
     let second = world.queue_as("operator", "net", auto_apply()).await;
     world.change_config(|config| config.replace("color = \"red\"", "color = \"blue\"")).await;
     world.act("operator", &first, RunAction::Discard).await.unwrap();
+    // Its variable has changed, which no confirmation in advance covers.
+    world.reaches(&second, "Needs Confirmation").await;
+    world.confirm(&second).await;
     world.reaches(&second, "Applied").await;
     let color = async || world.state("net").await.unwrap()["outputs"]["color"]["value"].clone();
     assert_eq!(color().await, "red", "it was queued before the change");

@@ -54,11 +54,21 @@ fn collect_flags(world: &World, command: &str, found: &mut BTreeSet<String>) {
     }
 }
 
+/// Whether a command or flag exists, although `--help` may omit it.
+fn is_accepted(world: &World, line: &str) -> bool {
+    let output = world.cli("owner").args(line.split(' ').skip(1)).arg("--help").output().unwrap();
+    output.status.success() || String::from_utf8_lossy(&output.stderr).contains("a value is required")
+}
+
 #[test]
 fn cli_commands_and_flags_are_stable() {
-    let mut found = BTreeSet::new();
-    collect_flags(&Setup::new().build(), "", &mut found);
-    assert_stable("cli.txt", include_str!("../interface/cli.txt"), &found);
+    let (world, released, mut found) =
+        (Setup::new().build(), include_str!("../interface/cli.txt"), BTreeSet::new());
+    collect_flags(&world, "", &mut found);
+    let hidden =
+        Vec::from_iter(released.lines().filter(|line| !found.contains(*line) && is_accepted(&world, line)));
+    found.extend(hidden.into_iter().map(str::to_owned));
+    assert_stable("cli.txt", released, &found);
 }
 
 fn collect_fields(path: &str, value: &Value, found: &mut BTreeSet<String>) {

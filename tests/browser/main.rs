@@ -5,6 +5,7 @@
 mod changes;
 mod driver;
 mod forms;
+mod overrides;
 mod real_plans;
 #[path = "../blackbox/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "what the black-box tests stand on")]

@@ -31,6 +31,7 @@
 
 mod accept;
 mod applies_read;
+mod attention;
 mod budget;
 mod changes;
 mod compound;

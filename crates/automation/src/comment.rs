@@ -225,7 +225,10 @@ impl Comment<'_> {
             let _ = writeln!(text, "\nTo plan this commit, run {}.", code(&command));
         }
         if let Some(run) = &row.waivable {
-            let (name, command) = (code(row.workspace), code(&format!("signalbox run waive {run}")));
+            let (name, command) = (
+                code(row.workspace),
+                code(&format!("signalbox run override {run} plan-failed --reason TEXT")),
+            );
             let _ = writeln!(
                 text,
                 "\nIf {name} fails only because it needs the upstream changes, run {command}."

@@ -35,7 +35,7 @@ pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
-    Closed, Entry, Failure, Followed, Hold, Listed, Merge, Progress, Provisional, PullRequest, Pushed,
-    Retried, Start,
+    Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, Progress, Provisional, PullRequest,
+    Pushed, Retried, Start,
 };
 pub use trust::Provenance;

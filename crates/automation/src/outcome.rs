@@ -10,7 +10,7 @@ use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
 use crate::failure::depends_on_inputs;
 use crate::records::{
-    Entry, Failure as Excusable, Followed, Hold, Merge, Progress, Provisional, PullRequest,
+    Entry, Failure as Excusable, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
 
 impl Followed {
@@ -36,7 +36,7 @@ impl Followed {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(
             || Outcome::new(Canceled, "The run has been deleted"),
-            |run| with_wait(of_run(run), readiness),
+            |run| with_wait(run, readiness),
         );
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
@@ -75,11 +75,23 @@ impl PullRequest {
     }
 }
 
+impl Forecast {
+    /// Statuses can be public, so this names no rule, freeze or user.
+    pub(crate) const fn words(self) -> Option<&'static str> {
+        match (self.needs_approval, self.is_frozen) {
+            (true, true) => Some("the apply will need approval, and applies are frozen"),
+            (true, false) => Some("the apply will need approval"),
+            (false, true) => Some("applies are frozen"),
+            (false, false) => None,
+        }
+    }
+}
+
 impl Entry {
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
-        match (self.provisional, plan.failure) {
+        let outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
             }
@@ -92,6 +104,10 @@ impl Entry {
                 format!("{}; provisional until the upstream changes are applied", plan.outcome.description),
             ),
             _ => plan.outcome.clone(),
+        };
+        match self.forecast.words().filter(|_| plan.has_changes && outcome.state == Success) {
+            Some(words) => Outcome::new(Success, format!("{}; {words}", outcome.description)),
+            None => outcome,
         }
     }
 }
@@ -130,8 +146,20 @@ impl Progress {
 
 /// Adds what an unfinished run waits for. Statuses can be public, so only the catalog's summaries appear. Waits that end
 /// without any action are left out, which saves forge requests.
-fn with_wait(outcome: Outcome, readiness: Option<&Readiness>) -> Outcome {
+fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
+    let mut outcome = of_run(run);
     let Some(readiness) = readiness else { return outcome };
+    let changes = run.plan.as_ref().map_or_else(String::new, changes);
+    if readiness.is_confirmed && readiness.is_frozen() {
+        return Outcome::new(Pending, format!("{}: {changes}", readiness.label(run.state)));
+    }
+    if readiness.needs_approval() && lifecycle::wire::actions(run.state, false).is_confirmable {
+        let frozen = if readiness.is_frozen() { "; applies are frozen" } else { "" };
+        outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}{frozen}"));
+        if readiness.is_frozen() {
+            return outcome;
+        }
+    }
     let mut blockers = readiness.blockers.iter().map(|blocker| blocker.kind().description());
     if let Some(blocker) = blockers.find(|blocker| blocker.cleared_by != ClearedBy::Daemon) {
         return Outcome::new(Pending, format!("Waiting: {}", blocker.summary));
@@ -175,6 +203,7 @@ fn of_run(run: &Run) -> Outcome {
         State::ApplyErrored => Outcome::new(Failure, "The apply failed"),
         State::Discarded(Stage::Pending) => Outcome::new(Canceled, "Discarded before it started"),
         State::Discarded(_) => Outcome::new(Canceled, "Discarded"),
+        State::Canceled(_) if run.was_withdrawn() => Outcome::new(Canceled, "Discarded"),
         State::Canceled(_) => Outcome::new(Canceled, "Canceled"),
     }
 }

@@ -243,6 +243,18 @@ pub struct Entry {
     /// See [`PlanningWorkspace::has_unapplied_base`](crate::PlanningWorkspace::has_unapplied_base).
     #[serde(default)]
     pub has_unapplied_base: bool,
+    /// What the plan would wait for after the merge.
+    #[serde(default)]
+    pub forecast: Forecast,
+}
+
+/// What a pull request's plan would wait for if it were merged now.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Forecast {
+    /// Whether an approval rule matches it.
+    pub needs_approval: bool,
+    /// Whether a freeze covers its workspace.
+    pub is_frozen: bool,
 }
 
 impl Entry {
@@ -259,6 +271,7 @@ impl Entry {
             earlier: Vec::new(),
             provisional: None,
             has_unapplied_base: false,
+            forecast: Forecast::default(),
         }
     }
 
@@ -358,6 +371,7 @@ impl PullRequest {
         json.extend(self.starts.values().flat_map(|start| serde_json::to_vec(start).unwrap_or_default()));
         let notes = self.roots.errors.iter().chain(&self.roots.warnings);
         json.extend(notes.flat_map(|note| serde_json::to_vec(note).unwrap_or_default()));
+        json.extend(self.plans.values().filter_map(|entry| entry.forecast.words()).flat_map(str::bytes));
         Digest::of(&json)
     }
 

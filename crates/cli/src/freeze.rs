@@ -1,12 +1,14 @@
 //! `signalbox freeze`.
 
+use client::ClientError;
 use serde_json::json;
-use wire::{Freeze, NewFreeze};
+use wire::{Freeze, NewFreeze, RunApprovals};
 
 use super::args::freeze::FreezeCommand;
 use super::context::Context;
 use super::failure::{Exit, Failure};
 use super::json_output::SnakeCase;
+use super::output::Output;
 use super::table::Table;
 use super::terminal;
 
@@ -27,12 +29,32 @@ pub(crate) async fn run(
                 output.note(&format!("end it with: signalbox freeze end {name}"));
             }
         }
-        FreezeCommand::End { name } => {
-            let name = resolve(name, &client.freezes().await?)?;
-            client.end_freeze(&name).await?;
-            match output.json {
-                true => output.document(&json!({ "ended": name }), false)?,
-                false => output.print(&format!("{}: ended\n", terminal::line(&name)))?,
+        FreezeCommand::End { name, dry_run } => {
+            let all = client.freezes().await?;
+            let name = resolve(name, &all)?;
+            let applies = match client.frozen_applies(&name).await {
+                // An older daemon has no such list, and refuses the end itself.
+                Err(ClientError::NotFound(_)) if !dry_run => Vec::new(),
+                applies => applies?,
+            };
+            if !dry_run {
+                client.end_freeze(&name).await?;
+            } else if all.iter().all(|freeze| freeze.name != name) {
+                return Err(Failure::refused(
+                    format!("there is no freeze {name}"),
+                    "see `signalbox freeze list`",
+                ));
+            }
+            if output.json {
+                let ended = (!dry_run).then_some(name);
+                output.document(&json!({ "ended": ended, "applies": SnakeCase(&applies) }), false)?;
+            } else {
+                let outcome = if dry_run { "not ended (dry run)" } else { "ended" };
+                output.print(&format!(
+                    "{}: {outcome}\n{}",
+                    terminal::line(&name),
+                    starting(&applies, *output)
+                ))?;
             }
         }
         FreezeCommand::List => match client.freezes().await? {
@@ -52,6 +74,19 @@ pub(crate) async fn run(
         },
     }
     Ok(Exit::Success)
+}
+
+/// Lists the applies that the end of a freeze starts.
+fn starting(applies: &[RunApprovals], output: Output) -> String {
+    if applies.is_empty() {
+        return String::new();
+    }
+    let mut table = Table::new(["RUN", "WORKSPACE", "PLAN", "MESSAGE"]);
+    for run in applies {
+        table
+            .row([&run.run, &run.workspace, &run.plan, &run.message].map(|text| terminal::line(text).into()));
+    }
+    format!("Its end starts these applies:\n{}", table.render(output.width, output.paint))
 }
 
 /// The name of the one freeze that the argument selects.

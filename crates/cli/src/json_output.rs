@@ -13,7 +13,7 @@ use review::Review;
 use review::edits::Edits;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use wire::PolicyResult;
+use wire::{PolicyResult, RunApprovals, RunOverride};
 
 /// A run, as printed by `run show`, `run start`, `run list` and `--follow` events.
 #[derive(Serialize)]
@@ -22,6 +22,8 @@ pub(crate) struct RunJson<'a> {
     workspace: Option<&'a str>,
     /// The display name, such as `Needs Confirmation`.
     state: &'a str,
+    /// What lists display: the state, or for example `Confirmed, frozen`.
+    label: &'a str,
     /// The API status, such as `planned`.
     status: &'a str,
     is_final: bool,
@@ -147,6 +149,7 @@ impl<'a> RunJson<'a> {
             id: &run.id,
             workspace: run.workspace_name.as_deref(),
             state: run.state_name(),
+            label: run.state_label(),
             status: &run.status,
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),
@@ -167,7 +170,7 @@ impl<'a> RunJson<'a> {
             plan,
             apply,
             can: AllowedActions {
-                confirm: actions.is_confirmable && may.can_apply,
+                confirm: run.can_confirm(),
                 discard: actions.is_discardable && may.can_discard,
                 // Includes runs that await a decision; the API's `is-cancelable` covers only active ones.
                 cancel: !run.is_final() && may.can_cancel,
@@ -207,6 +210,10 @@ pub(crate) struct RunDetails<'a> {
     policy_checks: Vec<PolicyCheckJson<'a>>,
     task_results: Vec<TaskResultJson<'a>>,
     events: Vec<RunEventJson<'a>>,
+    /// The codes that can be overridden.
+    overrides: Vec<SnakeCase<'a, RunOverride>>,
+    /// The plan's authors and approvals; `null` unless it waits for more than the usual confirmation.
+    approvals: Option<SnakeCase<'a, RunApprovals>>,
 }
 
 #[derive(Serialize)]
@@ -281,6 +288,20 @@ impl<'a> RunDetails<'a> {
             policy_checks: policy_checks.collect(),
             task_results: task_results.collect(),
             events: events.collect(),
+            overrides: Vec::new(),
+            approvals: None,
+        }
+    }
+
+    pub(crate) fn with_controls(
+        self,
+        overrides: &'a [RunOverride],
+        approvals: Option<&'a RunApprovals>,
+    ) -> Self {
+        Self {
+            overrides: overrides.iter().map(SnakeCase).collect(),
+            approvals: approvals.map(SnakeCase),
+            ..self
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Suggests follow-up commands for a run.
 
 use client::{Progress, Run, Stage};
+use lifecycle::State;
 use lifecycle::catalog::BlockerKind;
 
 /// A suggested command and its description.
@@ -8,6 +9,26 @@ use lifecycle::catalog::BlockerKind;
 pub(crate) struct Step {
     pub(crate) command: String,
     pub(crate) description: &'static str,
+}
+
+/// The waits for other workspaces.
+const ORDER: [BlockerKind; 6] = [
+    BlockerKind::UpstreamFailed,
+    BlockerKind::UpstreamHook,
+    BlockerKind::UpstreamUnfinished,
+    BlockerKind::DownstreamFailed,
+    BlockerKind::DownstreamUnfinished,
+    BlockerKind::Conflict,
+];
+
+/// The command that confirms a plan.
+pub(crate) fn confirm_command(id: &str) -> String {
+    format!("signalbox run confirm {id}")
+}
+
+/// The command that overrides a code.
+pub(crate) fn override_command(id: &str, code: &str) -> String {
+    format!("signalbox run override {id} {code} --reason TEXT")
 }
 
 /// Returns the actions available to the user, most likely first.
@@ -19,19 +40,29 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
             steps.push(Step { command, description: does });
         }
     };
-    let overridable = run.can_override();
-    step(overridable, format!("signalbox run override {id}"), "override the failed policies");
-    step(can.is_confirmable && may.can_apply, format!("signalbox run confirm {id}"), "apply the plan");
+    step(run.can_override(), override_command(id, "policy-failed"), "override the failed policies");
+    step(run.can_confirm(), confirm_command(id), "apply the plan");
     let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
-    step(run.can_release(), format!("signalbox run release {id}"), "start it without waiting");
-    let is_behind_hold = run.wait_reason(BlockerKind::EarlierHeld).is_some() && may.can_force_execute;
-    step(is_behind_hold, format!("signalbox run force-execute {id}"), "discard the held run, and go first");
-    step(run.can_waive(), format!("signalbox run waive {id}"), "let its pull request be merged");
+    // One code is enough: the override ends every wait for other workspaces.
+    if let Some(order) = ORDER.into_iter().find_map(|kind| run.wait_reason(kind)) {
+        step(run.can_release(), override_command(id, &order.code), "start it without waiting");
+    }
+    if let Some(held) = run.wait_reason(BlockerKind::EarlierHeld) {
+        step(may.can_force_execute, override_command(id, &held.code), "discard the held run, and go first");
+    }
+    step(run.can_waive(), override_command(id, "plan-failed"), "let its pull request be merged");
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");
     step(can.is_cancelable && may.can_cancel, format!("signalbox run cancel {id}"), "cancel it");
     let killable = run.is_canceling() && may.can_force_cancel;
     step(killable, format!("signalbox run cancel --force {id}"), "kill it");
+    // No push repeats the destroy of a deleted root.
+    let has_failed = matches!(run.state(), Some(State::PlanErrored(_) | State::ApplyErrored));
+    step(
+        run.is_destroy && has_failed && may.can_apply,
+        format!("signalbox run retry {id}"),
+        "try the destroy again",
+    );
     let has_log = Stage::EXECUTED.into_iter().any(|stage| run.progress(stage) == Progress::Begun);
     step(!works && has_log, format!("signalbox logs {id}"), "read its log");
     steps
@@ -39,7 +70,7 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
 
 #[cfg(test)]
 mod tests {
-    use lifecycle::{Execution, State, Work};
+    use lifecycle::{Execution, Work};
     use wire::samples;
 
     use super::*;
@@ -63,7 +94,7 @@ mod tests {
         let overridable = allowed(State::PolicyOverride, true);
         assert_eq!(
             commands(&overridable),
-            ["signalbox run override", "signalbox run discard", "signalbox logs"]
+            ["signalbox run override policy-failed --reason TEXT", "signalbox run discard", "signalbox logs"]
         );
         let reader = allowed(State::PolicyOverride, false);
         assert!(reader.waits_for_others().unwrap().contains("an owner"));

@@ -62,6 +62,14 @@ impl Client {
         self.json(self.post_request(&url, freeze), &url).await
     }
 
+    /// Lists the confirmed plans that no other freeze holds, oldest first. Their applies start when this freeze ends.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner.
+    pub async fn frozen_applies(&self, name: &str) -> Result<Vec<RunApprovals>, ClientError> {
+        self.get_json(self.extension_url(["freezes", "applies"]), &[("name", name.to_owned())]).await
+    }
+
     /// Ends a freeze that a user has started.
     ///
     /// # Errors

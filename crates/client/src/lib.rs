@@ -30,6 +30,7 @@ mod log;
 mod modules;
 mod notifications;
 mod organization;
+mod overrides;
 mod page;
 mod raw;
 mod resources;

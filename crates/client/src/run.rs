@@ -3,7 +3,7 @@
 use std::ops::Deref;
 
 use jiff::Timestamp;
-use lifecycle::catalog::BlockerKind;
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::{Progress, Stage, State};
 use wire::{
     ApplyAttributes, CommentAttributes, ConfigurationVersionAttributes, Included, IngressAttributes,
@@ -89,6 +89,49 @@ impl Run {
         Some(format!("This plan is outdated: the newer commit {newer:.10} changes this workspace."))
     }
 
+    /// The warnings that a confirmation accepts, as sentences.
+    pub fn warnings(&self) -> Vec<String> {
+        let newer = ReasonKind::NewerCommit.description().code;
+        let others = self.signalbox.wait_reasons.iter().filter(|reason| reason.code != newer);
+        let others = others.filter_map(|reason| {
+            Some(format!("Check this plan, because {}.", reason.warning.as_ref()?.text))
+        });
+        self.outdated_warning().into_iter().chain(others).collect()
+    }
+
+    /// The warnings to display beside [`Self::wait_reasons`]: a newer commit, and those that they omit.
+    pub fn notable_warnings(&self) -> Vec<String> {
+        if self.wait_reasons().is_empty() { self.warnings() } else { Vec::from_iter(self.outdated_warning()) }
+    }
+
+    /// Identifies each of [`Self::warnings`]. The keys contain no spaces.
+    pub fn warning_keys(&self) -> Vec<String> {
+        let keys =
+            self.signalbox.wait_reasons.iter().filter_map(|reason| Some(&reason.warning.as_ref()?.key));
+        self.signalbox.newer_commit.iter().chain(keys).cloned().collect()
+    }
+
+    /// Whether the plan has a warning whose key is not among those that the user has `seen`.
+    pub fn has_warnings_beyond(&self, seen: &[String]) -> bool {
+        self.warning_keys().iter().any(|key| !seen.contains(key))
+    }
+
+    /// Whether the plan needs no further confirmation, and waits for something else, such as a freeze.
+    pub fn is_confirmed(&self) -> bool {
+        self.signalbox.wait_reasons.iter().any(|reason| reason.is_confirmed)
+    }
+
+    /// Whether the plan needs a confirmation, and the user has the permission to apply.
+    pub fn can_confirm(&self) -> bool {
+        self.actions.is_confirmable && self.permissions.can_apply && !self.is_confirmed()
+    }
+
+    /// Whether it is worth asking for [`Client::overrides`](crate::Client::overrides).
+    pub fn may_have_overrides(&self) -> bool {
+        let own = &self.signalbox;
+        self.waits_for_override() || own.is_overridable || own.is_waivable || !self.wait_reasons().is_empty()
+    }
+
     /// Whether the user can override the failed policies now.
     pub fn can_override(&self) -> bool {
         (self.waits_for_override() || self.signalbox.is_overridable)
@@ -115,9 +158,9 @@ impl Run {
         self.signalbox.wait_reasons.iter().find(|reason| reason.code == kind.description().code)
     }
 
-    /// The state's display name, which also shows a hold.
+    /// The state's display name, which also shows a hold, missing approvals, or a confirmation that waits.
     pub fn state_label(&self) -> &str {
-        wire::WaitReason::label(&self.signalbox.wait_reasons, self.state_name())
+        wire::WaitReason::summary(&self.signalbox.wait_reasons, self.state_name())
     }
 
     /// Whether the run was canceled but has not stopped yet.
@@ -127,7 +170,7 @@ impl Run {
 
     /// Whether the run is waiting only for user action.
     pub fn awaits_user(&self) -> bool {
-        self.state().map_or(self.actions.is_confirmable, State::waits_for_person)
+        self.state().map_or(self.actions.is_confirmable, State::waits_for_person) && !self.is_confirmed()
     }
 
     /// Whether the run is waiting for a policy override.
@@ -143,7 +186,7 @@ impl Run {
                 "it is waiting for an owner to override the failed policies, or for a user to discard the run",
             );
         }
-        let confirmable = self.actions.is_confirmable && !may.can_apply;
+        let confirmable = self.actions.is_confirmable && !may.can_apply && !self.is_confirmed();
         confirmable.then_some("it is waiting for a user with write access to confirm or discard it")
     }
 
@@ -214,6 +257,11 @@ impl Tone {
             _ => Self::Works,
         }
     }
+
+    /// Like [`Self::of`], for a state that is displayed as `label`. A confirmed plan that waits needs no user, and is not in progress.
+    pub fn of_label(state: &wire::RunState, label: &str) -> Self {
+        if label.starts_with("Confirmed") { Self::Plain } else { Self::of(state) }
+    }
 }
 
 impl Run {
@@ -223,7 +271,7 @@ impl Run {
             _ if self.is_held() => Tone::Waits,
             None if self.is_final() => Tone::Good,
             None if self.awaits_user() => Tone::Waits,
-            _ => Tone::of(&self.signalbox.state),
+            _ => Tone::of_label(&self.signalbox.state, self.state_label()),
         }
     }
 

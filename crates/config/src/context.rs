@@ -55,6 +55,10 @@ pub(crate) struct Wanted {
     pub(crate) label: String,
     pub(crate) name: String,
     pub(crate) root: RootId,
+    /// Whether the tracked branch has it.
+    pub(crate) is_present: bool,
+    /// See [`Config::names_of`](crate::Config::names_of).
+    pub(crate) other_names: BTreeSet<String>,
 }
 
 /// The workspace that is being read.

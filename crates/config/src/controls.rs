@@ -19,6 +19,8 @@ pub struct ApprovalConfig {
     pub count: usize,
     /// The plans that it applies to.
     pub filter: ChangeFilter,
+    /// The teams whose members may override it. Empty by default.
+    pub override_teams: Vec<String>,
 }
 
 impl ApprovalConfig {
@@ -38,7 +40,7 @@ pub struct ChangeFilter {
 }
 
 /// What a change does to a resource. A replacement both creates and deletes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ChangeAction {
     /// Creates or imports it.

@@ -111,6 +111,18 @@ pub struct Discovered {
     /// The removed workspace of the same directory that it has replaced.
     #[serde(default)]
     pub renamed_from: Option<String>,
+    /// The names that a new root would have got in the places that it has moved to. They are never dropped.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub other_names: BTreeSet<String>,
+}
+
+impl Discovered {
+    /// The names that bind it besides its own: the stored ones, and that of its current place, which records of earlier
+    /// releases lack.
+    pub fn other_names_in(&self, selector: &Selector) -> BTreeSet<String> {
+        let current = selector.covers(&self.root.id.directory).then(|| selector.name_for(&self.root.id));
+        self.other_names.iter().cloned().chain(current).filter(|name| *name != self.name).collect()
+    }
 }
 
 /// The `discover` attribute of a block with this label.

@@ -7,6 +7,7 @@ use vcs::PathPatterns;
 
 use crate::context::Wanted;
 use crate::discover::{Discovered, Presence, Root, RootId};
+use crate::git::local_repository;
 use crate::identities::UserConfig;
 use crate::load::evaluate_again;
 use crate::model::{Config, DiscoverBlock, Discovery, Source, WorkspaceConfig};
@@ -60,6 +61,7 @@ impl Config {
         config.workspaces.retain(|_, workspace| workspace.discovery.is_none());
         config.retired.clear();
         config.add_users(derived);
+        config.other_names = config.other_names_from(derived);
         let mut found = Vec::new();
         for (label, block) in &self.discover {
             let explicit = self.explicit_directories(block);
@@ -100,11 +102,22 @@ impl Config {
                 .collect(),
             _ => Vec::new(),
         };
+        config.link();
         derive_dependencies(&mut config.workspaces, upstream);
         let error = error.unwrap_or_else(|| {
             "its `source` or `vcs` depends on `each`, or its paths are invalid".to_owned()
         });
         Expanded { config, invalid, error }
+    }
+
+    /// A workspace keeps its other names after its removal, because it can still be destroyed. It loses them only to a
+    /// block of its own.
+    fn other_names_from(&self, derived: &Derived) -> BTreeMap<String, BTreeSet<String>> {
+        let all = self.discover.iter().flat_map(|(label, block)| {
+            let own = derived.workspaces.get(label).into_iter().flat_map(BTreeMap::values);
+            own.map(|one| (one.name.clone(), one.other_names_in(&block.selector)))
+        });
+        all.filter(|(name, others)| !others.is_empty() && !self.workspaces.contains_key(name)).collect()
     }
 
     /// A `user` block with the same email address takes precedence, so that no person is two users.
@@ -126,7 +139,14 @@ impl Config {
     pub fn with_root(&self, name: &str, root: &Root) -> Option<WorkspaceConfig> {
         let block = self.discover.get(&self.workspaces.get(name)?.discovery.as_ref()?.label)?;
         let (name, root, presence) = (name.to_owned(), root.clone(), Presence::Present);
-        let one = Discovered { name, root, presence, before: None, renamed_from: None };
+        let one = Discovered {
+            name,
+            root,
+            presence,
+            before: None,
+            renamed_from: None,
+            other_names: BTreeSet::new(),
+        };
         complete(self.instantiate(&[(block, &one)]).0.remove(&one.name)?, block, &one)
     }
 
@@ -139,6 +159,8 @@ impl Config {
             label: block.selector.label.clone(),
             name: one.name.clone(),
             root: one.root.id.clone(),
+            is_present: one.presence == Presence::Present,
+            other_names: one.other_names_in(&block.selector),
         };
         match &self.recipe.0 {
             Some(recipe) if !found.is_empty() => {
@@ -159,8 +181,9 @@ impl Config {
 pub fn has_same_source(one: &WorkspaceConfig, other: &WorkspaceConfig) -> bool {
     match (&one.source, &other.source) {
         (Some(Source::Git(one)), Some(Source::Git(other))) => {
+            let urls = [one, other].map(|git| local_repository(&git.url).unwrap_or_else(|| git.url.clone()));
             let [url, other_url] =
-                [one, other].map(|git| git.url.trim_end_matches('/').trim_end_matches(".git"));
+                urls.each_ref().map(|url| url.trim_end_matches('/').trim_end_matches(".git"));
             let [branch, other_branch] =
                 [one, other].map(|git| git.reference.trim_start_matches("refs/heads/"));
             (url == other_url || one.forge.is_some() && one.forge == other.forge)
@@ -214,7 +237,7 @@ fn complete(
         (workspace.auto_apply, workspace.run_on_changed_outputs, workspace.drift_detection) =
             (false, false, None);
         workspace.auto_apply_run_trigger = None;
-        (workspace.schedules, workspace.run_triggers) = (Vec::new(), Vec::new());
+        (workspace.schedules, workspace.upstream_entries.run_triggers) = (Vec::new(), Vec::new());
     }
     workspace.discovery = Some(Discovery {
         label: block.selector.label.clone(),
@@ -231,9 +254,7 @@ fn derive_dependencies(
     upstream: impl Fn(&WorkspaceConfig) -> Vec<RootId>,
 ) {
     let mut by_directory: HashMap<&str, Vec<&WorkspaceConfig>> = HashMap::new();
-    for workspace in
-        workspaces.values().filter(|one| !one.discovery.as_ref().is_some_and(|it| it.is_proposed))
-    {
+    for workspace in workspaces.values().filter(|one| !one.is_proposed()) {
         by_directory.entry(&workspace.working_directory).or_default().push(workspace);
     }
     let resolve = |own: &WorkspaceConfig, id: RootId| {

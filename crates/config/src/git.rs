@@ -77,6 +77,14 @@ impl RepositoryUrl {
     }
 }
 
+/// The path of a local repository in one spelling: without `file://`, `.` and extra slashes. `None` for other URLs.
+pub fn local_repository(url: &str) -> Option<String> {
+    // Git decodes `%` only in a URL.
+    let path = url.strip_prefix("file://").filter(|path| !path.contains('%')).unwrap_or(url);
+    let parts = path.strip_prefix('/')?.split('/').filter(|part| !matches!(*part, "" | "."));
+    Some(format!("/{}", parts.collect::<Vec<_>>().join("/")))
+}
+
 /// A branch, tag, full ref or commit that passes `git check-ref-format` and is not a refspec.
 #[derive(Debug)]
 pub(crate) struct Reference(pub(crate) String);

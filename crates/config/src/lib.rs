@@ -51,7 +51,7 @@
 //! # Failure modes
 //!
 //! An unreadable or non-UTF-8 file produces a diagnostic. No input causes a panic, and special files, which could
-//! block, are never opened. Loading takes linear time, except that each policy set pattern is compared with every
+//! block, are never opened. Loading takes linear time, except that each pattern may be compared with every
 //! workspace name. 10,000 workspaces load in about 0.1 s.
 
 mod automation;
@@ -92,6 +92,7 @@ mod staged;
 mod storage;
 mod suggest;
 mod text;
+mod upstream;
 mod values;
 
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
@@ -99,13 +100,15 @@ pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use discover::{Discovered, Presence, Root, RootId, Scan, Selector};
 pub use expand::{Derived, Expanded, has_same_source};
+pub use git::local_repository;
 pub use host::{Host, SystemHost};
 pub use identities::{AgentPoolConfig, KubernetesConfig, OWNERS, TeamConfig, UserConfig};
 pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{
     Config, DiscoverBlock, Discovery, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig,
-    PolicySetConfig, PolicySource, ServerConfig, Source, TlsConfig, VariableOrigin, WorkspaceConfig,
+    PolicySetConfig, PolicySource, ServerConfig, Source, TlsConfig, UpstreamEntries, VariableOrigin,
+    WorkspaceConfig,
 };
 pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 pub use sections::{check_environment_size, check_pass_env, forbidden_environment, reserved_environment};

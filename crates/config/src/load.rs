@@ -1,6 +1,6 @@
 //! The entry points for loading and checking a configuration.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -161,6 +161,9 @@ fn fatal_error(
 fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
     let recorder = Recorder(host, Answers::default().into());
     let mut checked = evaluate(text, name, path, &recorder, Vec::new());
+    if let Some(config) = checked.config.as_mut().filter(|_| checked.findings.count(Severity::Error) == 0) {
+        config.link();
+    }
     if let Some(config) = checked.config.as_mut().filter(|config| !config.discover.is_empty()) {
         config.recipe = Recipe(Some(Arc::new((text.to_owned(), recorder.1.into_inner()))));
     }
@@ -272,6 +275,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         workspaces,
         discover,
         retired: IndexMap::new(),
+        other_names: BTreeMap::new(),
         recipe: Recipe::default(),
         included_files,
         secret_files,

@@ -69,6 +69,8 @@ pub struct Config {
     pub included_files: BTreeSet<PathBuf>,
     /// Files to hide from runs: included files, and those that sensitive values and keys were read from.
     pub secret_files: BTreeSet<PathBuf>,
+    /// See [`Config::names_of`]. It includes the discovered workspaces that were removed.
+    pub(crate) other_names: BTreeMap<String, BTreeSet<String>>,
     pub(crate) index: Index,
     pub(crate) recipe: Recipe,
 }
@@ -299,11 +301,15 @@ pub struct WorkspaceConfig {
     pub renamed_from: Option<String>,
     /// Whether to adopt an API-managed workspace with the same current or previous name.
     pub adopt: bool,
+    /// The names and patterns that select the workspaces of `run_triggers` and `depends_on`.
+    pub upstream_entries: UpstreamEntries,
     /// The workspaces whose applies queue a run in this one. Triggers never form a cycle.
     pub run_triggers: Vec<String>,
     /// The workspaces that are applied first, in addition to those of `run_triggers`.
     pub depends_on: Vec<String>,
-    /// Further such workspaces, which the repository names. See [`Config::expand`].
+    /// See [`Config::unmatched_dependencies`].
+    pub unmatched_depends_on: Vec<String>,
+    /// Further workspaces that are applied first, which the repository names. See [`Config::expand`].
     pub derived_depends_on: Vec<String>,
     /// Whether a run is queued when an apply changes the outputs of a workspace that this one depends on.
     pub run_on_changed_outputs: bool,
@@ -342,15 +348,23 @@ impl WorkspaceConfig {
     pub fn dependencies(&self) -> impl Iterator<Item = &String> {
         self.depends_on.iter().chain(&self.derived_depends_on)
     }
+
+    pub(crate) fn is_proposed(&self) -> bool {
+        self.discovery.as_ref().is_some_and(|discovery| discovery.is_proposed)
+    }
 }
 
-/// Ignores where settings are defined, so an inherited variable equals one in the workspace's own block.
+/// Ignores where settings are defined, so an inherited variable equals one in the workspace's own block. Also
+/// ignores what follows from other workspaces.
 impl PartialEq for WorkspaceConfig {
     fn eq(&self, other: &Self) -> bool {
         // The pattern is exhaustive, so a new field must be added to the list.
         macro_rules! equal {
             ($($field:ident),*) => {{
-                let Self { $($field,)* variable_origins: _, defined_at: _, derived_depends_on: _ } = self;
+                let Self {
+                    $($field,)* variable_origins: _, defined_at: _,
+                    run_triggers: _, depends_on: _, unmatched_depends_on: _, derived_depends_on: _
+                } = self;
                 $(*$field == other.$field)&&*
             }};
         }
@@ -358,7 +372,7 @@ impl PartialEq for WorkspaceConfig {
             name, description, source, working_directory, engine, agent_pool, auto_apply, auto_apply_run_trigger,
             allow_destroy_plan, variables,
             sensitive_variables, environment, sensitive_environment, command_options,
-            sensitive_backend_config, access, renamed_from, adopt, run_triggers, depends_on, run_on_changed_outputs, discovery,
+            sensitive_backend_config, access, renamed_from, adopt, upstream_entries, run_on_changed_outputs, discovery,
             remote_state_consumers, retention, vcs, schedules, drift_detection, project, tags, tag_names,
             variable_sets, notifications, run_tasks, hooks
         }
@@ -532,8 +546,34 @@ impl Config {
         self.users.get(self.index.users_by_email.get(&address.to_lowercase())?)
     }
 
+    /// The workspace's name, then the names that a new root would get where its root has moved. Whatever restricts one
+    /// of them restricts the workspace. The repository chooses them, so they must never grant anything.
+    pub fn names_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a str> {
+        let others = self.other_names.get(workspace).into_iter().flatten().map(String::as_str);
+        [workspace].into_iter().chain(others)
+    }
+
     /// Returns the policy sets that apply to `workspace`, in source order.
     pub fn policy_sets_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a PolicySetConfig> {
-        self.policy_sets.values().filter(move |set| set.applies_to(workspace))
+        self.policy_sets.values().filter(move |set| self.names_of(workspace).any(|name| set.applies_to(name)))
+    }
+}
+
+/// A workspace's `depends_on` and `run_triggers` as written: names and patterns.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct UpstreamEntries {
+    /// The entries of `depends_on`.
+    pub depends_on: Vec<String>,
+    /// The entries of `run_triggers`.
+    pub run_triggers: Vec<String>,
+}
+
+impl UpstreamEntries {
+    pub(crate) fn contains(&self, entry: &String) -> bool {
+        self.depends_on.contains(entry) || self.run_triggers.contains(entry)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.depends_on.is_empty() && self.run_triggers.is_empty()
     }
 }

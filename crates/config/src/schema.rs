@@ -443,6 +443,11 @@ pub(crate) const APPROVAL: Schema = Schema {
             "all",
             "Only plans that change such a resource",
         ),
+        entry("override_teams", "[\"owners\"]").doc(
+            "names of `team` blocks",
+            "`[]`",
+            "Who may override it in an emergency",
+        ),
     ],
     blocks: &[],
 };
@@ -463,7 +468,7 @@ pub(crate) const FREEZE: Schema = Schema {
             "`\"UTC\"`",
             "For `cron`, `from` and `until`",
         ),
-        entry("reason", "\"Year-end close\"").doc("string", "none", "Shown to users"),
+        entry("reason", "\"Year-end close\"").doc("up to 4096 bytes", "none", "Shown to users"),
         entry("override_teams", "[\"owners\"]").doc(
             "names of `team` blocks",
             "`[\"owners\"]`",
@@ -550,7 +555,7 @@ const AFTER_OPTIONS: &[Entry] = &[
         "Executes runs on that pool's [agents](../guides/agents.md)",
     ),
     entry("depends_on", "[\"network\"]").doc(
-        "workspace names",
+        "names or patterns",
         "`[]`",
         "Workspaces that are [applied first](../guides/ordered-applies.md)",
     ),
@@ -560,7 +565,7 @@ const AFTER_OPTIONS: &[Entry] = &[
         "Queues a run when the outputs of a [dependency](../guides/terragrunt.md#dependencies) change",
     ),
     entry("run_triggers", "[\"network\"]").doc(
-        "workspace names",
+        "names or patterns",
         "`[]`",
         "[Upstream workspaces](../guides/connecting-workspaces.md)",
     ),

@@ -1,5 +1,6 @@
 //! State shared by all actors and callers.
 
+use crate::runs::compared_variables::ChangedVariables;
 use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -111,6 +112,9 @@ pub(crate) struct Context {
     pub(crate) changing_freezes: Arc<tokio::sync::Mutex<()>>,
     /// Whether each plan has a change that an approval rule's filter selects.
     pub(crate) matches: Mutex<HashMap<(store::Digest, ChangeFilter), bool>>,
+    /// When the authors of each waiting plan were last looked up, if that was recently.
+    pub(crate) author_lookups: Mutex<HashMap<RunId, Timestamp>>,
+    pub(crate) changed_variables: ChangedVariables,
     /// The execution slots, which the workspaces supervisor assigns.
     pub(crate) slots: watch::Sender<Slots>,
 }
@@ -190,6 +194,8 @@ impl Context {
             freezes: watch::Sender::default(),
             changing_freezes: Arc::default(),
             matches: Default::default(),
+            author_lookups: Mutex::default(),
+            changed_variables: ChangedVariables::default(),
         }
     }
 
@@ -280,6 +286,7 @@ impl Context {
     /// Revokes a finished run's tokens, and removes its temporary files.
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
         self.run_tokens.revoke(run);
+        self.changed_variables.forget(run);
         self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);
         let run_dir = RunDir::new(&self.data_dir, run);
         self.runner.release_workdir(run).await;

@@ -1,5 +1,6 @@
 //! Run notifications: triggers, subscribers and payloads.
 
+use lifecycle::readiness::Readiness;
 use lifecycle::wire::run_status;
 use lifecycle::{Facts, Rule, State};
 use serde_json::{Value, json};
@@ -43,14 +44,19 @@ pub(crate) async fn deliveries_for(
         return Ok(Vec::new());
     };
     let told = subscribed(context, workspace, trigger).await?;
+    let readiness = match trigger == "run:needs_attention" && !told.is_empty() {
+        true => context.readiness_of(run, workspace).await?,
+        false => Readiness::default(),
+    };
+    // No one has to act on a plan that the daemon ends, and nothing has failed.
+    if readiness.ending.is_some() || trigger == "run:errored" && run.was_withdrawn() {
+        return Ok(Vec::new());
+    }
     let commit = match run.configuration_version.filter(|_| !told.is_empty()) {
         Some(id) => context.store.configuration_version(id).await?.commit,
         None => None,
     };
-    let title = match trigger == "run:needs_attention" && !told.is_empty() {
-        true => approval_title(context, run).await?,
-        false => None,
-    };
+    let title = approval_title(&readiness);
     let words = title.as_deref().unwrap_or(words);
     let message = |notification: Object<Notification>| {
         let organization = context.authorizer().organization_name(workspace.organization).to_owned();
@@ -79,10 +85,11 @@ pub(crate) async fn deliveries_for(
 }
 
 /// Names the approvers, if the run waits for any.
-async fn approval_title(context: &Context, run: &Run) -> Result<Option<String>, store::Error> {
-    let controls = context.controls_of(run).await?;
-    let unmet: Vec<_> = controls.unmet(run.approvals()).map(|tally| tally.to_string()).collect();
-    Ok((!unmet.is_empty()).then(|| format!("Run Needs Approval ({})", unmet.join(", and "))))
+fn approval_title(readiness: &Readiness) -> Option<String> {
+    let unmet: Vec<_> =
+        readiness.approvals.iter().filter(|tally| !tally.is_met()).map(ToString::to_string).collect();
+    let title = if readiness.is_deadlocked() { "Run Cannot Be Approved" } else { "Run Needs Approval" };
+    (!unmet.is_empty()).then(|| format!("{title} ({})", unmet.join(", and ")))
 }
 
 /// The enabled notifications of a workspace and its project that have this trigger.

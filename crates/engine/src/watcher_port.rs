@@ -163,19 +163,34 @@ impl WatcherPort {
         Box::pin(sync::sync(&self.context))
     }
 
-    /// Discards a run that waits for confirmation, or cancels one that has not reached that point.
+    /// Ends a run, unless its apply has started.
     pub fn withdraw<'a>(&'a self, entry: &'a Entry, why: &'a str) -> Reply<'a, ()> {
         Box::pin(async move {
-            let run = self.context.store.run(entry.run).await?;
-            let (by, update) = (store::Actor::System, store::RunUpdate::default());
-            match self.context.record(&run, lifecycle::Event::Discard, by, Some(why.to_owned()), update).await
-            {
-                Ok(_) => Ok(()),
-                Err(store::RecordError::Store(error)) => Err(error),
-                Err(_) if lifecycle::queue::is_in_apply_phase(run.state) => Ok(()),
-                Err(_) => self.context.cancel(run.id, why).await,
+            loop {
+                let run = self.context.store.run(entry.run).await?;
+                let event = match run.state {
+                    state if lifecycle::queue::is_applying(state) => return Ok(()),
+                    state if lifecycle::wire::actions(state, false).is_discardable => {
+                        lifecycle::Event::Discard
+                    }
+                    _ => lifecycle::Event::Cancel,
+                };
+                let (by, update) = (store::Actor::System, store::RunUpdate::default());
+                match self.context.record_decision(&run, event, by, Some(why.to_owned()), update).await {
+                    Err(store::RecordError::StateChanged(_)) => {}
+                    Err(store::RecordError::Store(error)) => return Err(error),
+                    _ => return Ok(()),
+                }
             }
         })
+    }
+
+    /// What would keep the plans of pull requests from being applied if they were merged now.
+    pub fn controls_after_merge<'a>(
+        &'a self,
+        runs: &'a [RunId],
+    ) -> Reply<'a, HashMap<RunId, automation::Forecast>> {
+        Box::pin(self.context.controls_after_merge(runs))
     }
 
     /// Whether these settings select the source that has these fingerprints.

@@ -1,46 +1,93 @@
-//! Who has confirmed a plan, and whether that meets the approval rules (docs/guides/approvals-and-freezes.md).
+//! What users have decided about a plan (docs/guides/approvals-and-freezes.md). These types are stored as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The most names in a message.
-const MAX_NAMED: usize = 10;
+pub use crate::requirement::{Authors, Contributions, Requirement, Tally};
 
 /// What users have decided about a plan. It is stored with the plan, so it never covers another one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Approvals {
-    /// `None` unless a rule covered the workspace when the plan ended.
-    pub authors: Option<Authors>,
+    /// `None` unless a rule has covered the workspace.
+    pub authors: Option<Contributions>,
     /// At most one for each principal, oldest first.
     pub confirmations: Vec<Confirmation>,
     /// The names of the freezes that are overridden, each with the user who did so.
     pub overridden: BTreeMap<String, String>,
+    /// The same for rules.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub overridden_rules: BTreeMap<String, String>,
     /// Whether a freeze has kept the plan from being applied.
     pub was_frozen: bool,
-}
-
-/// The people who cannot approve a plan.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Authors {
-    /// Their user names.
-    pub users: BTreeSet<String>,
-    /// Why any other user may be an author.
-    pub unknown: Option<String>,
+    /// Whether the repository has not been read since a freeze held the plan.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_fetch: bool,
+    /// Whether a rule has kept the plan from being auto-applied.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_unapproved: bool,
+    /// Why the daemon has ended the plan, if it is to be repeated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeated_because: Option<String>,
 }
 
 /// A principal's confirmation of a plan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
 pub struct Confirmation {
     /// The principal's name.
     pub by: String,
     /// Whether it was given for an earlier, matching plan.
-    #[serde(default)]
     pub is_carried: bool,
+    /// The [keys](crate::confirmation::Reason::key) of the plan's warnings. Earlier releases did not record them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seen: Option<BTreeSet<String>>,
+    /// The rules that have matched the plan, and whether the confirmation counted as an approval under each.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub rules: BTreeMap<String, bool>,
+}
+
+impl Confirmation {
+    /// Whether the plan had this warning when it was confirmed.
+    pub fn covers(&self, warning: &crate::confirmation::Reason) -> bool {
+        match &self.seen {
+            Some(seen) => seen.contains(&warning.key()),
+            None => !self.is_carried && !warning.is_new_input(),
+        }
+    }
+}
+
+/// A change of [`Approvals`]. The store makes all changes of one action in one transaction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Change {
+    /// Records a confirmation, in place of that principal's earlier one.
+    Confirm(Confirmation),
+    /// Fails unless this principal's confirmation is still recorded.
+    Require(String),
+    /// Removes this principal's confirmation and overrides. Fails without a confirmation.
+    Withdraw(String),
+    /// Records that a user has overridden freezes and rules.
+    Override {
+        /// The user.
+        by: String,
+        /// The names of the freezes.
+        freezes: Vec<String>,
+        /// The names of the rules.
+        rules: Vec<String>,
+    },
+    /// Records how each confirmation counts under the rules that it has not met before.
+    Bind(Vec<Requirement>),
+    /// Records that a rule keeps the plan from being auto-applied.
+    Unapproved,
+    /// Records that a freeze holds the plan.
+    Frozen,
+    /// Records that the repository was read after the freeze, or could not be.
+    Fetched,
+    /// Replaces the authors.
+    Authors(Contributions),
+    /// Asks for the plan to be repeated, for this reason.
+    Repeat(String),
 }
 
 impl Approvals {
@@ -49,103 +96,71 @@ impl Approvals {
         *self == Self::default()
     }
 
-    /// Records a confirmation, in place of that principal's earlier one.
-    pub fn confirm(&mut self, by: &str) {
-        self.confirmations.retain(|one| one.by != by);
-        self.confirmations.push(Confirmation { by: by.to_owned(), is_carried: false });
+    /// Whether this principal has a confirmation.
+    pub fn is_confirmed_by(&self, by: &str) -> bool {
+        self.confirmations.iter().any(|one| one.by == by)
     }
 
-    /// Removes a principal's confirmation and overrides, and returns whether the confirmation existed.
-    pub fn withdraw(&mut self, by: &str) -> bool {
-        self.overridden.retain(|_, user| user != by);
-        self.confirmations.extract_if(.., |one| one.by == by).count() > 0
+    /// Returns the record after these changes, or `None` if one of them fails.
+    pub fn after(&self, changes: &[Change]) -> Option<Self> {
+        let mut all = self.clone();
+        for change in changes.iter().cloned() {
+            match change {
+                Change::Require(by) | Change::Withdraw(by) if !all.is_confirmed_by(&by) => return None,
+                Change::Require(_) => {}
+                Change::Withdraw(by) => {
+                    all.confirmations.retain(|one| one.by != by);
+                    all.overridden.retain(|_, user| *user != by);
+                    all.overridden_rules.retain(|_, user| *user != by);
+                }
+                Change::Confirm(new) => {
+                    all.confirmations.retain(|one| one.by != new.by);
+                    all.confirmations.push(new);
+                }
+                Change::Override { by, freezes, rules } => {
+                    all.overridden.extend(freezes.into_iter().map(|name| (name, by.clone())));
+                    all.overridden_rules.extend(rules.into_iter().map(|name| (name, by.clone())));
+                }
+                Change::Bind(requirements) => {
+                    for one in &mut all.confirmations {
+                        for rule in &requirements {
+                            one.rules.entry(rule.name().to_owned()).or_insert(rule.accepts(&one.by));
+                        }
+                    }
+                }
+                Change::Unapproved => all.was_unapproved = true,
+                Change::Frozen => (all.was_frozen, all.awaits_fetch) = (true, true),
+                Change::Fetched => all.awaits_fetch = false,
+                Change::Authors(authors) => all.authors = Some(authors),
+                Change::Repeat(cause) => all.repeated_because = Some(cause),
+            }
+        }
+        Some(all)
     }
 
-    /// Takes over the confirmations and authors of an earlier, matching plan.
+    /// Takes over the confirmations of an earlier, matching plan.
     pub fn carry_over(&mut self, earlier: &Self) {
         let carried = |one: &Confirmation| Confirmation { is_carried: true, ..one.clone() };
         self.confirmations = earlier.confirmations.iter().map(carried).collect();
-        if let (Some(own), Some(others)) = (&mut self.authors, &earlier.authors) {
-            own.users.extend(others.users.iter().cloned());
-        }
     }
-}
 
-/// A rule that matches a plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Requirement {
-    rule: String,
-    count: usize,
-    unknown_author: Option<String>,
-    approvers: BTreeSet<String>,
+    /// Whether each contribution has an approval under this rule from someone other than its authors.
+    pub(crate) fn is_independent_under(&self, rule: &str) -> bool {
+        let counted = || self.confirmations.iter().filter(|one| one.rules.get(rule) == Some(&true));
+        self.authors.as_ref().is_some_and(|authors| {
+            authors.all.iter().all(|authors| {
+                counted().filter(|one| !authors.users.contains(&one.by)).count() > authors.extra()
+            })
+        })
+    }
 }
 
 impl Requirement {
-    /// `members` are the people of the rule's teams who may apply in the workspace.
-    pub fn new(rule: &str, count: usize, members: BTreeSet<String>, authors: &Authors) -> Self {
-        Self {
-            rule: rule.to_owned(),
-            // The unknown author may be one of the approvers.
-            count: count + usize::from(authors.unknown.is_some()),
-            unknown_author: authors.unknown.clone(),
-            approvers: &members - &authors.users,
-        }
-    }
-
-    /// Counts the approvals.
+    /// Counts the approvals. A confirmation that the rule once ignored never counts.
     pub fn tally(&self, approvals: &Approvals) -> Tally {
-        let has_confirmed = |user: &String| approvals.confirmations.iter().any(|one| one.by == *user);
-        let (approved, remaining) = self.approvers.iter().cloned().partition(has_confirmed);
-        let (rule, unknown_author) = (self.rule.clone(), self.unknown_author.clone());
-        Tally { rule, required: self.count, unknown_author, approved, remaining }
-    }
-}
-
-/// The state of one rule for one plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Tally {
-    /// The rule's name.
-    pub rule: String,
-    /// The number of approvals that it needs.
-    pub required: usize,
-    /// Why that includes one more, for an unknown author.
-    pub unknown_author: Option<String>,
-    /// The users whose approvals count.
-    pub approved: Vec<String>,
-    /// The users who still can approve.
-    pub remaining: Vec<String>,
-}
-
-impl Tally {
-    /// Whether the rule is met.
-    pub const fn is_met(&self) -> bool {
-        self.approved.len() >= self.required
-    }
-}
-
-fn named(users: &[String], conjunction: &str) -> String {
-    let others = users.len().checked_sub(MAX_NAMED).filter(|count| *count > 0);
-    let names = users.iter().take(MAX_NAMED).cloned().chain(others.map(|count| text::count(count, "other")));
-    text::listed(&names.collect::<Vec<_>>(), conjunction)
-}
-
-impl fmt::Display for Tally {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { rule, required, approved, remaining, .. } = self;
-        write!(f, "the rule {rule} has {} of {}", approved.len(), text::count(*required, "approval"))?;
-        if let Some(cause) = &self.unknown_author {
-            write!(f, " (one more than usual, because {cause})")?;
-        }
-        if !approved.is_empty() {
-            write!(f, "; {} approved", named(approved, "and"))?;
-        }
-        if !remaining.is_empty() {
-            write!(f, "; {} can approve", named(remaining, "or"))?;
-        }
-        if approved.len() + remaining.len() < *required {
-            f.write_str("; too few people other than the authors may approve")?;
-        }
-        Ok(())
+        let counting =
+            approvals.confirmations.iter().filter(|one| one.rules.get(self.name()) != Some(&false));
+        self.count(counting.map(|one| &one.by), approvals.overridden_rules.get(self.name()).cloned())
     }
 }
 
@@ -153,30 +168,39 @@ impl fmt::Display for Tally {
 mod tests {
     use super::*;
 
-    fn users(names: &str) -> BTreeSet<String> {
-        names.split(' ').map(str::to_owned).collect()
+    #[test]
+    fn withdrawal_removes_overrides_and_needs_a_confirmation() {
+        let bob = || "bob".to_owned();
+        let confirm = Change::Confirm(Confirmation { by: bob(), ..Confirmation::default() });
+        let overrides =
+            Change::Override { by: bob(), freezes: vec!["weekend".into()], rules: vec!["db".into()] };
+        let confirmed = Approvals::default().after(&[confirm, overrides]).unwrap();
+
+        let withdrawn = confirmed.after(&[Change::Withdraw(bob())]).unwrap();
+
+        assert!(withdrawn.is_empty());
+        assert_eq!(
+            [Change::Withdraw(bob()), Change::Require(bob())].map(|one| withdrawn.after(&[one])),
+            [None, None]
+        );
     }
 
     #[test]
-    fn each_member_other_than_an_author_counts_once() {
-        let mut approvals = Approvals::default();
-        ["author", "outsider", "bob", "bob"].iter().for_each(|user| approvals.confirm(user));
-        let tally = |count, has_unknown: bool, approvals: &Approvals| {
-            let authors =
-                Authors { users: users("author"), unknown: has_unknown.then(|| "of a push".to_owned()) };
-            Requirement::new("db", count, users("author bob eve"), &authors).tally(approvals)
-        };
-        assert!(tally(1, false, &approvals).is_met());
-        assert_eq!(
-            tally(2, true, &approvals).to_string(),
-            "the rule db has 1 of 3 approvals (one more than usual, because of a push); bob approved; eve can approve; too few \
-             people other than the authors may approve"
-        );
-        approvals.overridden.insert("weekend".to_owned(), "bob".to_owned());
+    fn record_of_format_5_is_read() {
+        let stored = r#"{"authors": {"users": ["ada"], "unknown": null}, "confirmations": [{"by": "bob", "is-carried": false}],
+            "overridden": {}, "was-frozen": true}"#;
+
+        let approvals: Approvals = serde_json::from_str(stored).unwrap();
+
+        let authors = approvals.authors.as_ref().unwrap();
         assert!(
-            approvals.withdraw("bob")
-                && !tally(1, false, &approvals).is_met()
-                && approvals.overridden.is_empty()
+            authors.is_provisional
+                && authors.all[0].users.contains("ada")
+                && approvals.is_confirmed_by("bob")
+        );
+        assert_eq!(
+            serde_json::from_value::<Approvals>(serde_json::to_value(&approvals).unwrap()).unwrap(),
+            approvals
         );
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
 use crate::id::{RunId, StateVersionId};
-use crate::revision::Verdicts;
+use crate::revision::{Ancestry, Verdicts};
 use crate::rollout::Rollout;
 
 /// The identity of a state in any backend. Unreadable fields are `None`.
@@ -38,6 +38,15 @@ pub struct Basis {
     pub is_external: bool,
     /// The run's creator both allowed a new state and confirmed the run in advance.
     pub accepts_new_state: bool,
+    /// The revision that had succeeded last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub follows: Option<String>,
+    /// Set if the plan's commit is not known to be at least as new as the one that was applied last.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ancestry: Option<Ancestry>,
+    /// A run that a user has discarded or canceled, and whose plan had one of this plan's changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rejected_in: Option<RunId>,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
 }

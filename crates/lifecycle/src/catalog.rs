@@ -84,30 +84,30 @@ catalog! {
         Conflict: "config-conflict", Operator, "the config file has a conflict in this workspace",
             "Correct the config file; `signalbox config diff` shows the conflict.";
         UpstreamUnfinished: "upstream-unfinished", Daemon, "an upstream workspace has an unfinished run",
-            "Finish the upstream run, or skip it with `signalbox run release {run}`.";
+            "Finish the upstream run, or skip it with `signalbox run override {run} upstream-unfinished --reason TEXT`.";
         UpstreamFailed: "upstream-failed", User, "an upstream run was not applied",
-            "Push a fix, or use `signalbox run retry {upstream}`. To go ahead without it, use `signalbox run release {run}`.";
+            "Push a fix, or use `signalbox run retry {upstream}`. To go ahead without it, use `signalbox run override {run} upstream-failed --reason TEXT`.";
         UpstreamHook: "upstream-hook-failed", User, "an upstream after_apply hook failed",
-            "Push a fix, or repeat the hook with `signalbox run start {upstream} --allow-empty-apply`. To go ahead without it, use `signalbox run release {run}`.";
+            "Push a fix, or repeat the hook with `signalbox run start {upstream} --allow-empty-apply`. To go ahead without it, use `signalbox run override {run} upstream-hook-failed --reason TEXT`.";
         DownstreamUnfinished: "downstream-unfinished", Daemon, "a downstream workspace is destroyed first",
-            "Finish the downstream destroy, or skip it with `signalbox run release {run}`.";
+            "Finish the downstream destroy, or skip it with `signalbox run override {run} downstream-unfinished --reason TEXT`.";
         DownstreamFailed: "downstream-failed", User, "a downstream destroy was not applied",
-            "Retry the downstream run with `signalbox run retry {downstream}`, or skip it with `signalbox run release {run}`.";
+            "Retry the downstream run with `signalbox run retry {downstream}`, or skip it with `signalbox run override {run} downstream-failed --reason TEXT`.";
         Recovery: "machine-fault", Operator, "the daemon's machine or an agent has a fault",
             "Repair the machine, or stop the run with `signalbox run cancel {run}`.";
         EarlierDecision: "earlier-run-needs-user", User, "an earlier run needs a confirmation or an override",
-            "Confirm or discard the earlier run. `signalbox run force-execute {run}` discards it for a pending run.";
+            "Confirm or discard the earlier run. `signalbox run override {run} earlier-run-needs-user --reason TEXT` discards it for a pending run.";
         EarlierHeld: "earlier-run-held", User, "an earlier run is held by a failure in another workspace",
-            "To go first, use `signalbox run force-execute {run}`, which discards the runs ahead.";
+            "To go first, use `signalbox run override {run} earlier-run-held --reason TEXT`, which discards the runs ahead.";
         EarlierRun: "earlier-run", Daemon, "an earlier run has not finished",
-            "Wait. `signalbox run force-execute {run}` stops the plans ahead of a pending run.";
+            "Wait. `signalbox run override {run} earlier-run --reason TEXT` stops the plans ahead of a pending run.";
         Lock: "locked", User, "the workspace is locked",
             "Once the lock's reason is resolved, use `signalbox workspace unlock {workspace}`.";
         Freeze: "frozen", User, "applies are frozen",
-            "Wait for the end of the freeze. If you may override it, use `signalbox run confirm {run} --override-freeze REASON`.";
+            "Wait for the end of the freeze. If you may override it, use `signalbox run override {run} frozen --reason TEXT`.";
         Space: "low-disk-space", Operator, "the data directory is low on space",
             "Free space in the data directory, or lower `min_free_space`.";
-        RecordingPush: "recording-push", Daemon, "a push to many workspaces is being recorded",
+        RecordingPush: "recording-push", Daemon, "the repository's pushes are being recorded",
             "Wait a few seconds.";
         Agent: "agent", Daemon, "no agent has started the stage",
             "Wait, or start an agent in the pool.";
@@ -127,8 +127,10 @@ catalog! {
             "Ask a user who may apply to use `signalbox run confirm {run}`.";
         WasWithheld: "was-withheld", User, "the plan could not be auto-applied when it finished",
             "The run's timeline has the reason. Review the plan, then use `signalbox run confirm {run}`.";
+        Lapsed: "confirmation-lapsed", User, "a confirmation no longer covers the plan",
+            "Review the plan and its warnings, then use `signalbox run confirm {run}`.";
         Unapproved: "needs-approval", User, "an approval rule is not met",
-            "Each approver uses `signalbox run confirm {run}`. If too few can approve, someone else must start a new run, or an owner must change the rule or its teams.";
+            "Each approver uses `signalbox run confirm {run}`. If too few can approve, an owner must add people to the rule's teams, or a member of its `override_teams` uses `signalbox run override {run} needs-approval --reason TEXT`.";
         Restored: "restored", User, "a backup was restored, or the database was adopted",
             "Import what was applied after the backup. If nothing was, use `signalbox run confirm {run}`.";
         IncompleteApply: "incomplete-apply", User, "the last apply was incomplete",
@@ -163,6 +165,8 @@ catalog! {
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
         Rejected: "rejected-commit", User, "an earlier run of this code was discarded or canceled",
             "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
+        RejectedPlan: "rejected-plan", User, "a triggered or scheduled plan repeats a change that a user rejected",
+            "Remove the cause of the change, and use `signalbox run discard {run}`. To apply it after all, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code",
             "If the rollback is intended, use `signalbox run confirm {run}`.";
         Unreviewed: "unreviewed-commit", User, "the pushed code was neither reviewed nor confirmed",
@@ -174,7 +178,9 @@ catalog! {
         NotAccepted: "upload-not-accepted", User, "the upload was rejected, or no user who may apply accepted it",
             "Upload the right configuration. To apply this one, use `signalbox run confirm {run}`.";
         NewerCommit: "newer-commit", User, "a newer commit changes the workspace",
-            "Use `signalbox run discard {run}` to continue with the newer commit, or apply this one first.";
+            "Use `signalbox run discard {run}` to continue with the newer commit, or apply this one first with `signalbox run confirm {run}`.";
+        VariablesChanged: "variables-changed", User, "a variable has changed since the run was queued",
+            "Use `signalbox run discard {run}`, then `signalbox run start {workspace}`. To apply the old value, use `signalbox run confirm {run}`.";
         DiffersFromReview: "differs-from-review", User, "the plan differs from the pull request's plan",
             "`signalbox run show {run}` lists the differences.";
     }

@@ -40,6 +40,14 @@ impl RunCause {
         }
     }
 
+    /// Whether no user started the run, and it can be applied. The daemon repeats such a run if its plan is outdated.
+    pub const fn is_automatic(self) -> bool {
+        match self {
+            Self::Push | Self::Trigger | Self::Schedule => true,
+            Self::User | Self::Command | Self::PullRequest | Self::DriftCheck => false,
+        }
+    }
+
     /// Whether the run only observes the infrastructure. It then skips policies and run tasks, never uses mock outputs, and
     /// is retained separately, so that it displaces no other run.
     pub const fn is_assessment(self) -> bool {

@@ -1,11 +1,12 @@
 //! The reasons why a plan needs a user's confirmation.
 
+use crate::id::RunId;
 use std::fmt;
 
-use crate::approvals::Tally;
 use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
+use crate::requirement::Tally;
 use crate::revision::Objection;
 
 /// Why a plan needs confirmation. `Display` is phrased to follow "because".
@@ -16,7 +17,9 @@ pub enum Reason {
     SavedPlan,
     NoPermission,
     WasWithheld,
-    Unapproved(Tally),
+    /// With the principal, and the cause.
+    Lapsed(String, String),
+    Unapproved(Box<Tally>),
     Restored,
     /// With the old and new values of the settings that cause it.
     Hazard(Hazard, Vec<String>),
@@ -34,6 +37,10 @@ pub enum Reason {
     RejectedUpload,
     /// With the newer commit's hash.
     NewerCommit(String),
+    /// With their names.
+    VariablesChanged(Vec<String>),
+    /// With the rejected run.
+    RejectedPlan(RunId),
     /// With the pull request's number.
     DiffersFromReview(u64),
 }
@@ -55,9 +62,12 @@ impl ReasonKind {
     /// Which kinds of auto-apply the reason prevents.
     pub const fn force(self) -> Force {
         match self {
-            Self::Off | Self::SavedPlan | Self::NoPermission | Self::WasWithheld | Self::Unapproved => {
-                Force::Unauthorized
-            }
+            Self::Off
+            | Self::SavedPlan
+            | Self::NoPermission
+            | Self::WasWithheld
+            | Self::Lapsed
+            | Self::Unapproved => Force::Unauthorized,
             Self::Restored
             | Self::IncompleteApply
             | Self::PartialChange
@@ -68,19 +78,22 @@ impl ReasonKind {
             | Self::UnrelatedState
             | Self::OlderState
             | Self::FirstPlan
-            | Self::UpstreamDoubt => Force::Always,
+            | Self::UpstreamDoubt
+            | Self::NewerCommit
+            | Self::VariablesChanged => Force::Always,
             Self::NewExternalState
             | Self::NotReviewed
             | Self::Destroys
             | Self::UnreviewedDestruction
             | Self::Dependents
             | Self::Rejected
+            | Self::RejectedPlan
             | Self::Rollback
             | Self::Unreviewed
             | Self::Unverified
             | Self::Superseded
             | Self::NotAccepted => Force::OverSettings,
-            Self::NewerCommit | Self::DiffersFromReview => Force::Advisory,
+            Self::DiffersFromReview => Force::Advisory,
         }
     }
 }
@@ -117,6 +130,9 @@ impl Reason {
             Self::Commit(Objection::Superseded) => ReasonKind::Superseded,
             Self::NotAccepted | Self::RejectedUpload => ReasonKind::NotAccepted,
             Self::NewerCommit(_) => ReasonKind::NewerCommit,
+            Self::Lapsed(..) => ReasonKind::Lapsed,
+            Self::VariablesChanged(_) => ReasonKind::VariablesChanged,
+            Self::RejectedPlan(_) => ReasonKind::RejectedPlan,
             Self::DiffersFromReview(_) => ReasonKind::DiffersFromReview,
         }
     }
@@ -124,6 +140,25 @@ impl Reason {
     /// Whether the reason concerns the plan, which a bulk confirmation must then select explicitly.
     pub const fn is_warning(&self) -> bool {
         !matches!(self.kind().force(), Force::Unauthorized)
+    }
+
+    /// Identifies a warning in a stored confirmation. It is the same for every viewer.
+    pub fn key(&self) -> String {
+        let subject = match self {
+            Self::Hazard(Hazard::IncompleteApply(run) | Hazard::PartialChange(run), _)
+            | Self::UpstreamDoubt(_, Suspicion { run, .. })
+            | Self::RejectedPlan(run) => run.to_string(),
+            Self::Hazard(Hazard::StateReplaced(version), _) => version.to_string(),
+            Self::NewerCommit(sha) => sha.clone(),
+            Self::VariablesChanged(names) => names.join(" "),
+            _ => return self.kind().description().code.to_owned(),
+        };
+        format!("{} {subject}", self.kind().description().code)
+    }
+
+    /// Whether the warning would be gone from a new run, because that has the current code and variables.
+    pub const fn is_new_input(&self) -> bool {
+        matches!(self, Self::NewerCommit(_) | Self::VariablesChanged(_))
     }
 
     /// Whether a user would be surprised that the run waits. Without auto-apply, every plan does.
@@ -165,6 +200,11 @@ impl fmt::Display for Reason {
             Self::NotAccepted => "no user with write access has accepted the uploaded configuration",
             Self::RejectedUpload => "no user with write access has accepted the uploaded configuration, and a run of it was discarded or canceled",
             Self::NewerCommit(sha) => return write!(f, "the newer commit {sha:.10} changes this workspace"),
+            Self::Lapsed(by, cause) => return write!(f, "the confirmation of {by} has lapsed: {cause}"),
+            Self::VariablesChanged(names) => {
+                return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
+            }
+            Self::RejectedPlan(run) => return write!(f, "the plan repeats a change that a user rejected in {run}"),
             Self::DiffersFromReview(number) => {
                 return write!(f, "it differs from the plan of pull request #{number}");
             }

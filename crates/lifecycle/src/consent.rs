@@ -51,6 +51,12 @@ pub enum Decision {
     Withheld(Reason),
 }
 
+impl Default for Decision {
+    fn default() -> Self {
+        Self::OFF
+    }
+}
+
 impl Decision {
     /// For an event that must not lead to an apply.
     pub const OFF: Self = Self::Withheld(Reason::Off);
@@ -71,13 +77,13 @@ impl Consent {
     }
 
     /// Decides on a plan with these reasons for confirmation.
-    pub fn decide(self, reasons: &[Reason]) -> Decision {
+    pub fn decide<'a>(self, reasons: impl IntoIterator<Item = &'a Reason>) -> Decision {
         let prevents = |reason: &&Reason| match reason.kind().force() {
             Force::Unauthorized | Force::Always => true,
             Force::OverSettings => self != Self::Creator,
             Force::Advisory => false,
         };
-        match reasons.iter().find(prevents) {
+        match reasons.into_iter().find(prevents) {
             Some(reason) => Decision::Withheld(reason.clone()),
             None if self == Self::None => Decision::OFF,
             None => Decision::Allowed,

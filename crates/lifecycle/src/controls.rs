@@ -55,6 +55,10 @@ pub struct Controls {
     pub requirements: Vec<Requirement>,
     /// The current freezes of its workspace.
     pub freezes: Vec<Freeze>,
+    /// The names other than its own by which a freeze covers the workspace.
+    pub other_names: Vec<String>,
+    /// Why its apply must not be launched now, for a cause that only its readiness shows.
+    pub hold: Option<String>,
 }
 
 impl Controls {

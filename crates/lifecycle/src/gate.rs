@@ -13,7 +13,7 @@ use crate::id::{RunId, StateVersionId};
 /// The authorization for an apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Approval<'a> {
-    /// A user confirmed this plan.
+    /// A user confirmed this plan, with the warnings that the confirmation records.
     Confirmed,
     /// No user confirmed it, so the run's [`Consent`](crate::Consent) decides.
     Automatic(&'a Decision),
@@ -82,6 +82,8 @@ pub enum Denied {
     Unapproved(Box<Tally>),
     #[error("applies are stopped by {0}")]
     Frozen(Box<Freeze>),
+    #[error("{0}")]
+    Held(String),
 }
 
 /// Whether the state has changed, or another apply's result has arrived, since the run was planned on `planned_on`.
@@ -108,22 +110,26 @@ pub fn check(plan: Plan<'_>, workspace: Workspace<'_>) -> Result<Permit, Denied>
     if let Some(reason) = workspace.lock {
         return Err(Denied::Locked(reason.to_owned()));
     }
+    if let Some(cause) = &workspace.controls.hold {
+        return Err(Denied::Held(cause.clone()));
+    }
     if let Some(tally) = workspace.controls.unmet(plan.approvals).next() {
         return Err(Denied::Unapproved(Box::new(tally)));
     }
     if let Some(freeze) = workspace.controls.holding(plan.approvals).next() {
         return Err(Denied::Frozen(Box::new(freeze.clone())));
     }
-    let Approval::Automatic(decision) = plan.approval else { return Ok(Permit(plan.run)) };
-    // The decision was made before this transaction, so the stored conditions are checked again.
-    let withheld = match decision {
-        Decision::Allowed => None,
-        Decision::Withheld(reason) => Some(reason.clone()),
+    // The consent was judged before this transaction, so the stored conditions are checked again.
+    let mut warnings = stored_reasons(workspace.is_restored, workspace.baseline, plan.basis);
+    let confirmations = &plan.approvals.confirmations;
+    let uncovered = match plan.approval {
+        // Releases up to format 4 recorded no confirmations.
+        Approval::Confirmed if confirmations.is_empty() => None,
+        Approval::Confirmed => warnings.find(|warning| !confirmations.iter().any(|one| one.covers(warning))),
+        Approval::Automatic(Decision::Allowed) => warnings.next(),
+        Approval::Automatic(Decision::Withheld(reason)) => warnings.next().or_else(|| Some(reason.clone())),
     };
-    match stored_reasons(workspace.is_restored, workspace.baseline, plan.basis).next().or(withheld) {
-        Some(reason) => Err(Denied::Unconfirmed(reason)),
-        None => Ok(Permit(plan.run)),
-    }
+    uncovered.map_or(Ok(Permit(plan.run)), |reason| Err(Denied::Unconfirmed(reason)))
 }
 
 /// The reasons for confirmation that follow from the workspace's stored record alone.
@@ -145,7 +151,7 @@ pub(crate) fn stored_reasons<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::approvals::{Authors, Requirement};
+    use crate::approvals::Requirement;
 
     #[test]
     fn confirmation_cannot_bypass_lock_rule_freeze_or_stale_state() {
@@ -164,7 +170,7 @@ mod tests {
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
         let (off, approvals) = (Decision::OFF, &Approvals::default());
         let frozen = Controls { freezes: vec![Freeze::default()], ..Controls::default() };
-        let rule = Requirement::new("rule", 1, ["bob".to_owned()].into(), &Authors::default());
+        let rule = Requirement::new("rule", 1, ["bob".to_owned()].into(), &[]);
         let unapproved = Controls { requirements: vec![rule], ..Controls::default() };
         for (workspace, expected) in [
             (clean, [true, true, false]),
@@ -174,6 +180,13 @@ mod tests {
             (Workspace { state: Some(run.sibling()), ..clean }, [false; 3]),
             (Workspace { lock: Some(""), ..clean }, [false; 3]),
             (Workspace { controls: &frozen, ..clean }, [false; 3]),
+            (
+                Workspace {
+                    controls: &Controls { hold: Some(String::new()), ..Controls::default() },
+                    ..clean
+                },
+                [false; 3],
+            ),
             (Workspace { controls: &unapproved, ..clean }, [false; 3]),
         ] {
             let passes = |approval| {

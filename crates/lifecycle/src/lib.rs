@@ -59,6 +59,7 @@ mod plan_options;
 mod progress;
 pub mod queue;
 pub mod readiness;
+mod requirement;
 pub mod retention;
 pub mod revision;
 pub mod rollout;

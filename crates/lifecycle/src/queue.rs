@@ -101,13 +101,13 @@ pub enum ForceExecuteError {
     /// The run is already first in the queue.
     #[error("no run is ahead of this one; it starts automatically")]
     AlreadyFirst,
-    /// An earlier run is applying, or has been approved.
+    /// An earlier run is applying.
     #[error("{0} is being applied, and is not stopped for another run; this one starts when it has finished")]
     Applying(RunId),
 }
 
 /// Returns the runs to stop so that `run` goes next. They are listed newest first, so that none starts while the others
-/// are being stopped. An apply is never preempted.
+/// are being stopped. An apply that has been launched is never preempted.
 ///
 /// # Errors
 /// [`ForceExecuteError`] if `run` cannot be force-executed.
@@ -116,12 +116,17 @@ pub fn runs_to_preempt(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, Forc
     if !is_pending {
         return Err(ForceExecuteError::NotPending);
     }
-    if let Some(applying) = ahead(entries, run).find(|e| is_in_apply_phase(e.state)) {
+    if let Some(applying) = ahead(entries, run).find(|e| is_applying(e.state)) {
         return Err(ForceExecuteError::Applying(applying.run));
     }
     let mut ahead: Vec<_> = ahead(entries, run).map(|e| e.run).collect();
     ahead.reverse();
     if ahead.is_empty() { Err(ForceExecuteError::AlreadyFirst) } else { Ok(ahead) }
+}
+
+/// Whether Terraform has started on the run's apply, and the run has not finished.
+pub const fn is_applying(state: State) -> bool {
+    is_in_apply_phase(state) && !state.is_apply_queued()
 }
 
 /// Whether a run in this state has been approved and has not finished.
@@ -204,7 +209,9 @@ mod tests {
         assert_eq!(runs_to_preempt(&waiting, waiting[3].run), Ok(vec![waiting[2].run, waiting[0].run]));
         assert_eq!(runs_to_preempt(&waiting, waiting[0].run), Err(ForceExecuteError::NotPending));
         assert_eq!(runs_to_preempt(&waiting[2..], waiting[2].run), Err(ForceExecuteError::AlreadyFirst));
-        let applies = [State::Applying(Work::Queued), State::Tasks(TaskStage::PreApply)];
+        assert!(runs_to_preempt(&queue(State::Applying(Work::Queued)), waiting[3].run).is_ok());
+        let applies =
+            [State::Applying(Work::Executing(Execution::Running)), State::Tasks(TaskStage::PostApply)];
         for state in applies {
             let applying = queue(state);
             assert_eq!(

@@ -30,6 +30,16 @@ pub enum Arrival {
     Rollback,
 }
 
+/// How a commit relates to the one that was applied last, unless it is the same or newer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ancestry {
+    /// It is an ancestor of that commit.
+    Older,
+    /// The repository could not be fetched, so they could not be compared.
+    Unknown,
+}
+
 /// Why a commit needs a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]

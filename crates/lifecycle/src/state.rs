@@ -220,6 +220,17 @@ impl State {
         )
     }
 
+    /// Whether the run has a plan to apply, and Terraform has not started on it. Whatever ends such a plan does so in all these
+    /// states.
+    pub const fn has_waiting_plan(self) -> bool {
+        self.waits_for_person() || self.is_apply_queued()
+    }
+
+    /// Whether the plan was confirmed or auto-applied, and its apply has not been launched.
+    pub const fn is_apply_queued(self) -> bool {
+        matches!(self, Self::Tasks(TaskStage::PreApply) | Self::Applying(Work::Queued))
+    }
+
     /// The stable, unique name used in storage and parsed by [`FromStr`].
     pub const fn as_str(self) -> &'static str {
         use Execution::{Canceling, ForceCanceling, Running};

@@ -97,7 +97,7 @@ pub struct Actions {
     pub is_cancelable: bool,
     /// `is-confirmable`.
     pub is_confirmable: bool,
-    /// `is-discardable`.
+    /// `is-discardable`. Discarding a queued apply cancels it.
     pub is_discardable: bool,
     /// `is-force-cancelable`: a cancel was requested, and the cool-off period has elapsed.
     pub is_force_cancelable: bool,
@@ -116,7 +116,7 @@ pub fn actions(state: State, cool_off_over: bool) -> Actions {
             state,
             State::NeedsConfirmation | State::PolicyChecked | State::PlannedAndSaved
         ),
-        is_discardable: state.waits_for_person() || state == State::Pending,
+        is_discardable: state.has_waiting_plan() || state == State::Pending,
         is_force_cancelable: canceling && cool_off_over,
     }
 }
@@ -143,7 +143,8 @@ mod tests {
                 let legal = |event| step(state, Facts::default(), event).is_ok();
                 assert!(!offered.is_cancelable || legal(Event::Cancel), "{state:?}");
                 assert_eq!(offered.is_confirmable, legal(Event::Confirm), "{state:?}");
-                assert_eq!(offered.is_discardable, legal(Event::Discard), "{state:?}");
+                let discard = if state.is_apply_queued() { Event::Cancel } else { Event::Discard };
+                assert_eq!(offered.is_discardable, legal(discard), "{state:?}");
                 assert_eq!(
                     offered.is_force_cancelable,
                     legal(Event::ForceCancel { cool_off_over }),

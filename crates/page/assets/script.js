@@ -26,7 +26,7 @@ for (const part of document.querySelectorAll("[data-live]")) shown.set(part.id, 
 
 const typed = (part) => [...part.querySelectorAll("details[open]")].map((open) => {
   const summary = open.querySelector("summary").textContent;
-  const fields = [...open.querySelectorAll("input[id]:not([type=radio]), textarea[id]")].map((field) => [field.id, field.value]);
+  const fields = [...open.querySelectorAll("input[id]:not([type=radio]), textarea[id]")].map((field) => [field.id, field.value, field.checked]);
   return { id: open.id, summary, fields };
 });
 const putBack = (part, was) => {
@@ -35,9 +35,9 @@ const putBack = (part, was) => {
     const open = all.find((one) => (id ? one.id === id : one.querySelector("summary").textContent === summary));
     if (!open) continue;
     open.open = true;
-    for (const [field, value] of fields) {
+    for (const [field, value, checked] of fields) {
       const there = open.querySelector(`#${CSS.escape(field)}`);
-      if (there) there.value = value;
+      if (there) Object.assign(there, { value, checked });
     }
   }
 };

@@ -15,8 +15,9 @@ use crate::session::CurrentUser;
 pub(crate) struct CommentForm {
     #[serde(default)]
     comment: String,
-    /// The newer commit that the page warned of.
-    newer_commit: Option<String>,
+    /// The keys of the warnings that the page showed, separated by spaces.
+    #[serde(default)]
+    warnings: String,
 }
 
 impl CommentForm {
@@ -33,7 +34,7 @@ pub(crate) struct ActionPath {
     action: String,
 }
 
-/// Performs a run action, and redirects to the run. On a conflict, shows the last user action instead.
+/// Performs a run action.
 pub(crate) async fn act(
     visitor: CurrentUser,
     Path(of): Path<ActionPath>,
@@ -43,52 +44,71 @@ pub(crate) async fn act(
     let place = RunPath { organization, workspace, run };
     let (client, id, comment) = (&visitor.client, place.run.as_str(), said.comment());
     if action == "apply"
-        && client
-            .run(id)
-            .await?
-            .signalbox
-            .newer_commit
-            .clone()
-            .is_some_and(|newer| Some(newer) != said.newer_commit)
+        && let Some(refusal) = refuse_unseen(&visitor, &place, &said.warnings).await?
     {
-        let notice =
-            "Nothing was applied, because a newer commit has just arrived. Check it, and confirm again.";
-        return run::with_notice(&visitor, place, notice.to_owned()).await;
+        return Ok(refusal);
     }
     let done = match action.as_str() {
         "apply" => client.confirm_run(id, comment, None).await,
         "withdraw" => client.withdraw_confirmation(id, comment).await,
-        "release" => client.release_run(id, comment).await,
-        "waive" => client.waive_run(id, comment).await,
-        "force-execute" => client.act_on_run(id, RunAction::ForceExecute, comment).await,
         "discard" => client.act_on_run(id, RunAction::Discard, comment).await,
         "cancel" => client.act_on_run(id, RunAction::Cancel, comment).await,
         "force-cancel" => client.act_on_run(id, RunAction::ForceCancel, comment).await,
-        "override" => override_policies(&visitor, id, comment).await,
+        // The forms of earlier releases post these.
+        "release" => client.release_run(id, comment).await,
+        "waive" => client.waive_run(id, comment).await,
+        "force-execute" => client.act_on_run(id, RunAction::ForceExecute, comment).await,
         _ => return Err(Problem::not_found("Unknown run action.")),
     };
+    outcome(&visitor, place, done).await
+}
+
+/// Submits the override form.
+pub(crate) async fn override_codes(
+    visitor: CurrentUser,
+    Path(place): Path<RunPath>,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Result<Response> {
+    let all = |wanted: &str| {
+        Vec::from_iter(fields.iter().filter(|(name, _)| name == wanted).map(|(_, value)| value.clone()))
+    };
+    let (client, codes, reason) = (&visitor.client, all("code"), all("reason").concat());
+    let confirms =
+        client.overrides(&place.run).await?.iter().any(|one| one.confirms && codes.contains(&one.code));
+    if confirms && let Some(refusal) = refuse_unseen(&visitor, &place, &all("warnings").concat()).await? {
+        return Ok(refusal);
+    }
+    let done = client.override_run(&place.run, &codes, reason.trim()).await;
+    outcome(&visitor, place, done).await
+}
+
+/// Returns the run's page with a notice, if its plan has a warning that is not among the keys `seen`.
+async fn refuse_unseen(visitor: &CurrentUser, place: &RunPath, seen: &str) -> Result<Option<Response>> {
+    let seen = Vec::from_iter(seen.split(' ').map(str::to_owned));
+    if !visitor.client.run(&place.run).await?.has_warnings_beyond(&seen) {
+        return Ok(None);
+    }
+    let notice = "Nothing was confirmed, because the plan has a new warning. Check it, and confirm again.";
+    run::with_notice(visitor, place.clone(), notice.to_owned()).await.map(Some)
+}
+
+/// Redirects to the run after an action. On a conflict, shows the last user action instead.
+async fn outcome(visitor: &CurrentUser, place: RunPath, done: Result<(), ClientError>) -> Result<Response> {
     match done {
         Ok(()) => Ok(Redirect::to(&place.address()).into_response()),
         Err(ClientError::Conflict(why)) => {
-            let events = client.run_events(id).await?;
+            let events = visitor.client.run_events(&place.run).await?;
             let is_deed =
                 |event: &&RunEvent| event.actor.is_some() && event.action != RunEventAttributes::COMMENTED;
             let last = events.iter().rev().find(is_deed);
             let last = last.map(|event| format!(" {}.", event.description)).unwrap_or_default();
-            run::with_notice(&visitor, place, format!("The action failed: {why}.{last}")).await
+            run::with_notice(visitor, place, format!("The action failed: {why}.{last}")).await
+        }
+        Err(ClientError::Invalid(why)) => {
+            run::with_notice(visitor, place, format!("The action failed: {why}.")).await
         }
         Err(error) => Err(error.into()),
     }
-}
-
-async fn override_policies(
-    visitor: &CurrentUser,
-    run: &str,
-    comment: Option<&str>,
-) -> Result<(), ClientError> {
-    let run = visitor.client.run(run).await?;
-    let check = run.policy_check_id().unwrap_or_default();
-    visitor.client.override_policy_check(check, comment).await.map(drop)
 }
 
 /// Retries the run as the signed-in user, and redirects to the new run.

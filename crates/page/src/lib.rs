@@ -50,6 +50,7 @@ mod log_lines;
 mod login;
 mod manage;
 mod organization;
+mod overrides;
 mod parts;
 mod plan;
 mod problem;
@@ -130,6 +131,7 @@ pub fn router(site: Site) -> Router {
         .route(&of_run("/logs/{stage}/part"), get(log::part))
         .route(&of_run("/logs/{stage}/stream"), get(live::log))
         .route(&of_run("/comments"), post(decide::comment))
+        .route(&of_run("/override"), post(decide::override_codes))
         .route(&of_run("/retry"), post(decide::retry))
         .route(&of_run("/{action}"), post(decide::act))
         .merge(manage::routes())

@@ -51,7 +51,7 @@ pub(crate) fn state(run: &Run) -> StateBadge<'_> {
 }
 
 pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateBadge<'n> {
-    StateBadge { tone: tone(Tone::of(state)), name }
+    StateBadge { tone: tone(Tone::of_label(state, name)), name }
 }
 
 /// Renders a plan's resource counts, and colours the non-zero ones.

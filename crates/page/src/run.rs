@@ -11,10 +11,11 @@ use review::Review;
 use serde::Deserialize;
 use serde_json::Value;
 use text::terminal;
-use wire::{ExecutedStep, PolicyResult, TaskResult};
+use wire::{ExecutedStep, PolicyResult, RunEventAttributes, TaskResult};
 
 use crate::frame::{Layout, page};
 use crate::log::Excerpt;
+use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
 use crate::problem::{Problem, Result};
 use crate::run_actions::AvailableActions;
@@ -46,6 +47,8 @@ struct LogTab {
 struct TimelineEntry {
     at: Timestamp,
     what: String,
+    /// The badge of an approval, a withdrawal or an override: its class and its text.
+    badge: Option<(&'static str, &'static str)>,
     /// The user's comment, if any.
     comment: Option<String>,
 }
@@ -82,8 +85,8 @@ struct RunPage {
     spans: Vec<Span>,
     progress: Option<crate::progress::Section>,
     decision: AvailableActions,
-    /// What a release would ship.
-    commits: wire::UnappliedCommits,
+    overrides: OverrideForm,
+    approvals: Option<wire::RunApprovals>,
     can_retry: bool,
     review: Option<Review>,
     plan: PlanView,
@@ -147,11 +150,10 @@ async fn render(
     };
     let policies = checks.iter().flat_map(policies);
     let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
-    // The run must stay readable while its repository is not.
-    let commits = if run.can_release() { client.unapplied_commits(id).await.ok() } else { None };
-    let approvals = if run.actions.is_confirmable { client.approvals(id).await.ok() } else { None };
+    let has_waiting_plan = run.state().is_some_and(State::has_waiting_plan);
+    let approvals = if has_waiting_plan { client.approvals(id).await.ok() } else { None };
     let page_of = RunPage {
-        commits: commits.unwrap_or_default(),
+        overrides: OverrideForm::of(client, &run).await?,
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
         frame: Layout::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),
@@ -161,6 +163,7 @@ async fn render(
             approvals.as_ref(),
             &visitor.name,
         ),
+        approvals,
         can_retry: run.is_final() && workspace.permissions.can_queue_run,
         failed_policies,
         passed_policies,
@@ -209,6 +212,12 @@ fn moments(events: &[RunEvent]) -> Vec<TimelineEntry> {
     let moment = |event: &RunEvent| TimelineEntry {
         at: event.created_at,
         what: if event.description.is_empty() { event.action.to_string() } else { event.description.clone() },
+        badge: match &*event.action {
+            RunEventAttributes::APPROVED => Some(("good", "Approval")),
+            RunEventAttributes::WITHDRAWN => Some(("faint", "Withdrawal")),
+            RunEventAttributes::OVERRIDDEN => Some(("waits", "Override")),
+            _ => None,
+        },
         comment: event.comment.clone(),
     };
     events.iter().map(moment).collect()

@@ -15,11 +15,6 @@ pub(crate) struct AvailableActions {
     /// Whether a confirmation would only be recorded, and not start the apply.
     pub(crate) is_deferred: bool,
     pub(crate) withdraw: bool,
-    pub(crate) override_policies: bool,
-    pub(crate) release: bool,
-    pub(crate) waive: bool,
-    /// Whether the run can go ahead of a held one.
-    pub(crate) go_first: bool,
     pub(crate) discard: bool,
     pub(crate) cancel: bool,
     pub(crate) force_cancel: bool,
@@ -44,10 +39,10 @@ impl AvailableActions {
         user: &str,
     ) -> Self {
         let Some(approvals) = approvals else { return self };
-        let withdraw = approvals.confirmed_by.iter().any(|other| other == user);
+        let withdraw = run.actions.is_confirmable && approvals.confirmed_by.iter().any(|other| other == user);
         let is_deferred = approvals.needs_others_than(user)
             || run.wait_reason(lifecycle::catalog::BlockerKind::Freeze).is_some();
-        Self { confirm: self.confirm && !(withdraw && is_deferred), is_deferred, withdraw, ..self }
+        Self { confirm: self.confirm && approvals.is_for_caller(), is_deferred, withdraw, ..self }
     }
 
     pub(crate) fn of(run: &Run, review: Option<&Review>, now: Timestamp) -> Self {
@@ -59,14 +54,9 @@ impl AvailableActions {
         let can_kill = run.is_canceling() && may.can_force_cancel;
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {
-            confirm: can.is_confirmable && may.can_apply,
+            confirm: run.can_confirm(),
             is_deferred: false,
             withdraw: false,
-            override_policies: run.can_override(),
-            release: run.can_release(),
-            waive: run.can_waive(),
-            go_first: may.can_force_execute
-                && run.wait_reason(lifecycle::catalog::BlockerKind::EarlierHeld).is_some(),
             discard: can.is_discardable && may.can_discard,
             cancel: can.is_cancelable && may.can_cancel,
             force_cancel: can_kill && later.is_none(),
@@ -83,10 +73,7 @@ impl AvailableActions {
     /// Whether there is any action or notice to show.
     pub(crate) fn is_any(&self) -> bool {
         self.confirm
-            || self.override_policies
-            || self.release
-            || self.waive
-            || self.go_first
+            || self.withdraw
             || self.discard
             || self.cancel
             || self.force_cancel

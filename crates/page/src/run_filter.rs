@@ -67,7 +67,7 @@ impl RunQuery {
     pub(crate) fn sort(&self, runs: &mut [Run]) {
         runs.sort_by(|one, other| {
             let order = match self.order().trim_start_matches('-') {
-                "state" => one.state_name().cmp(other.state_name()),
+                "state" => one.state_label().cmp(other.state_label()),
                 "plan" => one.plan_counts().cmp(&other.plan_counts()),
                 "user" => one.created_by.cmp(&other.created_by),
                 _ => one.created_at.cmp(&other.created_at),

@@ -64,7 +64,7 @@ pub(crate) enum Phase {
     PolicyCheck,
     /// Waiting for a user's decision.
     Waiting,
-    /// Waiting for an execution slot.
+    /// Waiting for an execution slot, or for the end of a freeze.
     ApplyQueued,
     Apply,
 }
@@ -128,7 +128,11 @@ pub(crate) fn spans(run: &Run, now: Timestamp) -> Vec<Span> {
     let ends = begins.iter().skip(1).map(|(_, begin)| *begin).chain([end]);
     let last = begins.len() - 1;
     let spans = begins.iter().zip(ends).enumerate().map(|(index, ((part, begin), end))| Span {
-        part: *part,
+        part: if *part == Phase::Waiting && index == last && run.is_confirmed() {
+            Phase::ApplyQueued
+        } else {
+            *part
+        },
         took: between(*begin, end),
         is_current: index == last && !run.is_final(),
         ending: run.state().filter(|_| index == last).and_then(|state| Ending::of(*part, state)),

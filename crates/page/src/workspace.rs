@@ -108,7 +108,7 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
         let parts: Vec<_> = all.iter().map(|span| format!("{} {}", span.part.name(), span.took())).collect();
         Bar {
             run: run.id.clone(),
-            title: format!("{}: {}. {}", run.state_name(), crate::parts::title(run), parts.join(", ")),
+            title: format!("{}: {}. {}", run.state_label(), crate::parts::title(run), parts.join(", ")),
             tone: crate::parts::tone(run.tone()),
             x: index * 14,
             pieces,

@@ -56,15 +56,15 @@ impl Group {
 
     fn has(self, state: State) -> bool {
         match self {
-            Self::NeedsAttention => state.waits_for_person(),
-            Self::InProgress => !state.is_final() && !state.waits_for_person(),
+            Self::NeedsAttention => false,
+            Self::InProgress => !state.is_final(),
             Self::Errored => {
                 matches!(state, State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed)
             }
         }
     }
 
-    /// The API run statuses in this group.
+    /// The API run statuses that select this group.
     fn statuses(self) -> Vec<String> {
         let mut statuses: Vec<_> =
             State::all().into_iter().filter(|state| self.has(*state)).map(status::run_status).collect();
@@ -72,14 +72,14 @@ impl Group {
         statuses.into_iter().map(str::to_owned).collect()
     }
 
-    /// The status filter. A held run is pending, but needs a user.
+    /// The status filter. No status says who acts next: a held run is pending but needs a user, and a confirmed plan does not.
     fn filter(self) -> Vec<String> {
-        let held = match self {
-            Self::NeedsAttention => Some("held"),
-            Self::InProgress => Some("!held"),
+        let attention = match self {
+            Self::NeedsAttention => Some("attention"),
+            Self::InProgress => Some("!attention"),
             Self::Errored => None,
         };
-        self.statuses().into_iter().chain(held.map(str::to_owned)).collect()
+        self.statuses().into_iter().chain(attention.map(str::to_owned)).collect()
     }
 }
 
@@ -162,7 +162,12 @@ impl ListQuery {
     }
 }
 
-fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> Vec<FilterTab> {
+fn choices(
+    organization: &str,
+    wanted: &ListQuery,
+    counts: &WorkspaceCounts,
+    attention: u64,
+) -> Vec<FilterTab> {
     let all = FilterTab {
         label: "All",
         class: "plain",
@@ -175,8 +180,8 @@ fn choices(organization: &str, wanted: &ListQuery, counts: &WorkspaceCounts) -> 
         let in_group = counts.by_run_status.iter().filter(|(status, _)| of.iter().any(|one| one == *status));
         let by_status: u64 = in_group.map(|(_, n)| n).sum();
         match group {
-            Group::NeedsAttention => by_status + counts.held,
-            Group::InProgress => by_status.saturating_sub(counts.held),
+            Group::NeedsAttention => attention,
+            Group::InProgress => by_status.saturating_sub(attention),
             Group::Errored => by_status,
         }
     };
@@ -206,8 +211,11 @@ pub(crate) async fn list(
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
     let project = text(&wanted.project);
-    let (found, counts, notices, projects) = futures::try_join!(
+    let attention =
+        WorkspaceFilter { run_statuses: Group::NeedsAttention.filter(), ..WorkspaceFilter::default() };
+    let (found, attention, counts, notices, projects) = futures::try_join!(
         client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE_SIZE),
+        client.workspaces(&attention, 1, 1),
         client.workspace_counts(),
         client.workspace_notices(),
         client.projects()
@@ -216,7 +224,12 @@ pub(crate) async fn list(
     let Page { items: workspaces, .. } = found;
     page(&WorkspacesPage {
         frame: Layout::new(&visitor, &organization, "workspaces"),
-        choices: choices(&organization, &wanted, &counts),
+        choices: choices(
+            &organization,
+            &wanted,
+            &counts,
+            attention.pagination.and_then(|pages| pages.total_count).unwrap_or(0),
+        ),
         notices,
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),

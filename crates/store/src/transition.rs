@@ -52,8 +52,7 @@ pub(crate) fn after(
     if launches_apply(from, *event) && permit.is_none_or(|permit| permit.run() != run.id) {
         return Err(Illegal { state: from, event: *event });
     }
-    let RunUpdate { force_cancel_from, plan, configuration_version, error, policy, log, apply: _ } =
-        update.clone();
+    let RunUpdate { force_cancel_from, plan, configuration_version, error, policy, log, .. } = update.clone();
     if let (Some(force_available_at), Some(by)) = (force_cancel_from, by.user()) {
         run.cancel = Some(Cancel { by: by.to_owned(), at: *at, force_available_at, forced_at: None });
     }
@@ -75,9 +74,6 @@ pub(crate) fn after(
     }
     if is_confirmation(to, rule) {
         run.confirmed_by = by.user().map(str::to_owned);
-        if let Some((plan, user)) = run.plan.as_mut().zip(by.user()) {
-            plan.approvals.confirm(user);
-        }
     }
     Ok((run, rule))
 }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use automation::{Cursor, Impact, Push};
 use lifecycle::id::RunId;
-use lifecycle::queue::is_in_apply_phase;
-use lifecycle::{RunCause, State};
-use store::{Cause, Operation, PageRequest, RunFilter, RunOptions, Tracked as _};
+use lifecycle::queue::is_applying;
+use lifecycle::{Consent, RunCause, State};
+use store::{Cause, Operation, PageRequest, Run, RunFilter, RunOptions, Tracked as _};
 use vcs::{Movement, Position, Refs, Tip};
 
 use crate::discover;
@@ -144,10 +144,8 @@ impl Observer<'_> {
             _ if self.diffs.excludes(watch, &tip.sha, "apply").await? => Some("its `exclude` block is true"),
             _ => None,
         };
-        push.supersedes = self.context.store().queue(watch.workspace).await?.iter().any(|entry| {
-            Some(entry.run) == old.run
-                && (entry.state == State::Pending || (watch.supersede && !is_in_apply_phase(entry.state)))
-        });
+        let earlier = self.context.store().runs_with(old.run.as_slice()).await?;
+        push.supersedes = earlier.values().any(|run| will_be_superseded(run, watch));
         Ok(push)
     }
 
@@ -197,6 +195,16 @@ impl Observer<'_> {
         self.rewinds.insert(pair, rewinds);
         Ok(rewinds)
     }
+}
+
+/// Whether a new push is expected to end the run of the last one, so that its own run covers the commits of both.
+fn will_be_superseded(run: &Run, watch: &Watch) -> bool {
+    let has_consent = match run.state {
+        state if state.is_final() || is_applying(state) => return false,
+        state if state.waits_for_person() => !run.approvals().confirmations.is_empty(),
+        state => state.is_apply_queued() || run.facts.consent != Consent::None,
+    };
+    has_consent || run.state == State::Pending || watch.supersede
 }
 
 async fn queue_all(context: &WatcherPort, repository: &Repository, due: &[Due<'_>]) -> Result<(), Error> {

@@ -192,6 +192,14 @@ impl PullRequests<'_> {
             }
         }
         let is_open = record.closed.is_none();
+        let planned = Vec::from_iter(
+            record.plans.values().filter(|_| is_open).filter_map(|entry| entry.progress.run()),
+        );
+        let forecasts = self.context.controls_after_merge(&planned).await?;
+        for entry in record.plans.values_mut() {
+            entry.forecast =
+                entry.progress.run().and_then(|run| forecasts.get(&run).copied()).unwrap_or_default();
+        }
         for entry in record.plans.values_mut() {
             let Progress::Started(plan @ Followed { ended: true, .. }) = &mut entry.progress else {
                 continue;

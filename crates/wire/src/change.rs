@@ -55,7 +55,7 @@ impl ChangeSummary {
         let commit = self.commit.as_deref().unwrap_or_default();
         match (self.cause, &self.pull_request) {
             (_, Some(link)) => format!("pull request #{} at {commit:.10}", link.number),
-            (ChangeCause::Push, _) => format!("push {commit:.10}"),
+            (ChangeCause::Push, _) => format!("push {commit:.10}").trim_end().to_owned(),
             (ChangeCause::Command, _) => format!("command by {}", self.created_by),
             _ => "run trigger".to_owned(),
         }
@@ -68,7 +68,7 @@ impl ChangeSummary {
 pub struct StateCount {
     /// The state.
     pub state: RunState,
-    /// The display name.
+    /// The display name. A state has several counts if some of its runs are, for example, `Confirmed, frozen`.
     pub name: String,
     /// The number of runs.
     pub runs: u64,
@@ -175,16 +175,21 @@ pub struct ChangeRun {
     pub wait_reasons: Vec<crate::WaitReason>,
     /// Identifies the waiting plan and its warnings. A confirmation must send it back.
     pub token: String,
-    /// Whether the caller can confirm the run now.
+    /// Whether the caller can confirm the run now. False if it is confirmed already.
     pub can_confirm: bool,
     /// Whether the caller can discard the run now.
     pub can_discard: bool,
 }
 
 impl ChangeRun {
-    /// The state's display name, which also shows a hold.
+    /// The state's display name, which also shows a hold, missing approvals, or a confirmation that waits.
     pub fn state_label(&self) -> &str {
-        crate::WaitReason::label(&self.wait_reasons, &self.state_name)
+        crate::WaitReason::summary(&self.wait_reasons, &self.state_name)
+    }
+
+    /// Whether the plan needs no further confirmation, and waits for something else.
+    pub fn is_confirmed(&self) -> bool {
+        self.wait_reasons.iter().any(|reason| reason.is_confirmed)
     }
 
     /// Whether the user must select this run explicitly.

@@ -82,7 +82,7 @@ pub struct ConfigPreview {
     /// The changed settings.
     #[serde(flatten)]
     pub diff: ConfigDiff,
-    /// The renames, adoptions, removals and conflicts.
+    /// The effects on workspaces and their waiting plans.
     #[serde(default)]
     pub workspaces: Vec<WorkspaceEffect>,
 }
@@ -109,12 +109,15 @@ pub struct WorkspaceEffect {
     pub renamed_from: Option<String>,
     /// The number of resources in a removed or restored workspace; `null` for other actions, or if unknown.
     pub resource_count: Option<usize>,
+    /// The ID of the run whose apply starts, for `start-apply`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
 }
 
 impl WorkspaceEffect {
-    /// An effect without a previous name or a resource count.
+    /// An effect without a previous name, a resource count or a run.
     pub const fn new(name: String, action: WorkspaceEffectKind, message: String) -> Self {
-        Self { name, action, message, renamed_from: None, resource_count: None }
+        Self { name, action, message, renamed_from: None, resource_count: None, run: None }
     }
 }
 
@@ -139,6 +142,10 @@ pub enum WorkspaceEffectKind {
     Confirm,
     /// A block with `discover` gives a root module this workspace.
     Discover,
+    /// An approval rule or a freeze no longer covers the workspace.
+    LeaveControl,
+    /// A waiting plan is applied, because no rule or freeze holds it any longer.
+    StartApply,
     /// An action that this release does not know.
     #[serde(other)]
     #[schemars(skip)]

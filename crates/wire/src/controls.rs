@@ -36,6 +36,15 @@ pub struct RunApprovals {
     pub confirmed_by: Vec<String>,
     /// The rules that match the plan, while it waits.
     pub rules: Vec<RuleStatus>,
+    /// The plan's authors, if a rule matches it. No one can approve their own contribution.
+    #[serde(default)]
+    pub authors: Vec<String>,
+    /// Whether the caller's confirmation would bring the plan closer to its apply. An older daemon omits it.
+    #[serde(default)]
+    pub awaits_caller: Option<bool>,
+    /// Why the plan can never get its approvals, if too few people may approve.
+    #[serde(default)]
+    pub deadlock: Option<String>,
 }
 
 /// The state of one approval rule.
@@ -51,18 +60,34 @@ pub struct RuleStatus {
     pub approved_by: Vec<String>,
     /// The users who still can approve.
     pub can_approve: Vec<String>,
+    /// The user who has overridden it.
+    #[serde(default)]
+    pub overridden_by: Option<String>,
 }
 
 impl RunApprovals {
-    /// Whether the apply could not start even after this user's confirmation, because a rule would not be met.
+    /// Whether the apply may still wait after this user's confirmation, because a rule would not be met.
     pub fn needs_others_than(&self, user: &str) -> bool {
-        let own = |rule: &RuleStatus| usize::from(rule.can_approve.iter().any(|other| other == user));
-        self.rules.iter().any(|rule| rule.approved_by.len() + own(rule) < rule.required)
+        // An author's approval covers only the other contributions.
+        let is_author = self.authors.iter().any(|other| other == user);
+        let own =
+            |rule: &RuleStatus| usize::from(!is_author && rule.can_approve.iter().any(|other| other == user));
+        self.rules
+            .iter()
+            .any(|rule| rule.overridden_by.is_none() && rule.approved_by.len() + own(rule) < rule.required)
+    }
+
+    /// Whether to offer the caller a confirmation.
+    pub fn is_for_caller(&self) -> bool {
+        self.awaits_caller != Some(false)
     }
 
     /// Lists the approvals of each rule: `databases 1 of 2`.
     pub fn progress(&self) -> String {
-        let of = |rule: &RuleStatus| format!("{} {} of {}", rule.name, rule.approved_by.len(), rule.required);
+        let of = |rule: &RuleStatus| match &rule.overridden_by {
+            Some(user) => format!("{} overridden by {user}", rule.name),
+            None => format!("{} {} of {}", rule.name, rule.approved_by.len(), rule.required),
+        };
         self.rules.iter().map(of).collect::<Vec<_>>().join(", ")
     }
 }

@@ -42,6 +42,7 @@ mod notification;
 mod null_if_empty;
 mod oauth_client;
 mod organization;
+mod overrides;
 mod page;
 mod policy;
 mod policy_check;
@@ -115,6 +116,7 @@ pub use organization::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships,
 };
+pub use overrides::{EarlierRun, NewOverride, RunOverride};
 pub use page::{Meta, PageLinks, Pagination};
 pub use policy::{
     ConfiguredPolicySet, Enforcement, Policy, PolicyAttributes, PolicyRelationships, PolicySet,
@@ -137,8 +139,8 @@ pub use project::{
 pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTagKeySettings};
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};
 pub use run::{
-    Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState, ShownVariable,
-    WaitReason,
+    PlanWarning, Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState,
+    ShownVariable, WaitReason,
 };
 pub use run_event::{
     CommentAttributes, CommentResource, RunEvent, RunEventAttributes, RunEventRelationships,

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 
 use jiff::Timestamp;
+use lifecycle::catalog::Description;
+use lifecycle::confirmation::Reason;
+use lifecycle::readiness::Readiness;
 use lifecycle::{PlanOptions, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -230,18 +233,50 @@ pub struct WaitReason {
     pub remedy: String,
     /// Who can end the wait: `daemon`, `user` or `operator`.
     pub cleared_by: String,
+    /// Set if the reason is a warning about the plan, which a confirmation accepts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<PlanWarning>,
+    /// Whether the plan needs no further confirmation. All reasons of a run agree.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_confirmed: bool,
+    /// What to display in place of the state's name, such as `Confirmed, frozen`. All reasons of a run agree.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state_label: Option<String>,
+}
+
+/// A warning about a plan.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PlanWarning {
+    /// The warning, phrased to follow "because".
+    pub text: String,
+    /// Identifies the warning. A new key needs a new confirmation.
+    pub key: String,
 }
 
 impl WaitReason {
-    /// Lists the reasons of a run in this workspace.
-    pub fn all(readiness: &lifecycle::readiness::Readiness, run: &str, workspace: &str) -> Vec<Self> {
-        let reason =
-            |(description, message, remedy): (lifecycle::catalog::Description, String, String)| Self {
-                code: description.code.to_owned(),
-                message,
-                remedy,
-                cleared_by: description.cleared_by.as_str().to_owned(),
-            };
+    /// Lists the reasons of a run in this state and workspace. `key` identifies a warning.
+    pub fn all(
+        readiness: &Readiness,
+        state: State,
+        run: &str,
+        workspace: &str,
+        key: impl Fn(&Reason) -> String,
+    ) -> Vec<Self> {
+        let state_label = Some(readiness.label(state)).filter(|label| *label != state.name());
+        let reason = |(description, message, remedy): (Description, String, String)| Self {
+            warning: readiness
+                .warnings()
+                .filter(|one| one.kind().description() == description)
+                .map(|one| PlanWarning { text: one.to_string(), key: key(one) })
+                .find(|one| message.ends_with(&one.text)),
+            code: description.code.to_owned(),
+            message,
+            remedy,
+            cleared_by: description.cleared_by.as_str().to_owned(),
+            is_confirmed: readiness.is_confirmed,
+            state_label: state_label.map(str::to_owned),
+        };
         readiness.all(run, workspace).map(reason).collect()
     }
 
@@ -256,6 +291,11 @@ impl WaitReason {
     /// The display name of a run's state, which also shows a hold among its reasons.
     pub fn label<'a>(reasons: &[Self], state_name: &'a str) -> &'a str {
         if reasons.iter().any(Self::is_hold) { "Pending (held)" } else { state_name }
+    }
+
+    /// Like [`Self::label`], but also shows missing approvals, and a confirmation that waits.
+    pub fn summary<'a>(reasons: &'a [Self], state_name: &'a str) -> &'a str {
+        Self::label(reasons, reasons.iter().find_map(|one| one.state_label.as_deref()).unwrap_or(state_name))
     }
 }
 

@@ -36,6 +36,12 @@ pub struct RunEventAttributes {
 impl RunEventAttributes {
     /// The `action` of a comment-only event.
     pub const COMMENTED: &str = "commented";
+    /// The `action` of a confirmation that is recorded, and does not start the apply yet.
+    pub const APPROVED: &str = "approved";
+    /// The `action` of a confirmation's withdrawal.
+    pub const WITHDRAWN: &str = "withdrawn";
+    /// The `action` of every override.
+    pub const OVERRIDDEN: &str = "overridden";
 }
 
 /// The relationships of an event.

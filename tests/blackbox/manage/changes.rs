@@ -111,7 +111,7 @@ async fn bulk_confirm_skips_unreviewed_plan() {
 async fn bulk_confirm_names_missing_approvals() {
     let setup = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE);
     let world = setup.block(r#"approval "two" { workspaces = ["b"] }"#).start();
-    fails(&world, "owner", "run start * --follow", 4, "b: Needs Confirmation");
+    fails(&world, "owner", "run start * --follow", 4, "b: Needs Approval");
     let (status, text, _) = piped(&world, "owner", "change confirm latest --yes --follow", "");
     let line = |name| text.lines().find(|line| line.starts_with(name)).unwrap();
     assert!(line("a: run-").ends_with(" confirmed") && line("b: run-").contains("0 of 1 approval"), "{text}");

@@ -7,9 +7,11 @@ mod commands;
 mod config_file;
 mod effective;
 mod identity;
+mod overrides;
 mod pages;
 mod real_plans;
 mod runs_and_states;
+mod waiting_plans;
 
 use std::io::Write as _;
 use std::process::Stdio;

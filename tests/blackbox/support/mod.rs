@@ -1,7 +1,9 @@
 //! The black-box test harness: a config file, sources, a daemon and clients.
 
 mod daemon;
+mod forge;
 mod gate;
+mod obstacles;
 pub mod processes;
 pub mod replay;
 mod setup;
@@ -13,7 +15,9 @@ mod world;
 use std::time::{Duration, Instant};
 
 pub use daemon::{Daemon, binary, command};
+pub use forge::Forge;
 pub use gate::Gate;
+pub use obstacles::Obstacle;
 pub use setup::{Setup, Workspace};
 pub use terminal::Terminal;
 pub use world::{World, auto_apply, token};

@@ -76,6 +76,8 @@ pub(crate) fn run_in(state: State, outcome: Option<PolicyOutcome>) -> Run {
             allow_new_state: false,
             generate_configuration: false,
             triggered_by: None,
+            repeats: None,
+            deleted_in: None,
             message: "a new region".into(),
             ..RunOptions::default()
         },
@@ -121,6 +123,8 @@ pub(crate) fn planned_run() -> Run {
             allow_new_state: false,
             generate_configuration: false,
             triggered_by: None,
+            repeats: None,
+            deleted_in: None,
             message: "a new region".into(),
             plan: PlanOptions {
                 target_addrs: vec!["module.a.terraform_data.b".into()],

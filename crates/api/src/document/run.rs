@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspacePermissionSet};
+use lifecycle::confirmation::Reason;
 use lifecycle::id::RunEventId;
 use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, RunVariable, State, wire as status};
@@ -160,7 +161,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),
             waits_for: readiness.waits_for(),
-            wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), view.workspace),
+            wait_reasons: wait_reasons(run, view.workspace, readiness),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),
@@ -172,6 +173,12 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             plan_counts: plan_counts(run),
         },
     }
+}
+
+/// Every reason why the run waits.
+pub(crate) fn wait_reasons(run: &Run, workspace: &str, readiness: &Readiness) -> Vec<wire::WaitReason> {
+    let key = |warning: &Reason| text::hex(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
+    wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key)
 }
 
 fn trigger_reason(run: &Run) -> &'static str {

@@ -2,7 +2,7 @@
 
 use lifecycle::id::{CommentId, RunEventId, RunId};
 use lifecycle::{Rule, wire as status};
-use store::{Actor, Comment, JournalEntry, Object};
+use store::{Actor, Comment, JournalEntry, NoteKind, Object};
 use wire::{
     CommentAttributes, CommentResource, Identifier, Relationship, RunAttributes, RunEvent,
     RunEventAttributes, RunEventRelationships, User,
@@ -63,20 +63,40 @@ pub(crate) fn timeline(
     moments
 }
 
-/// Converts a standalone comment to a timeline entry.
+/// Converts a standalone comment, or the record of a decision that changed no state, to a timeline entry.
 pub(crate) fn from_comment(comment: &Object<Comment>, run: RunId) -> TimelineEntry {
-    let Comment { by, body, .. } = &comment.data;
+    let Comment { by, body, kind, waiver } = &comment.data;
+    let action = match kind.or(waiver.map(|_| NoteKind::Override)) {
+        None => RunEventAttributes::COMMENTED,
+        Some(NoteKind::Approval) => RunEventAttributes::APPROVED,
+        Some(NoteKind::Withdrawal) => RunEventAttributes::WITHDRAWN,
+        Some(NoteKind::Override) => RunEventAttributes::OVERRIDDEN,
+    };
+    let (deed, text) = match action {
+        RunEventAttributes::COMMENTED => ("commented".to_owned(), Some(body.as_str())),
+        _ => decision(body),
+    };
     let attributes = RunEventAttributes {
-        action: RunEventAttributes::COMMENTED.into(),
-        description: format!("{by} commented"),
+        action: action.into(),
+        description: format!("{by} {deed}"),
         created_at: comment.created_at,
     };
-    let said = CommentAttributes {
-        body: body.clone(),
+    let said = text.map(|text| CommentAttributes {
+        body: text.to_owned(),
         created_by: Some(by.clone()),
         created_at: Some(comment.created_at),
+    });
+    timeline_entry(comment.id.sibling(), run, attributes, Some(by), said)
+}
+
+/// Splits a decision's record, `Did this.` or `Did this: COMMENT`, into `did this` and the user's comment.
+fn decision(body: &str) -> (String, Option<&str>) {
+    let (deed, comment) = match body.split_once(": ") {
+        Some((deed, comment)) => (deed, Some(comment)),
+        None => (body.trim_end_matches('.'), None),
     };
-    timeline_entry(comment.id.sibling(), run, attributes, Some(by), Some(said))
+    let mut letters = deed.chars();
+    (letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect(), comment)
 }
 
 fn timeline_entry(
@@ -118,7 +138,7 @@ fn action(entry: &JournalEntry) -> &'static str {
         Some(Rule::CancelRequested) => "cancel_requested",
         Some(Rule::ForceCancelRequested) => "force_cancel_requested",
         Some(Rule::Fetched) => "fetched",
-        Some(Rule::Overridden) => "overridden",
+        Some(Rule::Overridden) => RunEventAttributes::OVERRIDDEN,
         Some(Rule::PlanConfirmed) => "confirmed",
         Some(Rule::CheckedDecided) if entry.to == lifecycle::State::Applying(lifecycle::Work::Queued) => {
             "confirmed"

@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::extract::Request;
 use config::diff::{Action, BlockChange, SettingChange, Snapshot};
 use config::{Config, Severity, SystemHost};
-use engine::SyncError;
+use engine::{ControlChange, Release, SyncError};
 use schemars::SchemaGenerator;
 use store::{Resources, SyncReport};
 use wire::{
@@ -105,6 +105,8 @@ pub(super) async fn diff(
             format!("the next plan of {name} will need confirmation if it has changes, because {changes}");
         preview.workspaces.push(WorkspaceEffect::new(name, WorkspaceEffectKind::Confirm, message));
     }
+    let controls = Box::pin(engine.preview_controls(&new, &synced)).await?;
+    preview.workspaces.extend(controls.into_iter().flat_map(control_effects));
     let changes = async_util::spawn_blocking(move || match candidate {
         None if synced.renamed.is_empty() => running.changes(&new),
         _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
@@ -165,6 +167,26 @@ fn effects(synced: &SyncReport) -> Vec<WorkspaceEffect> {
     }
     for (name, reason) in &synced.held {
         add(name, Hold, format!("runs of {name} will be held, because {reason}"), None, None);
+    }
+    all
+}
+
+fn control_effects(ControlChange { workspace, left, released }: ControlChange) -> Vec<WorkspaceEffect> {
+    let effect = |action, message| WorkspaceEffect::new(workspace.clone(), action, message);
+    let mut all = Vec::new();
+    if !left.is_empty() {
+        let message = format!("{workspace} will leave {}", text::listed(&left, "and"));
+        all.push(effect(WorkspaceEffectKind::LeaveControl, message));
+    }
+    for (run, Release { held_by, unless }) in released {
+        let held_by = text::listed(&held_by, "and");
+        let mut message = format!("the apply of {run} in {workspace}, which waits for {held_by}, will start");
+        if !unless.is_empty() {
+            message += &format!(" unless {} holds it after the change", text::listed(&unless, "or"));
+        }
+        let mut start = effect(WorkspaceEffectKind::StartApply, message);
+        start.run = Some(run.to_string());
+        all.push(start);
     }
     all
 }

@@ -1,15 +1,18 @@
 //! Confirmations, approvals and freezes.
 
+use std::collections::BTreeSet;
+
 use engine::ListedFreeze;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::controls::Freeze;
-use lifecycle::readiness::Readiness;
+use lifecycle::readiness::{Blocker, Readiness};
 use store::{Run, Workspace};
 use wire::{Comment, EndedFreeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals};
 
-use crate::jsonapi::Result;
+use crate::jsonapi::{Parameter, Result, User};
 use crate::operation::{Accepted, AuthorizedRequest, InOrganization, OnDaemon, OnRun, Plain};
+use crate::reader::Reader;
 
 pub(super) async fn confirm(on: OnRun, request: AuthorizedRequest<NewConfirmation>) -> Result<Accepted> {
     let NewConfirmation { comment, override_freeze, .. } = request.body;
@@ -25,39 +28,81 @@ pub(super) async fn withdraw(on: OnRun, request: AuthorizedRequest<Comment>) -> 
 }
 
 pub(super) async fn approvals(on: OnRun, _: AuthorizedRequest) -> Result<Plain<RunApprovals>> {
-    Ok(Plain(document(&on.run, &on.workspace, &on.reader.readiness(&on.run, &on.workspace).await?)))
+    let readiness = on.reader.readiness(&on.run, &on.workspace).await?;
+    Ok(Plain(document(&on.reader.user, &on.run, &on.workspace, &readiness)))
 }
 
 pub(super) async fn awaited(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<RunApprovals>>> {
-    let (api, user) = (&on.reader.api, &on.reader.user);
+    let user = &on.reader.user;
+    let is_owner = user.permissions(on.id).contains(OrganizationPermissionSet::OWN);
+    let is_candidate = |run: &Run, workspace: &Workspace| {
+        workspace.organization == on.id && is_confirmable(run) && user.access(workspace).allows(Action::Apply)
+    };
+    let is_awaited =
+        |readiness: &Readiness| readiness.awaits(&user.name) || is_owner && readiness.is_deadlocked();
+    Ok(Plain(waiting_plans(&on.reader, is_candidate, is_awaited).await?))
+}
+
+pub(super) const APPLIES_PARAMETERS: [Parameter; 1] =
+    [Parameter::new("name", "The freeze's name. Without it, the applies that any freeze holds.")];
+
+pub(super) async fn frozen_applies(
+    on: OnDaemon,
+    request: AuthorizedRequest,
+) -> Result<Plain<Vec<RunApprovals>>> {
+    let name = request.query.get("name");
+    let starts = |readiness: &Readiness| {
+        let freezes = readiness.blockers.iter().filter_map(|blocker| match blocker {
+            Blocker::Freeze(freeze) => Some(name.is_none_or(|name| name == freeze.name)),
+            _ => None,
+        });
+        readiness.is_confirmed
+            && readiness.ending.is_none()
+            && freezes.reduce(|all, one| all && one) == Some(true)
+    };
+    let is_visible = |_: &Run, workspace: &Workspace| on.reader.user.access(workspace).allows(Action::Read);
+    Ok(Plain(waiting_plans(&on.reader, is_visible, starts).await?))
+}
+
+/// Lists the waiting plans that pass both tests, oldest first.
+async fn waiting_plans(
+    Reader { api, user }: &Reader,
+    is_candidate: impl Fn(&Run, &Workspace) -> bool,
+    is_wanted: impl Fn(&Readiness) -> bool,
+) -> Result<Vec<RunApprovals>> {
     let mut runs = api.store().non_final_runs().await?;
-    runs.retain(|run| lifecycle::wire::actions(run.state, false).is_confirmable);
+    runs.retain(|run| run.state.has_waiting_plan());
     runs.sort_by_key(|run| run.seq);
     let workspaces =
         api.store().workspaces_with(&Vec::from_iter(runs.iter().map(|run| run.workspace))).await?;
     let mut pairs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-    pairs.retain(|(_, workspace)| {
-        workspace.organization == on.id && user.access(workspace).allows(Action::Apply)
-    });
+    pairs.retain(|(run, workspace)| is_candidate(run, workspace));
     let readiness = api.engine().readiness(user.principal(), &pairs).await?;
-    let awaited = pairs
-        .iter()
-        .zip(&readiness)
-        .filter(|((run, _), readiness)| readiness.awaits(&user.name, run.approvals()));
-    Ok(Plain(awaited.map(|((run, workspace), readiness)| document(run, workspace, readiness)).collect()))
+    let wanted = pairs.iter().zip(&readiness).filter(|(_, readiness)| is_wanted(readiness));
+    Ok(wanted.map(|((run, workspace), readiness)| document(user, run, workspace, readiness)).collect())
 }
 
-fn document(run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunApprovals {
+fn is_confirmable(run: &Run) -> bool {
+    lifecycle::wire::actions(run.state, false).is_confirmable
+}
+
+fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness) -> RunApprovals {
     let mut document = RunApprovals::default();
     (document.run, document.workspace) = (run.id.to_string(), workspace.name.clone());
     document.message.clone_from(&run.options.message);
     document.plan = run.plan.as_ref().map(store::PlanSummary::in_one_line).unwrap_or_default();
     document.change = run.options.change.map(|id| id.to_string());
     document.confirmed_by = run.approvals().confirmations.iter().map(|one| one.by.clone()).collect();
+    let authors = BTreeSet::from_iter(readiness.approvals.iter().flat_map(|tally| &tally.authors));
+    document.authors = authors.into_iter().cloned().collect();
+    let may_confirm = is_confirmable(run) && user.access(workspace).allows(Action::Apply);
+    document.awaits_caller = Some(may_confirm && readiness.awaits(&user.name));
+    document.deadlock =
+        readiness.approvals.iter().find(|tally| tally.is_impossible()).map(ToString::to_string);
     for tally in readiness.approvals.iter().cloned() {
         let mut rule = RuleStatus::default();
-        (rule.name, rule.required) = (tally.rule, tally.required);
+        (rule.name, rule.required, rule.overridden_by) = (tally.rule, tally.required, tally.overridden_by);
         (rule.approved_by, rule.can_approve) = (tally.approved, tally.remaining);
         document.rules.push(rule);
     }

@@ -14,6 +14,7 @@ mod file_settings;
 mod limits;
 mod log;
 mod modules;
+mod overrides;
 mod policy_sets;
 mod progress;
 mod review;
@@ -142,11 +143,18 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Withdraws the caller's confirmation of a plan that still waits.")
             .conflicts()
             .to(controls::withdraw),
+        post("/api/signalbox/v1/runs/{run}/actions/override", Action::Read)
+            .summary("Overrides what holds a run back, by its codes. Each code needs its own permission.")
+            .conflicts()
+            .to(overrides::create),
+        get("/api/signalbox/v1/runs/{run}/overrides", Action::Read)
+            .summary("Lists a run's codes that can be overridden, with the effect of each, and whether the caller may.")
+            .to(overrides::list),
         get("/api/signalbox/v1/runs/{run}/approvals", Action::Read)
             .summary("Reads who has confirmed a plan, and who still can approve it.")
             .to(controls::approvals),
         get("/api/signalbox/v1/organizations/{organization}/approvals", Visible)
-            .summary("Lists the plans that wait for the caller.")
+            .summary("Lists the plans that wait for the caller, and for owners, those that too few people can approve.")
             .to(controls::awaited),
         get("/api/signalbox/v1/freezes", OrganizationPermissionSet::MEMBER)
             .summary("Lists the current and future freezes of the workspaces that the caller may read.")
@@ -155,6 +163,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Stops applies from starting in some workspaces.")
             .conflicts()
             .to(controls::start_freeze),
+        get("/api/signalbox/v1/freezes/applies", OrganizationPermissionSet::OWN)
+            .summary("Lists the confirmed plans whose applies start when a freeze ends.")
+            .parameters(&controls::APPLIES_PARAMETERS)
+            .to(controls::frozen_applies),
         post("/api/signalbox/v1/freezes/actions/end", OrganizationPermissionSet::OWN)
             .summary("Ends a freeze that a user has started.")
             .conflicts()

@@ -270,6 +270,7 @@ trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
 impl PlainBody for wire::PullRequestPlanRequest {}
 impl PlainBody for wire::ChangeDecision {}
 impl PlainBody for wire::NewFreeze {}
+impl PlainBody for wire::NewOverride {}
 impl PlainBody for wire::EndedFreeze {}
 
 impl<T: PlainBody> JsonBody for T {

@@ -75,6 +75,11 @@ impl Outline {
             };
             if is_public {
                 self.facts.insert(format!("{prefix}{name}"), value.clone());
+            } else if name == "codes" {
+                // An override is recorded only if all its codes are valid.
+                let codes =
+                    BTreeSet::from_iter(value.as_array().into_iter().flatten().filter_map(Value::as_str));
+                self.facts.insert(format!("{prefix}{name}"), codes.into_iter().collect());
             } else if prefix.is_empty() && name.ends_with("-access") {
                 self.add_facts(&format!("{name}."), value);
             }

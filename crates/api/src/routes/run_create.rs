@@ -26,6 +26,8 @@ pub(super) const CONFIGURATION_VERSION: &str = "/data/relationships/configuratio
 
 /// The source of runs that terraform starts with `backend "remote"`.
 pub(super) const REMOTE_BACKEND: &str = "terraform";
+/// The source of Terraform with a `cloud` block.
+pub(super) const CLOUD_BLOCK: &str = "terraform+cloud";
 
 /// Validates the request body.
 ///
@@ -140,6 +142,8 @@ impl ValidatedRun {
                 allow_new_state: run.allow_new_state,
                 generate_configuration: run.allow_config_generation,
                 triggered_by: None,
+                repeats: None,
+                deleted_in: None,
                 commit: None,
                 agent_pool: None,
                 change: None,
@@ -162,7 +166,7 @@ impl ValidatedRun {
 /// Infers a run's source from the Terraform or Signalbox CLI's request headers.
 pub(super) fn source(headers: &HeaderMap) -> &'static str {
     if has_cloud_block(headers) {
-        "terraform+cloud"
+        CLOUD_BLOCK
     } else if is_terraform(headers) {
         REMOTE_BACKEND
     } else if headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"signalbox/")) {
@@ -174,7 +178,7 @@ pub(super) fn source(headers: &HeaderMap) -> &'static str {
 
 fn default_message(source: &str) -> &'static str {
     match source {
-        "terraform" | "terraform+cloud" => "Queued manually using Terraform",
+        REMOTE_BACKEND | CLOUD_BLOCK => "Queued manually using Terraform",
         COMMAND_LINE => "Queued manually via the CLI",
         _ => "Queued manually via the API",
     }

@@ -2,12 +2,12 @@
 
 use engine::{Refusal, RunAction};
 use jiff::Timestamp;
-use lifecycle::confirmation::Force;
+use lifecycle::confirmation::{Force, Reason};
 use wire::{
     Comment, CreateRun, Document, Included, Many, One, RunAttributes, RunEventAttributes, UnappliedCommits,
 };
 
-use super::run_create::{REMOTE_BACKEND, source, validate_run};
+use super::run_create::{CLOUD_BLOCK, REMOTE_BACKEND, source, validate_run};
 use super::{configuration_versions, run_list};
 use crate::compound::RUN_INCLUDES;
 use crate::document::run_event::TimelineEntry;
@@ -104,18 +104,20 @@ async fn act(on: OnRun, request: AuthorizedRequest<Comment>, action: RunAction) 
     Ok(Accepted)
 }
 
-/// With `backend "remote"`, Terraform sends the same request for `-auto-approve` as for a typed `yes`. It therefore cannot confirm
-/// a plan that must never be applied unattended.
+/// Terraform shows only the plan's log, which lacks later warnings. With `backend "remote"`, it also sends the same request for
+/// `-auto-approve` as for a typed `yes`, so it cannot confirm any plan that must never be applied unattended.
 async fn confirm(on: OnRun, request: AuthorizedRequest<Comment>) -> Result<Accepted> {
-    if source(&request.headers) == REMOTE_BACKEND {
-        let readiness = on.reader.readiness(&on.run, &on.workspace).await?;
-        if let Some(reason) = readiness.warnings().find(|reason| reason.kind().force() == Force::Always) {
-            return Err(Refusal::Conflict(format!(
-                "backend \"remote\" cannot confirm this plan, because {reason}; review it, then use `signalbox run confirm {}` or the web UI",
-                on.run.id
-            ))
-            .into());
-        }
+    let (client, is_refused): (_, fn(&&Reason) -> bool) = match source(&request.headers) {
+        REMOTE_BACKEND => ("backend \"remote\"", |reason| reason.kind().force() == Force::Always),
+        CLOUD_BLOCK => ("Terraform", |reason| reason.is_new_input()),
+        _ => return act(on, request, RunAction::Apply).await,
+    };
+    if let Some(reason) = on.reader.readiness(&on.run, &on.workspace).await?.warnings().find(is_refused) {
+        return Err(Refusal::Conflict(format!(
+            "{client} cannot confirm this plan, because {reason}; review it, then use `signalbox run confirm {}` or the web UI",
+            on.run.id
+        ))
+        .into());
     }
     act(on, request, RunAction::Apply).await
 }

@@ -18,7 +18,7 @@ pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("filter[project][id]", "Project IDs, separated by commas."),
     Parameter::new(
         "filter[current-run][status]",
-        "Statuses of the current run, separated by commas. `held` adds pending runs that a failure in another workspace holds, and `!held` omits them.",
+        "Statuses of the current run, separated by commas. `held` adds pending runs that a failure in another workspace holds, and `!held` omits them. `attention` and `!attention` do the same for those runs, and for plans that need a decision.",
     ),
     Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
     Parameter::new(
@@ -33,6 +33,8 @@ struct List {
     filter: WorkspaceFilter,
     order: WorkspaceOrder,
     descending: bool,
+    /// Whether plans that need a decision count as held.
+    with_undecided: bool,
 }
 
 impl List {
@@ -55,9 +57,12 @@ impl List {
         let contains = query.get("search[name]").map(|text| NamePattern::Contains(text.to_owned()));
         let names = contains.into_iter().chain(query.get("search[wildcard-name]").map(pattern)).collect();
         let statuses = query.list("filter[current-run][status]");
-        let matches_held = [("held", true), ("!held", false)]
-            .into_iter()
-            .find_map(|(word, matches)| statuses.as_ref()?.contains(&word).then_some(matches));
+        let matches = |wanted: &str| {
+            let word = statuses.as_ref()?.iter().find(|word| word.trim_start_matches('!') == wanted)?;
+            Some(*word == wanted)
+        };
+        let (matches_held, with_undecided) =
+            (matches("attention").or(matches("held")), matches("attention").is_some());
         let states = statuses.map(|words| words.into_iter().flat_map(status::states_with_status).collect());
         let owned = |words: Vec<&str>| words.into_iter().map(str::to_owned).collect::<Vec<_>>();
         let with = query.list("search[tags]").map(owned).unwrap_or_default();
@@ -73,7 +78,7 @@ impl List {
             projects: projects.map(|ids| ids.iter().filter_map(|id| id.parse().ok()).collect()),
             ..WorkspaceFilter::default()
         };
-        Ok(Self { filter, order, descending })
+        Ok(Self { filter, order, descending, with_undecided })
     }
 }
 
@@ -91,9 +96,12 @@ pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,
     ask: AuthorizedRequest,
 ) -> Result<Page<WorkspaceAttributes>> {
-    let List { filter, order, descending } = List::parse(&ask.query)?;
+    let List { filter, order, descending, with_undecided } = List::parse(&ask.query)?;
     let needs_held = filter.matches_held.is_some() || order == WorkspaceOrder::Attention;
-    let held = if needs_held { reader.api.engine().held_workspaces().await? } else { Vec::new() };
+    let mut held = if needs_held { reader.api.engine().held_workspaces().await? } else { Vec::new() };
+    if with_undecided {
+        held.extend(reader.undecided_workspaces().await?);
+    }
     let filter = WorkspaceFilter { visible: reader.user.visible(id), held, ..filter };
     let mut found = reader.api.store().list_workspaces(&filter, order, descending, ask.page).await?;
     // Recheck access, because the configuration may have changed since it was synced to the store.

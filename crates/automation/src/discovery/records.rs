@@ -48,10 +48,16 @@ pub struct PendingDestroy {
     pub workspace: String,
     /// The run's ID.
     pub run: RunId,
-    /// Groups the destroy runs of one commit.
+    /// The change of the commit.
     pub change: ChangeId,
     /// The run's message.
     pub message: String,
+    /// The commit that deleted the root. Earlier releases did not record it.
+    #[serde(default)]
+    pub tip: Option<vcs::Tip>,
+    /// The last commit that had the root.
+    #[serde(default)]
+    pub previous: Option<String>,
 }
 
 impl Tracked for PendingDestroy {

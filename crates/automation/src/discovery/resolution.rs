@@ -64,13 +64,17 @@ impl<'a> Comparison<'a> {
                     .predecessor(new, facts)
                     .filter(|name| *name != old.name && !facts.has_resources(&old.name));
                 let renamed_from = renamed_from.or_else(|| old.renamed_from.clone());
-                result.changed.push(Discovered {
+                let selector = &self.block.selector;
+                let mut one = Discovered {
                     name: old.name.clone(),
                     root,
                     presence,
                     before: facts.before.clone(),
                     renamed_from,
-                });
+                    other_names: old.other_names_in(selector),
+                };
+                one.other_names = one.other_names_in(selector);
+                result.changed.push(one);
             }
         }
         for old in former.into_iter().filter(|old| is_vanished(old)) {
@@ -202,6 +206,7 @@ impl<'a> Comparison<'a> {
                     presence,
                     before: facts.before.clone(),
                     renamed_from,
+                    other_names: BTreeSet::new(),
                 });
                 continue;
             };

@@ -103,6 +103,22 @@ fn a_moved_root_keeps_its_workspace() {
 }
 
 #[test]
+fn a_moved_root_keeps_the_name_of_each_place() {
+    let names = |repository: &Repository| Vec::from_iter(repository.known["p-dev-db"].other_names.clone());
+    let mut repository = Repository::with(&["dev/db@1"]);
+    assert!(names(&repository).is_empty());
+    repository.push(&["prod/db@1"]);
+    assert_eq!(names(&repository), ["p-prod-db"]);
+
+    // An earlier release stored no names.
+    repository.known.values_mut().for_each(|one| one.other_names.clear());
+    repository.push(&["old/db@1"]);
+    repository.push(&[]);
+    assert_eq!(repository.push(&["dev/db@1"]), "p-dev-db=dev/db");
+    assert_eq!(names(&repository), ["p-old-db", "p-prod-db"]);
+}
+
+#[test]
 fn an_uncertain_move_holds_both_until_the_old_workspace_is_empty() {
     let mut repository = Repository::with(&["a"]);
     let copied = |_: &mut Scan, facts: &mut Facts| {

@@ -42,6 +42,8 @@ pub(crate) enum ChangeCommand {
         follow: FollowArgs,
     },
     /// Discard the waiting plans and pending runs of a change
+    ///
+    /// This includes plans that are confirmed, frozen or queued. The exit status is 1 if a run could not be stopped.
     Discard {
         #[command(flatten)]
         decision: DecisionArgs,

@@ -20,10 +20,15 @@ pub(crate) enum FreezeCommand {
         until: Option<Timestamp>,
     },
     /// End a freeze that was started with `freeze start`; needs an owner
+    ///
+    /// Names the applies that start as a result.
     End {
         /// The freeze's name, or its only pattern. Default: the only one
         #[arg(value_name = "FREEZE")]
         name: Option<String>,
+        /// Only name the applies, and keep the freeze
+        #[arg(long)]
+        dry_run: bool,
     },
     /// List the current and future freezes
     List,

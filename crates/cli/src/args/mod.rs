@@ -19,7 +19,9 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
 
-pub(crate) use run::{ActionArgs, ListArgs, LogsArgs, RetryArgs, RunArg, RunCommand, StartArgs};
+pub(crate) use run::{
+    ActionArgs, ListArgs, LogsArgs, OverrideArgs, RetryArgs, RunArg, RunCommand, StartArgs,
+};
 
 use super::complete;
 use sentinel::SentinelCommand;

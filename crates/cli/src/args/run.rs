@@ -44,7 +44,7 @@ pub(crate) enum RunCommand {
         #[command(flatten)]
         action: ActionArgs,
         /// Apply in spite of the current freezes, for this reason
-        #[arg(long, value_name = "REASON")]
+        #[arg(long, value_name = "REASON", hide = true)]
         override_freeze: Option<String>,
         /// Skip the confirmation prompt
         #[arg(long, short)]
@@ -59,8 +59,10 @@ pub(crate) enum RunCommand {
         action: ActionArgs,
     },
     /// List the plans that wait for your approval or confirmation
+    ///
+    /// Owners also see the plans that too few people can approve.
     Waiting,
-    /// Discard a plan, or a run that is still pending
+    /// Discard a plan whose apply has not started, or a run that is still pending
     Discard {
         #[command(flatten)]
         action: ActionArgs,
@@ -80,28 +82,48 @@ pub(crate) enum RunCommand {
     ///
     /// Earlier runs in the workspace are discarded, or canceled if they are in progress. If one is applying, the command
     /// fails and changes nothing.
+    #[command(hide = true)]
     ForceExecute {
         #[command(flatten)]
         action: ActionArgs,
     },
     /// Let a pull request be merged although its plan failed; needs the permission to apply
+    #[command(hide = true)]
     Waive {
         #[command(flatten)]
         action: ActionArgs,
     },
     /// Start a pending run without waiting for other workspaces, and list the commits that it ships
+    #[command(hide = true)]
     Release {
         #[command(flatten)]
         action: ActionArgs,
     },
-    /// Override failed soft-mandatory policies; needs an owner or `manage-policy-overrides`
-    Override {
-        #[command(flatten)]
-        action: ActionArgs,
-        /// Stream the log until the run finishes
-        #[arg(long, short)]
-        follow: bool,
-    },
+    /// Go ahead in spite of what holds a run back
+    ///
+    /// Takes the codes that `run show` prints, each of which needs its own permission. It first says what it will ship or
+    /// discard, and prompts on a terminal. Overriding `frozen` or `needs-approval` also confirms the plan.
+    ///
+    /// Without a code, it overrides the failed soft-mandatory policies.
+    Override(OverrideArgs),
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct OverrideArgs {
+    #[command(flatten)]
+    pub(crate) action: ActionArgs,
+    /// What to override, such as frozen, upstream-failed or policy-failed
+    #[arg(value_name = "CODE", requires = "reason", conflicts_with = "comment")]
+    pub(crate) codes: Vec<String>,
+    /// Why, for the run's timeline and the audit log; required with a code
+    #[arg(long, value_name = "TEXT", conflicts_with = "comment")]
+    pub(crate) reason: Option<String>,
+    /// Skip the prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+    /// Stream the log until the run finishes
+    #[arg(long, short)]
+    pub(crate) follow: bool,
 }
 
 #[derive(Debug, Clone, Args)]

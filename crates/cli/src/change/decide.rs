@@ -13,6 +13,8 @@ use crate::output::Output;
 use crate::review::View;
 use crate::terminal;
 
+pub(super) const CANCEL_HINT: &str = "stop a run in progress with `signalbox run cancel RUN`";
+
 /// Selects the plans that `change confirm` applies.
 pub fn plans_to_confirm<'c>(
     change: &'c ChangeReview,
@@ -44,7 +46,11 @@ pub fn plans_to_confirm<'c>(
     {
         let name = &run.workspace;
         let why = match run.warnings.first() {
-            _ if !run.can_confirm => format!("you cannot confirm it ({})", run.state_name),
+            _ if run.is_confirmed() => "it is confirmed already".to_owned(),
+            _ if !run.can_confirm => {
+                let wait = run.waits_for.as_ref().map(|what| format!("; it waits for {what}"));
+                format!("you cannot confirm it ({}){}", run.state_label(), wait.unwrap_or_default())
+            }
             Some(warning) => format!("{warning}; add --include {name}"),
             None if run.destructive => format!("it is destructive; add --include {name}"),
             None => "it was not shown".to_owned(),
@@ -58,17 +64,22 @@ pub fn plans_to_confirm<'c>(
     }
 }
 
-/// The runs that wait for others come first, so that none starts in between.
+/// Selects every unfinished run, so that the daemon reports each one that it cannot discard. The runs that wait for others come
+/// first, so that none starts in between.
 pub(super) fn runs_to_discard<'c>(
     change: &'c ChangeReview,
     only: &[String],
 ) -> Result<Vec<&'c ChangeRun>, Failure> {
     check_patterns(change, only)?;
-    let runs: Vec<_> = change.runs.iter().rev().filter(|run| run.can_discard && matches(run, only)).collect();
-    if runs.is_empty() {
+    let is_unfinished = |run: &ChangeRun| run.state.known().is_none_or(|state| !state.is_final());
+    let runs: Vec<_> =
+        change.runs.iter().rev().filter(|run| is_unfinished(run) && matches(run, only)).collect();
+    if runs.iter().all(|run| !run.can_discard) {
+        let named =
+            runs.iter().map(|run| format!("; {} of {} is {}", run.id, run.workspace, run.state_label()));
         return Err(Failure::refused(
-            "there is no run that you can discard",
-            "stop a run in progress with `signalbox run cancel`",
+            format!("there is no run that you can discard{}", named.collect::<String>()),
+            CANCEL_HINT,
         ));
     }
     Ok(runs)

@@ -62,7 +62,7 @@ pub async fn until_settled(
             for &run in &runs {
                 // Messages contain figures that keep changing, so the codes are compared.
                 let codes: Vec<_> = run.wait_reasons.iter().map(|reason| reason.code.clone()).collect();
-                let shown = (run.state_name.clone(), codes);
+                let shown = (run.state_label().to_owned(), codes);
                 if states.insert(run.id.clone(), shown.clone()) != Some(shown) {
                     report(run, finished, runs.len(), context)?;
                 }
@@ -135,12 +135,13 @@ fn report(
         return output.document(
             &json!({
                 "event": "state", "run": run.id, "workspace": run.workspace, "state": run.state_name,
-                "waits_for": run.waits_for,
+                "label": run.state_label(), "waits_for": run.waits_for,
             }),
             true,
         );
     }
-    let state = output.notes.with(paint::tone(Tone::of(&run.state)), &terminal::line(&run.state_name));
+    let label = run.state_label();
+    let state = output.notes.with(paint::tone(Tone::of_label(&run.state, label)), &terminal::line(label));
     let wait = run
         .waits_for
         .as_ref()

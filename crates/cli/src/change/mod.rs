@@ -72,7 +72,14 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 context,
             )
             .await?;
-            Ok(if discarded.len() < selected.len() { Exit::Errored } else { Exit::Success })
+            if discarded.len() == selected.len() {
+                return Ok(Exit::Success);
+            }
+            if !context.output.json {
+                let left = text::count(selected.len() - discarded.len(), "run");
+                context.output.note(&format!("{left} could not be discarded; {}", decide::CANCEL_HINT));
+            }
+            Ok(Exit::Errored)
         }
     }
 }

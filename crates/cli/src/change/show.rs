@@ -109,7 +109,7 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
             run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
         table.row([
             line(&run.workspace).into(),
-            Cell::styled(line(run.state_label()), paint::tone(Tone::of(&run.state))),
+            Cell::styled(line(run.state_label()), paint::tone(Tone::of_label(&run.state, run.state_label()))),
             Cell::counts(run.counts),
             line(&run.id).into(),
             line(&notes.join("; ")).into(),

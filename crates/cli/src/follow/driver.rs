@@ -54,8 +54,8 @@ enum Waiting {
     No,
     /// The run may still be auto-applied, so the prompt is delayed until this time.
     Settling(Instant),
-    /// A prompt is open. The last field is the warning that it included.
-    Prompted(RunState, Question, Option<String>),
+    /// A prompt is open. The last field has the keys of the warnings that it included.
+    Prompted(RunState, Question, Vec<String>),
     /// The wait was reported, or the decision was sent.
     Reported(RunState),
 }
@@ -135,11 +135,12 @@ impl<'a> Driver<'a> {
     async fn advance(&mut self, view: &mut dyn View) -> Result<Option<Exit>, Failure> {
         // Finish the current log before showing later states.
         let (Some(run), None) = (self.run.clone(), &self.log) else { return Ok(None) };
-        if matches!(&self.waiting, Waiting::Prompted(state, ..) if *state != run.signalbox.state) {
+        if matches!(&self.waiting, Waiting::Prompted(state, ..) if *state != run.signalbox.state || run.is_confirmed())
+        {
             self.waiting = Waiting::No;
             self.report_other_decision(view).await;
         }
-        let shown = (run.state_name().to_owned(), run.waits_for().map(str::to_owned));
+        let shown = (run.state_label().to_owned(), run.waits_for().map(str::to_owned));
         if self.shown.as_ref() != Some(&shown) {
             self.shown = Some(shown);
             view.state(&run)?;
@@ -194,7 +195,7 @@ impl<'a> Driver<'a> {
         }
         match (Question::of(run), self.options.answer) {
             (Some(question), PromptMode::AutoApprove) => {
-                if let Some(warning) = run.outdated_warning() {
+                for warning in run.warnings() {
                     view.note(&terminal::line(&warning));
                 }
                 self.decide(question.yes(), run, view).await
@@ -210,7 +211,7 @@ impl<'a> Driver<'a> {
     fn ask(&mut self, question: Question, run: &Run, view: &mut dyn View) {
         self.answers.expect();
         view.ask(&question.text(run, self.review.as_ref()));
-        self.waiting = Waiting::Prompted(run.signalbox.state.clone(), question, run.outdated_warning());
+        self.waiting = Waiting::Prompted(run.signalbox.state.clone(), question, run.warning_keys());
     }
 
     /// Reports that another user decided while the prompt was open.
@@ -226,10 +227,10 @@ impl<'a> Driver<'a> {
     }
 
     async fn answered(&mut self, answer: Option<Input>, view: &mut dyn View) -> Result<(), Failure> {
-        let (Waiting::Prompted(_, question, warning), Some(run)) = (&self.waiting, self.run.clone()) else {
+        let (Waiting::Prompted(_, question, seen), Some(run)) = (&self.waiting, self.run.clone()) else {
             return Ok(());
         };
-        let (question, warning) = (*question, warning.clone());
+        let (question, seen) = (*question, seen.clone());
         self.waiting = Waiting::Reported(run.signalbox.state.clone());
         let decision = answer.map(|answer| match answer {
             Input::Line(line) => question.decision(&line),
@@ -245,7 +246,7 @@ impl<'a> Driver<'a> {
             }
             Some(Decision::Confirm) => {
                 let now = self.context.client.run(self.id).await?;
-                if now.outdated_warning().is_some_and(|now| Some(now) != warning) {
+                if now.has_warnings_beyond(&seen) {
                     self.ask(question, &now, view);
                     return Ok(());
                 }

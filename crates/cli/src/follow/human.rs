@@ -69,7 +69,7 @@ impl Human {
         }
         let spinner = self.spinner.get_or_insert_with(spinner);
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
-        let state = terminal::line(run.state_name());
+        let state = terminal::line(run.state_label());
         spinner.set_message(format!("{state}{canceling}{}{}", waits_for(run), self.status));
         spinner.set_elapsed(time::between(run.state_since(), Timestamp::now()));
     }

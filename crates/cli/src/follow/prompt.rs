@@ -32,11 +32,16 @@ impl Question {
         let may_discard = can.is_discardable && may.can_discard;
         if run.waits_for_override() && may.can_override_policy_check {
             Some(Self::Override { may_discard })
-        } else if can.is_confirmable && may.can_apply {
-            Some(Self::Confirm { may_discard })
         } else {
-            None
+            Self::to_confirm(run).filter(|_| !run.is_confirmed())
         }
+    }
+
+    /// Returns the prompt for a user who asks to confirm `run`, or `None` if the daemon would refuse that.
+    pub(crate) fn to_confirm(run: &Run) -> Option<Self> {
+        let (can, may) = (run.actions, run.permissions);
+        let may_discard = can.is_discardable && may.can_discard;
+        (can.is_confirmable && may.can_apply).then_some(Self::Confirm { may_discard })
     }
 
     /// The prompt text, including the planned changes.
@@ -48,9 +53,8 @@ impl Question {
             Self::Confirm { .. } => format!("Apply this plan to {workspace}{counts}?"),
             Self::Override { .. } => format!("Override the failed policies of {workspace}{counts}?"),
         };
-        let warning =
-            run.outdated_warning().map(|warning| terminal::line(&warning) + "\n").unwrap_or_default();
-        format!("{warning}{question}\n{}: ", self.choices())
+        let warnings: String = run.warnings().iter().map(|warning| terminal::line(warning) + "\n").collect();
+        format!("{warnings}{question}\n{}: ", self.choices())
     }
 
     /// The hint shown after unrecognized input.

@@ -1,4 +1,4 @@
-//! Run actions, such as confirm, discard, cancel and override.
+//! Run actions, such as confirm, discard and cancel.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::super::json_output::RunJson;
 use super::super::next_steps::next_steps;
 use super::super::review::View;
 use super::super::{terminal, time};
-use super::show::RunReport;
+use super::show::{RunReport, shipped};
 
 /// The polling interval while waiting for a run to stop.
 const POLL: Duration = Duration::from_millis(250);
@@ -32,11 +32,14 @@ pub(super) async fn confirm(
     if context.output.can_prompt && !yes {
         let shown = RunReport::fetch(&args.run.run, View::default(), context).await?;
         // If the run is not confirmable, let the daemon report why.
-        if let Some(question @ Question::Confirm { .. }) = Question::of(&shown.run) {
+        if let Some(question) = Question::to_confirm(&shown.run) {
             match ask(question, &shown, context).await {
                 Decision::Confirm
-                    if context.client.run(&args.run.run).await?.outdated_warning()
-                        != shown.run.outdated_warning() =>
+                    if context
+                        .client
+                        .run(&args.run.run)
+                        .await?
+                        .has_warnings_beyond(&shown.run.warning_keys()) =>
                 {
                     return Box::pin(confirm(args, override_freeze, yes, follow, context)).await;
                 }
@@ -48,8 +51,10 @@ pub(super) async fn confirm(
                 }
             }
         }
-    } else if let Some(warning) = context.client.run(&args.run.run).await?.outdated_warning() {
-        context.output.note(&terminal::line(&warning));
+    } else {
+        for warning in context.client.run(&args.run.run).await?.warnings() {
+            context.output.note(&terminal::line(&warning));
+        }
     }
     context.client.confirm_run(&args.run.run, args.comment.as_deref(), override_freeze).await?;
     let run = context.client.run(&args.run.run).await?;
@@ -70,6 +75,19 @@ pub(super) async fn confirm(
         context.output.print(&format!("{}: confirmation recorded; the apply waits for {what}\n", run.id))?;
     }
     Ok(if follow { Exit::Waiting } else { Exit::Success })
+}
+
+/// Refuses to confirm a plan unseen: the name `meant` may now resolve to a different run than the one that the user reviewed.
+pub(super) fn require_reviewed(meant: &str, id: &str, verb: &str, context: &Context) -> Result<(), Failure> {
+    if context.output.can_prompt || meant.starts_with("run-") {
+        return Ok(());
+    }
+    Err(Failure::refused(
+        format!(
+            "{meant} now refers to {id}, and there is no terminal to confirm that this is the plan that you reviewed"
+        ),
+        format!("name the run: signalbox run {verb} {id}; or add --yes"),
+    ))
 }
 
 pub(super) async fn withdraw(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
@@ -120,7 +138,7 @@ pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit
     context.client.release_run(&args.run.run, args.comment.as_deref()).await?;
     match commits {
         Ok(commits) if commits.commits.is_empty() => {}
-        Ok(commits) => context.output.note(super::show::shipped(&commits, context.output.notes).trim_end()),
+        Ok(commits) => context.output.note(shipped("A release", &commits, context.output.notes).trim_end()),
         Err(error) => context.output.note(&terminal::line(&error.to_string())),
     }
     print_result(args, "released", context).await
@@ -129,23 +147,6 @@ pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit
 pub(super) async fn waive(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     context.client.waive_run(&args.run.run, args.comment.as_deref()).await?;
     print_result(args, "failure waived", context).await
-}
-
-pub(super) async fn override_policies(
-    args: &ActionArgs,
-    follow: bool,
-    context: &Context,
-) -> Result<Exit, Failure> {
-    let id = &args.run.run;
-    let checks = context.client.policy_checks(id).await?;
-    let check = checks.iter().find(|check| check.actions.is_overridable).or(checks.first());
-    let Some(check) = check else {
-        return Err(Failure::Local(format!("{id} has no policy check that could be overridden")));
-    };
-    context.client.override_policy_check(&check.id, args.comment.as_deref()).await?;
-    // A pull request's plan has already finished.
-    let follow = follow && !context.client.run(id).await?.plan_only;
-    decided(args, "policies overridden", follow, context).await
 }
 
 /// Force-cancels a run, after the required cancel and cool-off period.
@@ -204,7 +205,12 @@ async fn act(args: &ActionArgs, action: RunAction, context: &Context) -> Result<
 }
 
 /// Reports a confirmation or override, and optionally follows the run.
-async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context) -> Result<Exit, Failure> {
+pub(super) async fn decided(
+    args: &ActionArgs,
+    what: &str,
+    follow: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
     if !follow {
         return print_result(args, what, context).await;
     }
@@ -215,7 +221,7 @@ async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context)
     follow::follow(&args.run.run, Options { first: Stage::Apply, ..Options::default() }, context).await
 }
 
-async fn print_result(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, Failure> {
+pub(super) async fn print_result(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, Failure> {
     let run = context.client.run(&args.run.run).await?;
     let output = context.output;
     if output.json {

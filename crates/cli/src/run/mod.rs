@@ -2,6 +2,8 @@
 
 mod act;
 mod list;
+mod obstacles;
+mod overrides;
 mod show;
 mod start;
 mod waiting;
@@ -23,16 +25,8 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
-            // The name may resolve to a different run than the one that the user reviewed.
-            if !context.output.can_prompt && !yes && !meant.starts_with("run-") {
-                return Err(Failure::refused(
-                    format!(
-                        "{meant} now refers to {}, and there is no terminal to confirm that this is the plan that \
-                         you reviewed",
-                        action.run.run
-                    ),
-                    format!("name the run: signalbox run confirm {}; or add --yes", action.run.run),
-                ));
+            if !yes {
+                act::require_reviewed(&meant, &action.run.run, "confirm", context)?;
             }
             Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
         }
@@ -65,9 +59,6 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             names::resolve_run(&mut action.run, context).await?;
             act::release(&action, context).await
         }
-        RunCommand::Override { mut action, follow } => {
-            names::resolve_run(&mut action.run, context).await?;
-            act::override_policies(&action, follow, context).await
-        }
+        RunCommand::Override(args) => Box::pin(overrides::run(args, context)).await,
     }
 }

@@ -7,15 +7,16 @@ use client::{PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
-use wire::{PolicyResult, UnappliedCommits};
+use wire::{PolicyResult, RunApprovals, RunOverride, UnappliedCommits};
 
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::json_output::RunDetails;
-use super::super::next_steps::next_steps;
+use super::super::next_steps::{confirm_command, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
 use super::super::{progress, terminal, time};
+use super::obstacles;
 
 /// The length of an abbreviated commit hash.
 const SHORT_SHA: usize = 10;
@@ -29,8 +30,11 @@ pub(crate) struct RunReport {
     pub(crate) review: Option<Review>,
     edits: Option<Edits>,
     view: View,
-    /// What a release would ship.
+    overrides: Vec<RunOverride>,
+    /// What an override of the order would ship.
     commits: UnappliedCommits,
+    /// Fetched only for a plan that waits for more than the usual confirmation.
+    approvals: Option<RunApprovals>,
     progress: Option<ApplyProgress>,
 }
 
@@ -38,10 +42,11 @@ pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit,
     let shown = RunReport::fetch(id, view, context).await?;
     let output = context.output;
     if output.json {
-        let RunReport { run, checks, tasks, events, review, edits, progress, .. } = &shown;
+        let RunReport { run, checks, tasks, events, review, edits, progress, overrides, approvals, .. } =
+            &shown;
         let details =
             RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
-        output.document(&details, false)?;
+        output.document(&details.with_controls(overrides, approvals.as_ref()), false)?;
     } else {
         output.print(&shown.render(Timestamp::now(), output.paint))?;
     }
@@ -67,8 +72,13 @@ impl RunReport {
             if run.signalbox.is_releasable { client.unapplied_commits(id).await.ok() } else { None };
         let progress = progress::fetch(client, &run).await;
         let edits = if review.is_some() { client.edits(id, &view.filter).await? } else { None };
+        let overrides = obstacles::fetch(&run, context).await?;
+        let is_controlled = run.has_changes && !run.is_final() && !run.wait_reasons().is_empty();
+        let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
         Ok(Self {
             run,
+            overrides,
+            approvals,
             checks,
             tasks,
             events,
@@ -94,7 +104,10 @@ impl RunReport {
             let _ = writeln!(text, "\n{}", heading("Timeline"));
             timeline(events, run.created_at, paint, &mut text);
         }
-        let steps = next_steps(run);
+        let mut steps = next_steps(run);
+        if self.approvals.as_ref().is_some_and(|approvals| !approvals.is_for_caller()) {
+            steps.retain(|step| step.command != confirm_command(&run.id));
+        }
         if !steps.is_empty() {
             let _ = writeln!(text, "\n{}", heading("Next"));
             let width = steps.iter().map(|step| step.command.len()).max().unwrap_or(0);
@@ -117,7 +130,11 @@ impl RunReport {
         let id = paint.with(paint::HEADING, &terminal::line(&run.id));
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{id}  {}{canceling}", paint.state(run));
-        for (name, value) in fields(run, checks, review.as_ref(), now) {
+        let approvals = self.approvals.iter().flat_map(|approvals| {
+            [("Authors", approvals.authors.join(", ")), ("Approvals", approvals.progress())]
+        });
+        let approvals = approvals.map(|(name, value)| (name, terminal::line(&value)));
+        for (name, value) in fields(run, checks, review.as_ref(), now).into_iter().chain(approvals) {
             if !value.is_empty() {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
@@ -126,11 +143,15 @@ impl RunReport {
             let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Why it waits"));
             for reason in run.wait_reasons() {
                 let remedy = paint.with(paint::FAINT, &terminal::line(&reason.remedy));
-                let _ = writeln!(text, "  Waiting for {}\n    {remedy}", terminal::line(&reason.message));
+                let wait = terminal::line(&format!("{} [{}]", reason.message, reason.code));
+                let _ = writeln!(text, "  Waiting for {wait}\n    {remedy}");
             }
         }
+        if !self.overrides.is_empty() {
+            let _ = write!(text, "\n{}", obstacles::section(&self.overrides, paint));
+        }
         if !self.commits.commits.is_empty() {
-            let _ = write!(text, "\n{}", shipped(&self.commits, paint));
+            let _ = write!(text, "\n{}", shipped("An override", &self.commits, paint));
         }
         let failed = failed_policies(checks);
         if !failed.is_empty() {
@@ -168,9 +189,13 @@ impl RunReport {
     }
 }
 
-/// Lists the commits that a released run ships.
-pub(super) fn shipped(UnappliedCommits { commits, has_more, .. }: &UnappliedCommits, paint: Paint) -> String {
-    let mut text = paint.with(paint::HEADING, "A release ships these commits") + "\n";
+/// Lists the commits that `action` ships.
+pub(super) fn shipped(
+    action: &str,
+    UnappliedCommits { commits, has_more, .. }: &UnappliedCommits,
+    paint: Paint,
+) -> String {
+    let mut text = paint.with(paint::HEADING, &format!("{action} ships these commits")) + "\n";
     for commit in commits {
         let _ =
             writeln!(text, "  {}", terminal::line(&format!("{:.SHORT_SHA$} {}", commit.sha, commit.subject)));
@@ -216,6 +241,7 @@ fn fields(
         _ => String::new(),
     };
     let pinned = run.signalbox.commit.as_deref();
+    let warnings = Vec::from_iter(run.notable_warnings().iter().map(|warning| terminal::line(warning)));
     vec![
         ("Waits for", terminal::line(run.waits_for().unwrap_or_default())),
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
@@ -229,7 +255,7 @@ fn fields(
                 pinned.and_then(|commit| commit.merged_with.as_ref()?.get(..SHORT_SHA)).unwrap_or_default(),
             ),
         ),
-        ("Warning", terminal::line(&run.outdated_warning().unwrap_or_default())),
+        ("Warning", warnings.join(&format!("\n{:12}", ""))),
         (
             "Link",
             terminal::line(
@@ -454,7 +480,12 @@ mod tests {
             review,
             edits: None,
             view: View::default(),
+            overrides: vec![
+                serde_json::from_value(json!({ "code": "policy-failed", "effect": "It continues." }))
+                    .unwrap(),
+            ],
             commits: Default::default(),
+            approvals: None,
             progress: None,
         };
         insta::assert_snapshot!("show", shown.render(at("2026-01-01T00:03:00Z"), Paint::new(false)));

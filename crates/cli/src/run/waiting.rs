@@ -22,5 +22,11 @@ pub(super) async fn list(Context { client, output }: &Context) -> Result<(), Fai
                 .map(|text| terminal::line(text).into()),
         );
     }
-    output.print(&table.render(output.width, output.paint))
+    let mut text = table.render(output.width, output.paint);
+    for (id, cause) in runs.iter().filter_map(|run| Some((&run.run, run.deadlock.as_ref()?))) {
+        let line =
+            format!("{id} cannot get its approvals: {cause}. `signalbox run show {id}` has the remedy");
+        text += &format!("\n{}\n", terminal::line(&line));
+    }
+    output.print(&text)
 }

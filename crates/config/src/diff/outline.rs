@@ -5,21 +5,26 @@ use std::path::Path;
 
 use indexmap::IndexMap;
 use lifecycle::CommandOptions;
+use lifecycle::controls::Freeze;
 use lifecycle::integration::{Destination, TaskTerms};
 use serde::de::DeserializeOwned;
 use vcs::PathPatterns;
 
 use super::{Settings, Snapshot};
+use crate::controls::{ApprovalConfig, ChangeFilter, FreezeConfig};
 use crate::discover::Selector;
 use crate::model::{Config, DiscoverBlock, GitSource, Source, WorkspaceConfig};
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::recipe::Recipe;
+use crate::schedule::Schedule;
 use crate::sensitive::Sensitive;
 use crate::source::{DefinedAt, Location};
+use crate::text::FromText as _;
+use crate::values::Pattern;
 
 impl Snapshot {
-    /// `running`, with the names, sources, tags and attachments of this snapshot's workspaces and objects. Their other
-    /// settings are blank, so the result is only suitable for a dry run of a reload.
+    /// `running`, with the names, sources, tags and attachments of this snapshot's workspaces and objects, and with its
+    /// rules and freezes. Other settings of those are blank, so the result is only suitable for a dry run of a reload.
     pub fn outline(&self, running: &Config) -> Config {
         let mut workspaces: IndexMap<_, _> =
             self.blocks("workspace.", |block| (block.workspace(running), block.value("discover")));
@@ -32,6 +37,8 @@ impl Snapshot {
         Config {
             discover: discover.collect(),
             recipe: Recipe::default(),
+            approvals: self.blocks("approval.", Block::approval),
+            freezes: self.blocks("freeze.", Block::freeze),
             projects: self.blocks("project.", Block::project),
             variable_sets: self.blocks("variable_set.", Block::variable_set),
             run_tasks: self.blocks("run_task.", Block::run_task),
@@ -95,6 +102,37 @@ impl Block<'_> {
             defined_at: self.defined_at(),
         };
         self.keys("notification.", ".type").map(notification).collect()
+    }
+
+    fn approval(&self) -> ApprovalConfig {
+        let patterns: Vec<String> = self.value("workspaces");
+        ApprovalConfig {
+            name: self.name.to_owned(),
+            workspaces: patterns
+                .iter()
+                .filter_map(|text| Pattern::from_text(text, Path::new("")).ok())
+                .collect(),
+            teams: self.value("teams"),
+            count: self.value("count"),
+            filter: ChangeFilter { actions: self.value("actions"), addresses: self.value("addresses") },
+            override_teams: self.value("override_teams"),
+        }
+    }
+
+    fn freeze(&self) -> FreezeConfig {
+        let minutes: String = self.value("cron");
+        FreezeConfig {
+            freeze: Freeze {
+                name: self.name.to_owned(),
+                reason: self.value("reason"),
+                workspaces: self.value("workspaces"),
+                started_by: None,
+                until: self.value("until"),
+            },
+            from: self.value("from"),
+            minutes: minutes.rsplit_once(' ').and_then(|(cron, zone)| Schedule::new(cron, zone).ok()),
+            override_teams: self.value("override_teams"),
+        }
     }
 
     fn project(&self) -> ProjectConfig {
@@ -184,7 +222,9 @@ impl Block<'_> {
             },
             sensitive_backend_config: IndexMap::new(),
             access: IndexMap::new(),
+            upstream_entries: Default::default(),
             depends_on: Vec::new(),
+            unmatched_depends_on: Vec::new(),
             derived_depends_on: Vec::new(),
             run_on_changed_outputs: false,
             discovery: None,

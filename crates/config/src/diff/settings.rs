@@ -21,7 +21,7 @@ use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfi
 use crate::isolation::IsolationMode;
 use crate::model::{
     Config, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig, PolicySource,
-    ServerConfig, Source, TlsConfig, WorkspaceConfig,
+    ServerConfig, Source, TlsConfig, UpstreamEntries, WorkspaceConfig,
 };
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
@@ -218,6 +218,7 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         workspaces,
         discover,
         retired: _,
+        other_names: _,
         recipe: _,
     } = config;
     visit("server".to_owned(), of_server(server));
@@ -245,13 +246,14 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
                 .for_each(|(forge, login)| block.show(&format!("vcs_accounts.{forge}"), login));
         });
     }
-    for ApprovalConfig { name, workspaces, teams, count, filter } in approvals.values() {
+    for ApprovalConfig { name, workspaces, teams, count, filter, override_teams } in approvals.values() {
         add(format!("approval.{name}"), &|block| {
             block.show("workspaces", Vec::from_iter(workspaces.iter().map(Pattern::as_str)));
             block.show("teams", teams);
             block.show("count", count);
             block.show("actions", &filter.actions);
             block.show("addresses", &filter.addresses);
+            block.show("override_teams", override_teams);
         });
     }
     for FreezeConfig { freeze, from, minutes, override_teams } in freezes.values() {
@@ -569,11 +571,13 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         access,
         renamed_from,
         adopt,
-        depends_on,
+        upstream_entries: UpstreamEntries { depends_on, run_triggers },
+        depends_on: _,
+        unmatched_depends_on: _,
         derived_depends_on: _,
         run_on_changed_outputs,
         discovery: _,
-        run_triggers,
+        run_triggers: _,
         remote_state_consumers,
         retention,
         vcs,

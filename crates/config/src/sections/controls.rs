@@ -23,6 +23,9 @@ use crate::schema::{APPROVAL, FREEZE};
 use crate::suggest::quoted;
 use crate::text::{FromText, Line, ValueError};
 
+/// The limit on the reason of a freeze in bytes, as in the API.
+const MAX_REASON: usize = 4096;
+
 /// The people whom approval rules can name.
 pub(crate) struct People<'a> {
     pub(crate) users: usize,
@@ -65,7 +68,15 @@ pub(crate) fn approval(
     }
     let addresses = some(&fields, "addresses", context).into_iter().map(|Line(text)| text).collect();
     let filter = ChangeFilter { actions: some(&fields, "actions", context), addresses };
-    Some(ApprovalConfig { name: name.to_owned(), workspaces: workspaces?, teams, count, filter })
+    let override_teams = override_teams(&fields, context).unwrap_or_default();
+    Some(ApprovalConfig {
+        name: name.to_owned(),
+        workspaces: workspaces?,
+        teams,
+        count,
+        filter,
+        override_teams,
+    })
 }
 
 pub(crate) fn freeze(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> Option<FreezeConfig> {
@@ -93,17 +104,30 @@ pub(crate) fn freeze(name: &str, block: &Block<'_>, context: &mut Context<'_>) -
         let issue = Issue::error(Code::InvalidValue, &span, format!("{what} {problem}"));
         context.report(issue.help("set `cron`, or `from` and a later `until`"));
     }
-    let reason = fields.optional("reason", context).map(|Line(text)| text).unwrap_or_default();
+    let reason = reason(&fields, context);
     let workspaces = workspaces?.iter().map(|pattern| pattern.as_str().to_owned()).collect();
     Some(FreezeConfig {
         freeze: Freeze { name: name.to_owned(), reason, workspaces, started_by: None, until },
         from,
         minutes: cron.map(|_| minutes),
-        override_teams: match fields.node("override_teams").map(|node| node.items()) {
-            None => vec![OWNERS.to_owned()],
-            Some(Some([])) => Vec::new(),
-            Some(_) => teams(&fields, "override_teams", context),
-        },
+        override_teams: override_teams(&fields, context).unwrap_or_else(|| vec![OWNERS.to_owned()]),
+    })
+}
+
+fn reason(fields: &Fields<'_>, context: &mut Context<'_>) -> String {
+    let reason = fields.optional("reason", context).map(|Line(text)| text).unwrap_or_default();
+    if let Some(node) = fields.node("reason").filter(|_| reason.len() > MAX_REASON) {
+        let message = format!("`reason` has {} bytes, and the limit is {MAX_REASON}", reason.len());
+        context.report(Issue::error(Code::InvalidValue, &node.span, message).help("shorten it"));
+    }
+    reason
+}
+
+/// `None` if it is not set. An empty list lets no one override.
+fn override_teams(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Vec<String>> {
+    Some(match fields.node("override_teams")?.items() {
+        Some([]) => Vec::new(),
+        _ => teams(fields, "override_teams", context),
     })
 }
 

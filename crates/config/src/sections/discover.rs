@@ -14,7 +14,6 @@ use crate::discover::{RootId, Selector};
 use crate::expression::{Mode, evaluate};
 use crate::model::{Source, WorkspaceConfig};
 use crate::text::Line;
-use crate::values::Pattern;
 
 /// Leaves room for a key in a name.
 const MAX_LABEL: usize = 50;
@@ -120,28 +119,8 @@ pub(super) fn is_commit(reference: &str) -> bool {
 }
 
 /// Whether a pattern can match a name that starts with `prefix`.
-pub(super) fn may_match(pattern: &Pattern, prefix: &str) -> bool {
-    let text = pattern.as_str();
-    (1..=text.len()).any(|end| text::matches_wildcard(&text[..end], prefix))
-}
-
-/// Warns of each block with `discover` that these patterns cover only in part, since the repository chooses the rest of a name.
-pub(super) fn warn_of_partial_cover(
-    patterns: &[Pattern],
-    what: &str,
-    span: &Span,
-    context: &mut Context<'_>,
-) {
-    for prefix in Vec::from_iter(context.names.prefixes.keys().cloned()) {
-        let covers_all =
-            |pattern: &Pattern| pattern.as_str().ends_with('*') && pattern.matches(&format!("{prefix}\u{1}"));
-        if patterns.iter().any(|pattern| may_match(pattern, &prefix)) && !patterns.iter().any(covers_all) {
-            let message =
-                format!("{what} covers only some of the workspaces that are discovered as `{prefix}*`");
-            let help = format!(
-                "a directory's name decides whether it applies; add \"{prefix}*\", or use a separate block"
-            );
-            context.report(Issue::warning(Code::NoEffect, span, message).help(help));
-        }
-    }
+pub(super) fn may_match(pattern: &str, prefix: &str) -> bool {
+    (1..=pattern.len())
+        .filter_map(|end| pattern.get(..end))
+        .any(|start| text::matches_wildcard(start, prefix))
 }

@@ -5,6 +5,7 @@ mod cluster;
 mod command_options;
 mod connection;
 mod controls;
+mod cycles;
 mod defaults;
 mod discover;
 mod endpoint;

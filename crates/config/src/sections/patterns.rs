@@ -1,6 +1,6 @@
 //! The `workspaces` attribute of top-level blocks.
 
-use super::discover::{may_match, warn_of_partial_cover};
+use super::discover::may_match;
 use crate::context::{Context, Issue};
 use crate::decode::List;
 use crate::diagnostic::Code;
@@ -19,7 +19,7 @@ pub(super) fn workspace_patterns(
     for (pattern, span) in &patterns {
         let names = &context.names;
         if !names.lacks_workspaces
-            && !names.prefixes.keys().any(|prefix| may_match(pattern, prefix))
+            && !names.prefixes.keys().any(|prefix| may_match(pattern.as_str(), prefix))
             && !names.workspaces.keys().any(|workspace| pattern.matches(workspace))
         {
             let shown =
@@ -32,7 +32,5 @@ pub(super) fn workspace_patterns(
         let issue = Issue::warning(Code::NoEffect, &node.span, format!("{what} applies to no workspace"));
         context.report(issue.help("leave `workspaces` out to apply it to all"));
     }
-    let patterns: Vec<_> = patterns.into_iter().map(|(pattern, _)| pattern).collect();
-    warn_of_partial_cover(&patterns, what, &node.span, context);
-    Some(patterns)
+    Some(patterns.into_iter().map(|(pattern, _)| pattern).collect())
 }

@@ -1,49 +1,131 @@
 //! Relations between workspaces: run triggers, dependencies and remote state sharing.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::BTreeSet;
+use std::path::Path;
 
+use super::cycles::{Edge, Listed, cycle_issue};
+use super::discover::may_match;
 use super::team::unknown;
-use crate::context::{Context, Issue, Span};
+use crate::context::{Context, Issue};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::suggest::quoted;
+use crate::text::FromText as _;
+use crate::upstream::{Candidates, is_pattern};
 use crate::values::Pattern;
 
-/// An entry of `run_triggers` or `depends_on`.
-pub(crate) struct Trigger {
-    attribute: &'static str,
-    source: String,
-    target: String,
-    span: Span,
-}
+/// The most dependencies and triggers of all workspaces together, because patterns multiply them.
+const MAX_EDGES: usize = 1_000_000;
 
-/// Reads `run_triggers` or `depends_on`.
+/// Reads `run_triggers` or `depends_on`. [`check_upstream`] checks what the patterns match.
 pub(super) fn upstream(
     attribute: &'static str,
     name: &str,
     fields: &Fields<'_>,
-    all: &mut Vec<Trigger>,
+    all: &mut Vec<Listed>,
     context: &mut Context<'_>,
 ) -> Vec<String> {
     let Some(List(listed)) = fields.optional::<List<String>>(attribute, context) else {
         return Vec::new();
     };
-    let mut sources = Vec::with_capacity(listed.len());
-    for (source, span) in listed {
-        let is_discovered = |name: &str| context.names.prefixes.keys().any(|prefix| name.starts_with(prefix));
+    let mut entries = Vec::with_capacity(listed.len());
+    for (entry, span) in listed {
+        let is_discovered = may_be_discovered(&entry, context);
         // A block with `discover` can name one of its own workspaces, such as the network that all others need.
-        if source == name && is_discovered(name) {
+        if entry == name && is_discovered {
             continue;
         }
-        if context.names.workspaces.contains_key(&source) || is_discovered(&source) {
-            all.push(Trigger { attribute, source: source.clone(), target: name.to_owned(), span });
-            sources.push(source);
+        if is_pattern(&entry) || is_discovered || context.names.workspaces.contains_key(&entry) {
+            all.push(Listed { attribute, entry: entry.clone(), target: name.to_owned(), span });
+            entries.push(entry);
         } else if !context.names.lacks_workspaces {
-            unknown("workspace", &source, &span, |names| &names.workspaces, context);
+            unknown("workspace", &entry, &span, |names| &names.workspaces, context);
         }
     }
-    sources
+    entries
+}
+
+/// Whether a block with `discover` can have a workspace that matches. An entry that is made of a directory's name may
+/// have any characters, and then holds only that directory's workspace.
+fn may_be_discovered(entry: &str, context: &Context<'_>) -> bool {
+    context.names.prefixes.keys().any(|prefix| may_match(entry, prefix))
+        && (!context.wanted.is_empty() || Pattern::from_text(entry, Path::new("")).is_ok())
+}
+
+/// Reports the patterns that can never match, and a workspace that would trigger or depend on itself.
+pub(super) fn check_upstream(listed: &[Listed], context: &mut Context<'_>) {
+    if !listed.is_empty() {
+        issues(listed, context).into_iter().for_each(|issue| context.report(issue));
+    }
+}
+
+fn issues(listed: &[Listed], context: &Context<'_>) -> Vec<Issue> {
+    let (candidates, mut edges, mut issues) = (candidates(context), Vec::new(), Vec::new());
+    let mut reported = BTreeSet::new();
+    let examples =
+        Vec::from_iter(context.names.prefixes.keys().map(|prefix| (prefix, format!("{prefix}example"))));
+    let written = BTreeSet::from_iter(listed.iter().map(|one| (one.target.as_str(), one.entry.as_str())));
+    for one in listed {
+        let (entry, before) = (one.entry.as_str(), edges.len());
+        // A block's example stands for all of its workspaces, so a cycle between whole blocks is found before any is.
+        let blocks =
+            examples.iter().filter(|(prefix, _)| context.wanted.is_empty() && matches_all(entry, prefix));
+        let matched = candidates.matching(entry).chain(blocks.map(|(_, example)| example.as_str()));
+        let selects_itself = candidates.matching(entry).any(|name| name == one.target);
+        let is_peer = |source| selects_itself && written.contains(&(source, entry));
+        let (peers, others): (Vec<_>, Vec<_>) = matched
+            .filter(|source| *source != one.target && *source != entry)
+            .partition(|source| is_peer(*source));
+        edges.extend(
+            others
+                .into_iter()
+                .chain((!is_pattern(entry)).then_some(entry))
+                .map(|source| Edge { source, listed: one }),
+        );
+        if edges.len() > MAX_EDGES {
+            let message = format!("the workspaces have more than {MAX_EDGES} dependencies and triggers");
+            return vec![Issue::error(Code::InvalidValue, &one.span, message).help("use narrower patterns")];
+        }
+        // An entry of a discovered workspace that matches nothing holds its runs, and leaves the others valid.
+        let is_checked = context.wanted.is_empty() && !context.names.lacks_workspaces;
+        if edges.len() == before
+            && peers.is_empty()
+            && is_checked
+            && !may_be_discovered(entry, context)
+            && reported.insert(one.span.start)
+        {
+            let shown = if context.is_external(&one.span) { "this pattern".into() } else { quoted(entry) };
+            let issue = Issue::error(
+                Code::UnknownReference,
+                &one.span,
+                format!("no other workspace can match {shown}"),
+            );
+            issues.push(issue.help(format!("correct it, or remove it from `{}`", one.attribute)));
+        }
+    }
+    issues.extend(cycle_issue(&edges));
+    issues
+}
+
+/// The explicit workspaces, and the discovered ones that the tracked branch has.
+fn candidates<'c>(context: &'c Context<'_>) -> Candidates<'c> {
+    let mut all =
+        BTreeSet::from_iter(context.names.workspaces.keys().map(|name| (name.as_str(), name.as_str())));
+    for one in &context.wanted {
+        let name = one.name.as_str();
+        if one.is_present {
+            all.extend(one.other_names.iter().map(|other| (other.as_str(), name)));
+        } else {
+            all.remove(&(name, name));
+        }
+    }
+    Candidates(all)
+}
+
+/// Whether an entry matches every name that starts with `prefix`.
+fn matches_all(entry: &str, prefix: &str) -> bool {
+    entry.ends_with('*') && text::matches_wildcard(entry, prefix)
 }
 
 /// Reads `remote_state_consumers`, the workspaces whose runs may read this workspace's state.
@@ -52,64 +134,4 @@ pub(super) fn remote_state_consumers(fields: &Fields<'_>, context: &mut Context<
     listed
         .map(|List(patterns)| patterns.into_iter().map(|(pattern, _)| pattern).collect())
         .unwrap_or_default()
-}
-
-/// Maps a trigger to a `(from, to)` edge, which sets the direction of a traversal.
-type EdgeFn = fn(&Trigger) -> (&str, &str);
-
-fn successors<'t>(triggers: &[&'t Trigger], ends: EdgeFn) -> HashMap<&'t str, Vec<&'t str>> {
-    let mut successors: HashMap<&str, Vec<&str>> = HashMap::new();
-    for (from, to) in triggers.iter().map(|trigger| ends(trigger)) {
-        successors.entry(from).or_default().push(to);
-    }
-    successors
-}
-
-/// Keeps the triggers that can be reached from a cycle, in linear time.
-fn reachable_from_cycles(mut triggers: Vec<&Trigger>, ends: EdgeFn) -> Vec<&Trigger> {
-    let mut successors = successors(&triggers, ends);
-    let mut incoming: HashMap<&str, usize> = HashMap::new();
-    successors.values().flatten().for_each(|to| *incoming.entry(to).or_default() += 1);
-    let mut free: Vec<&str> =
-        successors.keys().copied().filter(|from| !incoming.contains_key(from)).collect();
-    while let Some(from) = free.pop() {
-        for to in successors.remove(from).unwrap_or_default() {
-            if *incoming.entry(to).and_modify(|count| *count -= 1).or_default() == 0 {
-                free.push(to);
-            }
-        }
-    }
-    triggers.retain(|trigger| successors.contains_key(ends(trigger).0));
-    triggers
-}
-
-/// Reports an error if a workspace would trigger or depend on itself.
-pub(super) fn reject_cycles(triggers: &[Trigger], context: &mut Context<'_>) {
-    let forward: EdgeFn = |trigger| (&trigger.source, &trigger.target);
-    let backward: EdgeFn = |trigger| (&trigger.target, &trigger.source);
-    let suspects = reachable_from_cycles(reachable_from_cycles(triggers.iter().collect(), forward), backward);
-    let successors = successors(&suspects, forward);
-    let only_triggers = suspects.iter().all(|trigger| trigger.attribute == "run_triggers");
-    for trigger in suspects {
-        let (mut reached, mut next) = (HashSet::new(), vec![trigger.target.as_str()]);
-        while let Some(workspace) = next.pop() {
-            if reached.insert(workspace) {
-                next.extend(successors.get(workspace).into_iter().flatten());
-            }
-        }
-        if reached.contains(trigger.source.as_str()) {
-            let (source, target) = (quoted(&trigger.source), quoted(&trigger.target));
-            let message = if only_triggers {
-                format!("a run of {target} after each apply of {source} would trigger itself endlessly")
-            } else {
-                format!("{target} would wait for itself through its dependency on {source}")
-            };
-            let issue = Issue::error(Code::InvalidValue, &trigger.span, message).label("part of a cycle");
-            context.report(
-                issue.help(format!("remove one of the workspaces in the cycle from `{}`", trigger.attribute)),
-            );
-            // Report only one edge of the cycle.
-            return;
-        }
-    }
 }

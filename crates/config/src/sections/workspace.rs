@@ -11,6 +11,7 @@ use lifecycle::retention::Retention;
 use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
+use super::cycles::Listed;
 use super::defaults::{Defaults, VariableOrigins, with_defaults};
 use super::discover::{Role, check_template};
 use super::engine::choice;
@@ -18,7 +19,7 @@ use super::for_each::{Instance, expand};
 use super::hook::hooks;
 use super::notification::notifications;
 use super::project::selected_project;
-use super::relations::{Trigger, reject_cycles, remote_state_consumers, upstream};
+use super::relations::{check_upstream, remote_state_consumers, upstream};
 use super::retention::retention;
 use super::run_task::{RunTasks, attached_tasks};
 use super::schedules::{drift_detection, schedules};
@@ -33,7 +34,7 @@ use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::OWNERS;
-use crate::model::{DiscoverBlock, WorkspaceConfig};
+use crate::model::{DiscoverBlock, UpstreamEntries, WorkspaceConfig};
 use crate::schema::WORKSPACE;
 use crate::suggest::quoted;
 use crate::text::Line;
@@ -74,7 +75,7 @@ impl<'a> Workspaces<'a> {
     ) -> (IndexMap<String, WorkspaceConfig>, IndexMap<String, DiscoverBlock>) {
         let (mut blocks, mut discovered) = (IndexMap::new(), Vec::new());
         let mut all = IndexMap::with_capacity(self.instances.len());
-        let (mut triggers, mut failed) = (Vec::new(), 0);
+        let (mut listed, mut failed) = (Vec::new(), 0);
         for Instance { name, block, mut scope, role } in self.instances {
             let (span, defaults) = (block.header(), self.defaults.of(block, context));
             if !defaults.is_empty() {
@@ -92,7 +93,7 @@ impl<'a> Workspaces<'a> {
             let is_setting = |name: &str| !matches!(name, "for_each" | "name" | "discover");
             let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
             let (fields, origins) = with_defaults(fields, &span, &defaults, context);
-            match (workspace(&name, &span, &fields, origins, shared, &mut triggers, context), role) {
+            match (workspace(&name, &span, &fields, origins, shared, &mut listed, context), role) {
                 (Some(template), Role::Template(selector)) => {
                     check_template(&template, &span, context);
                     blocks.insert(selector.label.clone(), DiscoverBlock { selector, template });
@@ -109,9 +110,9 @@ impl<'a> Workspaces<'a> {
         }
         context.scope = Scope::default();
         let errors = context.errors();
-        reject_cycles(&triggers, context);
+        check_upstream(&listed, context);
         if context.errors() > errors {
-            discovered.retain(|one| one.run_triggers.is_empty() && one.depends_on.is_empty());
+            discovered.retain(|one| one.upstream_entries.is_empty());
         }
         all.extend(discovered.into_iter().map(|workspace| (workspace.name.clone(), workspace)));
         (all, blocks)
@@ -124,7 +125,7 @@ fn workspace(
     fields: &Fields<'_>,
     variable_origins: VariableOrigins,
     shared: &Shared<'_>,
-    triggers: &mut Vec<Trigger>,
+    listed: &mut Vec<Listed>,
     context: &mut Context<'_>,
 ) -> Option<WorkspaceConfig> {
     let mut source = source(name, fields, context);
@@ -143,8 +144,8 @@ fn workspace(
     let access = access(fields, context);
     let renamed_from = fields.optional("renamed_from", context);
     let adopt = fields.optional("adopt", context).unwrap_or(false);
-    let run_triggers = upstream("run_triggers", name, fields, triggers, context);
-    let depends_on = upstream("depends_on", name, fields, triggers, context);
+    let run_triggers = upstream("run_triggers", name, fields, listed, context);
+    let depends_on = upstream("depends_on", name, fields, listed, context);
     let run_on_changed_outputs = fields.optional("run_on_changed_outputs", context).unwrap_or(false);
     let remote_state_consumers = remote_state_consumers(fields, context);
     let retention = retention(fields, shared.retention, context);
@@ -166,8 +167,10 @@ fn workspace(
         access,
         renamed_from,
         adopt,
-        run_triggers,
-        depends_on,
+        upstream_entries: UpstreamEntries { depends_on, run_triggers },
+        run_triggers: Vec::new(),
+        depends_on: Vec::new(),
+        unmatched_depends_on: Vec::new(),
         derived_depends_on: Vec::new(),
         run_on_changed_outputs,
         discovery: None,

@@ -3,7 +3,9 @@
 mod arbitrary;
 mod automation;
 mod common;
+mod controls;
 mod diagnostics;
+mod discovered;
 mod language;
 mod mistakes;
 mod scale;

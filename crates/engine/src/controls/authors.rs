@@ -1,144 +1,183 @@
-//! Finds the authors of a run's code. Whatever cannot be established counts as an unknown author.
+//! Finds the contributions that a run puts into effect. Whatever cannot be established counts as an unknown author.
 
-use std::collections::HashMap;
 use std::time::Duration;
 
+use config::Source;
 use lifecycle::access::DAEMON;
-use lifecycle::approvals::Authors;
-use serde::{Deserialize, Serialize};
-use store::{ConfigurationVersion, Run, Tracked};
+use lifecycle::approvals::{Authors, Contributions};
+use lifecycle::id::ConfigurationVersionId;
+use mirror::LoggedCommit;
+use store::Run;
 
+use super::contributors;
 use crate::context::Context;
-use crate::repositories::{Error, ForgeApi, Repository};
-use crate::workspaces::derived::ACCOUNTS;
+use crate::repositories::{Error, Remote, Repository};
 
 const MAX_COMMITS: usize = 30;
+/// How many triggers and replacements are followed back.
+const MAX_CAUSES: usize = 50;
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// The ID that a linked login had when it was first looked up. It stays, because a login can pass to another person.
-#[derive(Serialize, Deserialize)]
-struct PinnedAccount {
-    /// The forge's URL, the user and the login.
-    link: String,
-    id: i64,
+/// A run's code.
+#[derive(Clone, Copy)]
+pub(super) struct Code<'a> {
+    pub(super) configuration: Option<ConfigurationVersionId>,
+    /// The revision that had succeeded last when the run was planned.
+    pub(super) follows: Option<&'a str>,
 }
 
-impl Tracked for PinnedAccount {
-    const KIND: &'static str = "vcs-account";
-
-    fn name(&self) -> String {
-        self.link.clone()
+impl<'a> Code<'a> {
+    pub(super) fn of(run: &'a Run) -> Self {
+        Self {
+            configuration: run.configuration_version,
+            follows: run.basis().and_then(|basis| basis.follows.as_deref()),
+        }
     }
 }
 
-pub(super) async fn of(
-    context: &Context,
-    run: &Run,
-    configuration: Option<&ConfigurationVersion>,
-) -> Result<Authors, store::Error> {
-    let uploader = configuration.and_then(|version| version.created_by.as_ref());
-    let users =
-        uploader.into_iter().chain([&run.created_by]).filter(|name| *name != DAEMON).cloned().collect();
-    let mut authors = Authors {
-        users,
-        unknown: configuration.is_none().then(|| "its configuration is not recorded".to_owned()),
-    };
-    let fetched = configuration.and_then(|version| version.commit.as_ref()).map(|commit| commit.sha.as_str());
-    let Some(commit) = run.pinned_key().or(fetched).filter(|_| uploader.is_none()) else {
-        return Ok(authors);
-    };
-    let baseline = context.store.baseline(run.workspace).await?;
-    let proven = baseline.rollout.doubts.proven();
-    if proven == Some(commit) {
-        return Ok(authors);
-    }
-    let lookup = Box::pin(add_contributors(context, run, proven, commit, &mut authors));
+pub(super) async fn of(context: &Context, run: &Run, code: Code<'_>) -> Contributions {
+    let mut found = Contributions::default();
+    let lookup = Box::pin(add_all(context, run, code, &mut found));
     let result =
         tokio::time::timeout(TIME_LIMIT, lookup).await.unwrap_or(Err(Error::Other("timed out".to_owned())));
-    if let Err(error) = &result {
-        tracing::warn!(%error, "cannot identify the authors, so the plan needs one more approval");
+    if let Err(error) = result {
+        tracing::warn!(%error, "cannot identify the authors, so the plan needs one more approval; trying again");
+        found.all.insert(0, Authors::unknown("the lookup of its authors failed; see the daemon's log"));
+        found.is_provisional = true;
     }
-    authors.unknown = result
-        .unwrap_or_else(|_| Some("the lookup of its authors failed; see the daemon's log".to_owned()))
-        .or(authors.unknown);
-    Ok(authors)
+    // The newest contribution explains an unknown author.
+    let mut seen = std::collections::BTreeSet::new();
+    found.all.retain(|one| seen.insert((one.users.clone(), one.unknown.is_some())));
+    found
 }
 
-/// Covers all commits since the last successful run, including those of discarded runs. Returns why an author is unknown.
-async fn add_contributors(
+/// A run that another one caused inherits that run's contributions.
+async fn add_all(
+    context: &Context,
+    run: &Run,
+    code: Code<'_>,
+    found: &mut Contributions,
+) -> Result<(), Error> {
+    add_own(context, run, code, &mut found.all).await?;
+    let mut next = run.options.triggered_by;
+    for _ in 0..MAX_CAUSES {
+        let Some(by) = next else { return Ok(()) };
+        let Some(cause) = context.store.runs_with(&[by.run]).await?.remove(&by.run) else { break };
+        if let Some(known) = cause.approvals().authors.as_ref().filter(|known| !known.is_provisional) {
+            found.all.extend(known.all.iter().cloned());
+            return Ok(());
+        }
+        add_own(context, &cause, Code::of(&cause), &mut found.all).await?;
+        next = cause.options.triggered_by;
+    }
+    found.all.push(Authors::unknown("the run that caused it is not recorded"));
+    Ok(())
+}
+
+async fn add_own(context: &Context, run: &Run, code: Code<'_>, all: &mut Vec<Authors>) -> Result<(), Error> {
+    let configuration =
+        context.store.configuration_versions_with(code.configuration.as_slice()).await?.into_values().next();
+    let uploader = configuration.as_ref().and_then(|version| version.created_by.as_ref());
+    all.extend(
+        uploader
+            .into_iter()
+            .chain([&run.created_by])
+            .filter(|name| *name != DAEMON)
+            .map(|name| Authors::user(name)),
+    );
+    all.extend(configuration.is_none().then(|| Authors::unknown("its configuration is not recorded")));
+    if run.facts.destroy && add_deletion(context, run, all).await? {
+        return Ok(());
+    }
+    let fetched =
+        configuration.as_ref().and_then(|version| version.commit.as_ref()).map(|commit| commit.sha.as_str());
+    match run.pinned_key().or(fetched).filter(|commit| uploader.is_none() && Some(*commit) != code.follows) {
+        Some(commit) => add_commits(context, run, code.follows, commit, all).await,
+        None => Ok(()),
+    }
+}
+
+/// Covers all commits since the last successful run, including those of discarded runs.
+async fn add_commits(
     context: &Context,
     run: &Run,
     since: Option<&str>,
     commit: &str,
-    authors: &mut Authors,
-) -> Result<Option<String>, Error> {
+    all: &mut Vec<Authors>,
+) -> Result<(), Error> {
     let registry = context.registry().await?;
-    let connected = registry
-        .watch_of(run.workspace)
-        .and_then(|(repository, watch)| Some((repository, watch, repository.forge.as_ref()?)));
-    let Some((repository, watch, forge)) = connected else {
-        return Ok(Some("no forge names its authors".to_owned()));
+    let Some((repository, watch)) =
+        registry.watch_of(run.workspace).filter(|(repository, _)| repository.forge.is_some())
+    else {
+        all.push(Authors::unknown(contributors::NO_FORGE));
+        return Ok(());
     };
     // An excluded path starts no run, but its changes are applied all the same.
     let root = watch
         .root
         .clone()
         .map(|root| change_impact::Root { patterns: root.patterns.without_exclusions(), ..root });
-    let (commits, is_cut_off) = repository.commits_affecting(root.as_ref(), since, commit).await?;
+    let (mut commits, is_cut_off) = repository.commits_affecting(root.as_ref(), since, commit).await?;
+    // The modules that a new root calls were there before it.
+    if let Some(root) = root.filter(|_| since.is_none())
+        && let Some(first) = commits.iter().rposition(|one| changes(one, &root.directory))
+    {
+        commits.truncate(first + 1);
+    }
     // A force push can remove code without leaving a commit.
     let is_rewritten = match since {
         Some(since) => repository.live.mirror.merge_base(since, commit).await.as_deref() != Some(since),
         None => commits.is_empty(),
     };
-    let mut unknown =
-        is_rewritten.then(|| "the branch was rewritten since the last successful run".to_owned());
-    if is_cut_off || commits.len() > MAX_COMMITS {
-        unknown = Some(format!("it has over {MAX_COMMITS} new commits"));
-    }
-    let users = linked_users(context, repository, &**forge).await?;
-    for one in commits.iter().take(MAX_COMMITS) {
-        let Some(found) = forge.contributors(&one.sha).await? else {
-            unknown.get_or_insert_with(|| format!("commit {:.7} has no pull request", one.sha));
-            continue;
-        };
-        if found.has_unknown || found.accounts.iter().any(|id| !users.contains_key(id)) {
-            unknown
-                .get_or_insert_with(|| format!("an author of commit {:.7} is not linked to a user", one.sha));
-        }
-        authors.users.extend(found.accounts.iter().filter_map(|id| users.get(id)).flatten().cloned());
-    }
-    Ok(unknown)
+    all.extend(
+        is_rewritten.then(|| Authors::unknown("the branch was rewritten since the last successful run")),
+    );
+    add_authors(context, repository, &commits, is_cut_off, all).await
 }
 
-/// The users of each account ID on the repository's forge.
-async fn linked_users(
+/// Adds the commits that deleted the run's root. Returns `false` unless it was deleted.
+async fn add_deletion(context: &Context, run: &Run, all: &mut Vec<Authors>) -> Result<bool, Error> {
+    let (config, registry) = (context.config(), context.registry().await?);
+    let Some(block) = config.retired.get(&context.store.workspace(run.workspace).await?.name) else {
+        return Ok(false);
+    };
+    let Some(Source::Git(git)) = &block.source else { return Ok(false) };
+    let repository = registry.repositories.get(&Remote::of_config(&config, git, None).key());
+    let before = block.discovery.as_ref().and_then(|discovery| discovery.before.as_ref());
+    let Some((repository, before)) = repository.zip(before) else {
+        all.push(Authors::unknown("the commit that deleted its root is not recorded"));
+        return Ok(true);
+    };
+    let refs = repository
+        .live
+        .refs()
+        .ok_or_else(|| Error::Other("the repository has not been fetched".to_owned()))?;
+    let tags = block.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
+    let mut commits = match vcs::Position::at(&refs, &git.reference, tags).tip {
+        Some(tip) => repository.live.mirror.log(Some(&before.sha), &tip.sha).await?,
+        None => Vec::new(),
+    };
+    let is_cut_off = commits.len() == mirror::MAX_LOGGED;
+    commits.retain(|one| changes(one, &block.working_directory));
+    all.extend(commits.is_empty().then(|| Authors::unknown("no commit of the branch deleted its root")));
+    add_authors(context, repository, &commits, is_cut_off, all).await.map(|()| true)
+}
+
+fn changes(commit: &LoggedCommit, directory: &str) -> bool {
+    commit.paths.iter().any(|path| std::path::Path::new(path).starts_with(directory))
+}
+
+async fn add_authors(
     context: &Context,
     repository: &Repository,
-    forge: &dyn ForgeApi,
-) -> Result<HashMap<i64, Vec<String>>, Error> {
-    let mut users: HashMap<i64, Vec<String>> = HashMap::new();
-    let Some(link) = repository.remote.link.as_ref().filter(|link| link.tenant.is_none()) else {
-        return Ok(users);
-    };
-    let (config, connection) = (context.config(), &link.connection);
-    let pinned = context.store.tracked::<PinnedAccount>(ACCOUNTS).await?;
-    for user in config.users.values() {
-        let Some(login) = user.vcs_accounts.get(&connection.name) else { continue };
-        let link = format!("{} {} {}", connection.site.url, user.name, login.to_lowercase());
-        let mut id = pinned.iter().find(|account| account.link == link).map(|account| account.id);
-        if id.is_none() {
-            id = forge.account_id(login).await?;
-            context
-                .store
-                .track(Vec::from_iter(id.map(|id| PinnedAccount { link, id }.saved(ACCOUNTS))))
-                .await?;
-        }
-        match id {
-            Some(id) => users.entry(id).or_default().push(user.name.clone()),
-            None => {
-                tracing::warn!(user = user.name, login, "the forge has no such account; check `vcs_accounts`")
-            }
-        }
-    }
-    Ok(users)
+    commits: &[LoggedCommit],
+    is_cut_off: bool,
+    all: &mut Vec<Authors>,
+) -> Result<(), Error> {
+    all.extend(
+        (is_cut_off || commits.len() > MAX_COMMITS)
+            .then(|| Authors::unknown(format!("it has over {MAX_COMMITS} new commits"))),
+    );
+    let hashes = Vec::from_iter(commits.iter().take(MAX_COMMITS).map(|one| one.sha.as_str()));
+    contributors::add(context, repository, &hashes, all).await
 }

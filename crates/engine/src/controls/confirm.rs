@@ -1,18 +1,36 @@
-//! Confirmations that wait for further approvals, or for the end of a freeze.
+//! Users' confirmations, withdrawals and overrides of rules and freezes. Each is one transaction.
 
 use authz::Principal;
 use config::OWNERS;
-use lifecycle::access::{Action, DAEMON};
-use lifecycle::approvals::{Confirmation, Tally};
-use lifecycle::controls::Freeze;
+use lifecycle::access::Action;
+use lifecycle::approvals::Change;
 use lifecycle::id::RunId;
-use lifecycle::{Consent, Event, State, TaskStage, Work, step};
-use store::{Actor, Comment, Object, RecordError, Run, RunUpdate, Workspace};
+use lifecycle::readiness::Readiness;
+use lifecycle::{Consent, Event, step};
+use store::{Comment, NoteKind, Object, RecordError, Run, RunUpdate, Workspace};
 
 use super::current::rules_of;
 use crate::context::Context;
 use crate::runs::request::check_text;
-use crate::{Engine, Refusal, RunAction};
+use crate::{Engine, Refusal};
+
+/// The controls that a user overrides.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Overridden {
+    /// The current freezes.
+    pub freezes: bool,
+    /// The rules that are not met.
+    pub rules: bool,
+}
+
+impl Overridden {
+    /// The names of the freezes, and of the rules.
+    fn names(self, readiness: &Readiness) -> (Vec<String>, Vec<String>) {
+        let freezes = readiness.controls.freezes.iter().filter(|_| self.freezes);
+        let rules = readiness.approvals.iter().filter(|tally| self.rules && !tally.is_met());
+        (freezes.map(|freeze| freeze.name.clone()).collect(), rules.map(|tally| tally.rule.clone()).collect())
+    }
+}
 
 impl Engine {
     /// Confirms a plan. If a rule or a freeze keeps it from being applied, the confirmation is recorded, and takes effect later.
@@ -28,50 +46,145 @@ impl Engine {
         override_freeze: Option<String>,
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
-        let (mut run, workspace) = self.run_for(caller, run, Action::Apply).await?;
-        let is_override = override_freeze.is_some();
-        if let Some(reason) = override_freeze {
-            run = Box::pin(self.override_freezes(caller, &run, &workspace, &reason)).await?;
-            if !run.state.waits_for_person() {
-                return Ok(run);
-            }
+        let overridden = Overridden { freezes: override_freeze.is_some(), rules: false };
+        override_freeze.as_deref().map(|reason| check_reason("/override-freeze", reason)).transpose()?;
+        Box::pin(self.decide(caller, run, comment, overridden, override_freeze.as_deref())).await
+    }
+
+    /// Overrides freezes or rules for one run, and confirms its plan.
+    ///
+    /// # Errors
+    /// As [`Engine::confirm`].
+    pub async fn override_controls(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        overridden: Overridden,
+        reason: &str,
+    ) -> Result<Run, Refusal> {
+        check_reason("/reason", reason)?;
+        Box::pin(self.decide(caller, run, None, overridden, Some(reason))).await
+    }
+
+    /// Checks that the run has these controls, and that the caller may override all of them.
+    ///
+    /// # Errors
+    /// [`Refusal::Conflict`] says who may.
+    pub fn may_override(
+        &self,
+        caller: Principal<'_>,
+        run: &Run,
+        workspace: &Workspace,
+        overridden: Overridden,
+        readiness: &Readiness,
+    ) -> Result<(), Refusal> {
+        self.authorize_on(caller, run, workspace, Action::Apply)?;
+        if !run.state.is_apply_queued() {
+            let _ = step(run.state, run.facts, Event::Confirm)?;
         }
-        let queued_in =
-            self.context.freezes_of(&workspace).pop().filter(|_| run.state == State::Applying(Work::Queued));
-        if let Some(freeze) = queued_in {
+        let (authorizer, owners, (freezes, rules)) =
+            (self.authorizer(), [OWNERS.to_owned()], overridden.names(readiness));
+        if overridden.freezes && freezes.is_empty() {
             return Err(Refusal::Conflict(format!(
-                "the apply is queued already, and waits for the end of {freeze}"
+                "no freeze covers {}; confirm without an override",
+                workspace.name
             )));
         }
-        let _ = step(run.state, run.facts, Event::Confirm)?;
-        let controls = self.context.controls(&run, &workspace, run.plan.as_ref()).await?;
-        let (name, mut approvals) = (caller.name(), run.approvals().clone());
-        approvals.confirm(&name);
-        if controls.unmet(&approvals).next().is_none() && controls.holding(&approvals).next().is_none() {
-            let confirmed = Box::pin(self.act(caller, run.id, RunAction::Apply, comment.clone())).await;
-            if is_override && confirmed.is_err() {
-                // The override may have let the driver act on earlier confirmations first.
-                let run = self.context.store.run(run.id).await?;
-                if run.timestamps.contains_key("confirmed-at") {
-                    self.note(caller, &run, &workspace, "Confirmed the plan", comment.as_deref()).await?;
-                    return Ok(run);
+        if overridden.rules && rules.is_empty() {
+            return Err(Refusal::Conflict(
+                "the plan lacks no approval; confirm without an override".to_owned(),
+            ));
+        }
+        let config = &authorizer.config;
+        let of_freezes = readiness.controls.freezes.iter().filter(|_| overridden.freezes).map(|freeze| {
+            let block = config.freezes.get(&freeze.name).filter(|_| freeze.started_by.is_none());
+            ("freeze", &freeze.name, block.map_or(&owners[..], |block| &block.override_teams))
+        });
+        let of_rules = rules.iter().map(|name| {
+            ("rule", name, config.approvals.get(name).map_or(&[][..], |rule| &rule.override_teams))
+        });
+        let is_member = |teams| matches!(caller, Principal::User(user) if authorizer.is_in_any(user, teams));
+        let Some((kind, name, teams)) = of_freezes.chain(of_rules).find(|(.., teams)| !is_member(teams))
+        else {
+            return Ok(());
+        };
+        let who = match teams {
+            [] => "no one".to_owned(),
+            teams => format!("only a member of {}", text::listed(teams, "or")),
+        };
+        Err(Refusal::Conflict(format!("{who} may override the {kind} {name}")))
+    }
+
+    async fn decide(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        comment: Option<String>,
+        overridden: Overridden,
+        reason: Option<&str>,
+    ) -> Result<Run, Refusal> {
+        let by = caller.name();
+        loop {
+            let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
+            let readiness = self.context.readiness_of(&run, &workspace).await?;
+            let note = |kind, action: &str, text| self.note(caller, &run, &workspace, kind, action, text);
+            let mut update = RunUpdate::default();
+            if overridden != Overridden::default() {
+                self.may_override(caller, &run, &workspace, overridden, &readiness)?;
+                let (freezes, rules) = overridden.names(&readiness);
+                let named = [("freeze", &freezes), ("rule", &rules)]
+                    .into_iter()
+                    .filter(|(_, names)| !names.is_empty());
+                let named =
+                    Vec::from_iter(named.map(|(kind, names)| format!("the {kind} {}", names.join(", "))));
+                update.notes.push(note(
+                    NoteKind::Override,
+                    &format!("Overrode {}", named.join(" and ")),
+                    reason,
+                ));
+                update.approvals.push(Change::Override { by: by.clone(), freezes, rules });
+            } else if let Some(freeze) =
+                readiness.controls.freezes.last().filter(|_| run.state.is_apply_queued())
+            {
+                return Err(Refusal::Conflict(format!(
+                    "the apply is queued already, and waits for the end of {freeze}"
+                )));
+            } else {
+                let _ = step(run.state, run.facts, Event::Confirm)?;
+            }
+            let confirmation = readiness.confirmation_by(&by);
+            let confirm = Change::Confirm(confirmation.clone());
+            let after = run
+                .approvals()
+                .after(&[&update.approvals[..], std::slice::from_ref(&confirm)].concat())
+                .unwrap_or_default();
+            let controls = &readiness.controls;
+            let is_held =
+                controls.unmet(&after).next().is_some() || controls.holding(&after).next().is_some();
+            if run.state.waits_for_person() && !is_held {
+                match self
+                    .record_action(caller, &run, &workspace, Event::Confirm, comment.clone(), update)
+                    .await?
+                {
+                    Some(run) => return Ok(run),
+                    None => continue,
                 }
             }
-            return confirmed;
+            if run.state.waits_for_person() {
+                let action = match confirmation.rules.is_empty()
+                    || confirmation.rules.values().any(|counts| *counts)
+                {
+                    true => "Confirmed the plan",
+                    false => "Confirmed the plan, which does not count as an approval",
+                };
+                update.notes.push(note(NoteKind::Approval, action, comment.as_deref()));
+                update.approvals.push(confirm);
+            }
+            match self.context.store.change_approvals(&run, update.approvals, update.notes).await {
+                Err(RecordError::StateChanged(_)) => {}
+                changed => return changed.map_err(refusal),
+            }
         }
-        let counts = controls.tallies(&approvals).any(|tally| tally.approved.contains(&name));
-        let note = match counts || controls.requirements.is_empty() {
-            true => "Confirmed the plan",
-            false => "Confirmed the plan, which does not count as an approval",
-        };
-        let run = self
-            .context
-            .store
-            .change_approvals(&run, move |all| all.confirm(&name))
-            .await
-            .map_err(refusal)?;
-        self.note(caller, &run, &workspace, note, comment.as_deref()).await?;
-        Ok(run)
     }
 
     /// Withdraws the caller's confirmation of a plan that still waits.
@@ -92,82 +205,45 @@ impl Engine {
                 "the run no longer waits for confirmations ({state}); only a cancel stops an apply"
             )));
         }
-        if !run.approvals().clone().withdraw(&name) {
+        if !run.approvals().is_confirmed_by(&name) {
             return Err(Refusal::Conflict("you have not confirmed this plan".to_owned()));
         }
-        let withdraw = move |all: &mut lifecycle::approvals::Approvals| {
-            all.withdraw(&name);
-        };
-        let run = self.context.store.change_approvals(&run, withdraw).await.map_err(refusal)?;
-        self.note(caller, &run, &workspace, "Withdrew the confirmation", comment.as_deref()).await?;
-        Ok(run)
-    }
-
-    async fn override_freezes(
-        &self,
-        caller: Principal<'_>,
-        run: &Run,
-        workspace: &Workspace,
-        reason: &str,
-    ) -> Result<Run, Refusal> {
-        check_text("/override-freeze", reason)?;
-        if reason.trim().is_empty() {
-            return Err(Refusal::Invalid {
-                pointer: "/override-freeze",
-                detail: "an override needs a reason".to_owned(),
-            });
-        }
-        if !matches!(run.state, State::Applying(Work::Queued) | State::Tasks(TaskStage::PreApply)) {
-            let _ = step(run.state, run.facts, Event::Confirm)?;
-        }
-        let (freezes, authorizer, owners) =
-            (self.context.freezes_of(workspace), self.authorizer(), [OWNERS.to_owned()]);
-        for Freeze { name, started_by, .. } in &freezes {
-            let block = authorizer.config.freezes.get(name).filter(|_| started_by.is_none());
-            let teams = block.map_or(&owners[..], |block| &block.override_teams);
-            if !matches!(caller, Principal::User(user) if authorizer.is_in_any(user, teams)) {
-                let who = if teams.is_empty() {
-                    "no one".to_owned()
-                } else {
-                    format!("only a member of {}", text::listed(teams, "or"))
-                };
-                return Err(Refusal::Conflict(format!("{who} may override the freeze {name}")));
-            }
-        }
-        let names = Vec::from_iter(freezes.into_iter().map(|freeze| freeze.name));
-        if names.is_empty() {
-            return Err(Refusal::Conflict(format!(
-                "no freeze covers {}; confirm without an override",
-                workspace.name
-            )));
-        }
-        // The reason is stored first, so that no override lacks one.
-        self.note(caller, run, workspace, &format!("Overrode the freeze {}", names.join(", ")), Some(reason))
-            .await?;
-        let names = Vec::from_iter(names.into_iter().map(|freeze| (freeze, caller.name())));
+        let note = self.note(
+            caller,
+            &run,
+            &workspace,
+            NoteKind::Withdrawal,
+            "Withdrew the confirmation",
+            comment.as_deref(),
+        );
         self.context
             .store
-            .change_approvals(run, move |all| all.overridden.extend(names))
+            .change_approvals(&run, vec![Change::Withdraw(name)], vec![note])
             .await
             .map_err(refusal)
     }
 
-    /// Adds an entry to the run's timeline.
-    async fn note(
+    /// An entry for the run's timeline.
+    fn note(
         &self,
         caller: Principal<'_>,
         run: &Run,
         workspace: &Workspace,
+        kind: NoteKind,
         action: &str,
-        comment: Option<&str>,
-    ) -> Result<(), Refusal> {
-        let body = comment.map_or_else(|| format!("{action}."), |comment| format!("{action}: {comment}"));
-        let comment = Comment { by: caller.name(), body, waiver: None };
-        self.context
-            .store
-            .create(Object::new(workspace.organization, run.id, None, comment, self.now()))
-            .await?;
-        Ok(())
+        text: Option<&str>,
+    ) -> Object<Comment> {
+        let body = text.map_or_else(|| format!("{action}."), |text| format!("{action}: {text}"));
+        let comment = Comment { by: caller.name(), body, waiver: None, kind: Some(kind) };
+        Object::new(workspace.organization, run.id, None, comment, self.now())
+    }
+}
+
+fn check_reason(pointer: &'static str, reason: &str) -> Result<(), Refusal> {
+    check_text(pointer, reason)?;
+    match reason.trim() {
+        "" => Err(Refusal::Invalid { pointer, detail: "an override needs a reason".to_owned() }),
+        _ => Ok(()),
     }
 }
 
@@ -179,53 +255,6 @@ fn refusal(error: RecordError) -> Refusal {
 }
 
 impl Context {
-    /// Starts the apply of a waiting plan once its recorded confirmations suffice. Returns whether the run has changed.
-    pub(crate) async fn follow_confirmations(&self, run: &Run) -> Result<bool, store::Error> {
-        let (approvals, is_queued) = (run.approvals(), run.state == State::Applying(Work::Queued));
-        let is_confirmed = run.state.waits_for_person() && !approvals.confirmations.is_empty();
-        if !is_confirmed && (!is_queued || approvals.was_frozen || self.current_freezes().is_empty()) {
-            return Ok(false);
-        }
-        let workspace = self.store.workspace(run.workspace).await?;
-        let changed = if self.controls(run, &workspace, None).await?.holding(approvals).next().is_some() {
-            if approvals.was_frozen {
-                return Ok(false);
-            }
-            self.store.change_approvals(run, |all| all.was_frozen = true).await
-        } else {
-            let Some(user) = self.confirmer(run, &workspace).await? else { return Ok(false) };
-            self.record_decision(run, Event::Confirm, Actor::User(user), None, RunUpdate::default()).await
-        };
-        match changed {
-            Err(RecordError::Store(error)) => Err(error),
-            changed => Ok(changed.is_ok()),
-        }
-    }
-
-    /// The principal whose confirmation starts the apply now, if any.
-    async fn confirmer(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>, store::Error> {
-        if step(run.state, run.facts, Event::Confirm).is_err() {
-            return Ok(None);
-        }
-        let readiness = self.readiness_of(run, workspace).await?;
-        // A user who starts a run expects to decide on it, and no one has seen a new plan's warnings.
-        let accepts_carried = run.created_by == DAEMON && readiness.warnings().next().is_none();
-        let is_valid = |one: &&Confirmation| {
-            (accepts_carried || !one.is_carried)
-                && self.access(Principal::parse(&one.by), workspace).allows(Action::Apply)
-        };
-        let is_ready = readiness.blockers.is_empty()
-            && readiness.ending.is_none()
-            && readiness.approvals.iter().all(Tally::is_met);
-        Ok(run
-            .approvals()
-            .confirmations
-            .iter()
-            .rfind(is_valid)
-            .filter(|_| is_ready)
-            .map(|one| one.by.clone()))
-    }
-
     /// Whether Terraform follows this run without having asked for a confirmation, although a rule may hold it. It would exit
     /// with 0 if the run were discarded, and exits with 1 if it is canceled.
     pub(crate) async fn must_not_be_discarded(&self, run: &Run) -> Result<bool, store::Error> {

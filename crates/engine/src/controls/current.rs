@@ -1,6 +1,7 @@
 //! Finds the rules and freezes that bind a run now.
 
-use std::collections::BTreeSet;
+use automation::Forecast;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::PoisonError;
 
 use authz::{Authorizer, Principal};
@@ -8,7 +9,7 @@ use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::approvals::{Authors, Requirement};
 use lifecycle::controls::{Controls, Freeze};
-use lifecycle::id::OrganizationId;
+use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 
@@ -22,17 +23,19 @@ pub(super) fn rules_of<'c>(
     workspace: &'c Workspace,
 ) -> impl Iterator<Item = &'c ApprovalConfig> {
     let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-    config.approvals.values().filter(move |rule| is_bound && rule.covers(&workspace.name))
+    config
+        .approvals
+        .values()
+        .filter(move |rule| is_bound && config.names_of(&workspace.name).any(|name| rule.covers(name)))
 }
 
 impl Context {
     /// The current freezes of a workspace.
     pub(crate) fn freezes_of(&self, workspace: &Workspace) -> Vec<Freeze> {
         let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-        self.current_freezes()
-            .into_iter()
-            .filter(|freeze| is_bound && freeze.covers(&workspace.name))
-            .collect()
+        let (config, mut freezes) = (self.config(), self.current_freezes());
+        freezes.retain(|freeze| is_bound && config.names_of(&workspace.name).any(|name| freeze.covers(name)));
+        freezes
     }
 
     pub(super) fn current_freezes(&self) -> Vec<Freeze> {
@@ -48,7 +51,9 @@ impl Context {
         workspace: &Workspace,
         plan: Option<&PlanSummary>,
     ) -> Result<Controls, store::Error> {
-        let mut controls = Controls { freezes: self.freezes_of(workspace), requirements: Vec::new() };
+        let other_names = self.config().names_of(&workspace.name).skip(1).map(str::to_owned).collect();
+        let mut controls =
+            Controls { freezes: self.freezes_of(workspace), other_names, ..Controls::default() };
         let (authorizer, Some(plan)) = (self.authorizer(), plan.filter(|_| !run.facts.plan_only)) else {
             return Ok(controls);
         };
@@ -62,13 +67,30 @@ impl Context {
         Ok(controls)
     }
 
-    /// The controls for a confirmation or a launch. Costs no query unless the config file has any.
-    pub(crate) async fn controls_of(&self, run: &Run) -> Result<Controls, store::Error> {
-        let config = self.config();
-        if run.plan.is_none() || config.approvals.is_empty() && config.freezes.is_empty() {
-            return Ok(Controls::default());
+    /// Whether a rule matches the plan of a pull request, and whether a freeze covers its workspace.
+    pub(crate) async fn controls_after_merge(
+        &self,
+        runs: &[RunId],
+    ) -> Result<HashMap<RunId, Forecast>, store::Error> {
+        let (config, mut found) = (self.config(), HashMap::new());
+        if config.approvals.is_empty() && self.current_freezes().is_empty() {
+            return Ok(found);
         }
-        self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await
+        let runs = self.store.runs_with(runs).await?;
+        let workspaces =
+            self.store.workspaces_with(&Vec::from_iter(runs.values().map(|run| run.workspace))).await?;
+        for run in runs.values() {
+            let Some((plan, workspace)) = run.plan.as_ref().zip(workspaces.get(&run.workspace)) else {
+                continue;
+            };
+            let mut forecast =
+                Forecast { needs_approval: false, is_frozen: !self.freezes_of(workspace).is_empty() };
+            for rule in rules_of(&config, workspace) {
+                forecast.needs_approval |= self.has_change(plan, &rule.filter).await?;
+            }
+            found.insert(run.id, forecast);
+        }
+        Ok(found)
     }
 
     /// An unreadable plan matches every filter.
@@ -122,18 +144,24 @@ fn approvers(authorizer: &Authorizer, rule: &ApprovalConfig, workspace: &Workspa
     authorizer.config.users.keys().filter(counts).cloned().collect()
 }
 
-/// The authors of a plan that is older than its rule were never looked up.
-fn authors(authorizer: &Authorizer, run: &Run, plan: &PlanSummary) -> Authors {
-    let creator = || (run.created_by != DAEMON).then(|| run.created_by.clone());
-    let never_read = || Authors {
-        users: creator().into_iter().collect(),
-        unknown: Some("the plan is older than the rule".to_owned()),
+/// The plan's contributions, with their authors' current names.
+fn authors(authorizer: &Authorizer, run: &Run, plan: &PlanSummary) -> Vec<Authors> {
+    let creator = (run.created_by != DAEMON).then(|| Authors::user(&run.created_by));
+    let not_read =
+        || creator.into_iter().chain([Authors::unknown("its authors have not been looked up yet")]).collect();
+    let resolved = |Authors { users, unknown }| {
+        // A token is no person, and a user who is gone may have been renamed.
+        let stranger = users.iter().find(|user| authorizer.resolve_user(user).is_none());
+        Authors {
+            unknown: unknown.or_else(|| stranger.map(|name| format!("its author {name} is not a user"))),
+            users: users.iter().filter_map(|user| authorizer.resolve_user(user)).map(str::to_owned).collect(),
+        }
     };
-    let Authors { users, unknown } = plan.approvals.authors.clone().unwrap_or_else(never_read);
-    // A token is no person, and a user who is gone may have been renamed.
-    let stranger = users.iter().find(|user| authorizer.resolve_user(user).is_none());
-    Authors {
-        unknown: unknown.or_else(|| stranger.map(|name| format!("its author {name} is not a user"))),
-        users: users.iter().filter_map(|user| authorizer.resolve_user(user)).map(str::to_owned).collect(),
-    }
+    plan.approvals
+        .authors
+        .clone()
+        .map_or_else(not_read, |known| known.all)
+        .into_iter()
+        .map(resolved)
+        .collect()
 }

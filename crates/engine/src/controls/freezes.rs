@@ -54,8 +54,9 @@ impl Engine {
         }
         let mut workspaces = self.store().workspaces().await?;
         workspaces.retain(|workspace| workspace.organization == OrganizationId::CONFIG_FILE);
-        let is_unused =
-            |pattern: &&String| !workspaces.iter().any(|one| text::matches_wildcard(pattern, &one.name));
+        let config = self.config();
+        let names = || workspaces.iter().flat_map(|one| config.names_of(&one.name));
+        let is_unused = |pattern: &&String| !names().any(|name| text::matches_wildcard(pattern, name));
         if let Some(pattern) = freeze.workspaces.iter().find(is_unused) {
             return invalid(
                 "/workspaces",

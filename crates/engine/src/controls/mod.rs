@@ -2,9 +2,12 @@
 
 mod authors;
 mod confirm;
+mod contributors;
 mod current;
+mod follow;
 mod freezes;
 mod of_plan;
 
+pub use confirm::Overridden;
 pub use freezes::ListedFreeze;
 pub(crate) use of_plan::approvals_of;

@@ -3,10 +3,11 @@
 use lifecycle::State;
 use lifecycle::approvals::Approvals;
 use lifecycle::id::ConfigurationVersionId;
-use review::Fingerprint;
-use store::{Actor, ConfigurationVersion, Digest, PageRequest, Run, RunFilter, Workspace};
+use review::{Fingerprint, Json};
+use serde::Deserialize;
+use store::{Actor, ConfigurationVersion, Digest, PageRequest, PlanSummary, Run, RunFilter, Workspace};
 
-use super::authors;
+use super::authors::{self, Code};
 use super::current::rules_of;
 use crate::context::Context;
 
@@ -18,41 +19,47 @@ pub(crate) async fn approvals_of(
     run: &Run,
     workspace: &Workspace,
     configuration: Option<ConfigurationVersionId>,
-    plan: Digest,
+    plan: &PlanSummary,
 ) -> Result<Approvals, store::Error> {
     let mut approvals = Approvals::default();
     let is_covered = rules_of(&context.config(), workspace).next().is_some();
-    let is_replacement = run.options.triggered_by.is_some_and(|by| by.workspace == run.workspace);
-    if run.facts.plan_only || !(is_covered || is_replacement) {
+    let Some(json) =
+        plan.plan_json.filter(|_| !run.facts.plan_only && (is_covered || run.facts.cause.is_automatic()))
+    else {
         return Ok(approvals);
-    }
-    let configuration = read(context, configuration).await?;
-    if is_covered {
-        approvals.authors = Some(authors::of(context, run, configuration.as_ref()).await?);
+    };
+    if is_covered && (plan.has_changes || run.facts.allow_empty_apply) {
+        let follows = plan.basis.as_ref().and_then(|basis| basis.follows.as_deref());
+        approvals.authors = Some(authors::of(context, run, Code { configuration, follows }).await);
     }
     let Some(earlier) = interrupted(context, run).await? else { return Ok(approvals) };
-    let digest = |version: Option<&ConfigurationVersion>| version?.digest();
     let has_same_code = match (run.pinned_key(), earlier.pinned_key()) {
         (Some(own), Some(other)) => own == other,
         _ => {
-            let other = read(context, earlier.configuration_version).await?;
-            digest(configuration.as_ref()).is_some_and(|own| Some(own) == digest(other.as_ref()))
+            let own = digest(context, configuration).await?;
+            own.is_some() && own == digest(context, earlier.configuration_version).await?
         }
     };
-    if has_same_code
-        && (is_covered || earlier.approvals().was_frozen)
-        && has_plan(context, &earlier, plan).await?
+    let takes_its_place = earlier.state_changed_at >= run.created_at
+        || run.options.triggered_by.is_some_and(|by| by.run == earlier.id);
+    if (takes_its_place || is_covered && has_same_code)
+        && has_plan(context, &earlier, json, has_same_code).await?
     {
         approvals.carry_over(earlier.approvals());
     }
     Ok(approvals)
 }
 
-async fn read(
+async fn digest(
     context: &Context,
     id: Option<ConfigurationVersionId>,
-) -> Result<Option<ConfigurationVersion>, store::Error> {
-    Ok(context.store.configuration_versions_with(id.as_slice()).await?.into_values().next())
+) -> Result<Option<Digest>, store::Error> {
+    Ok(context
+        .store
+        .configuration_versions_with(id.as_slice())
+        .await?
+        .values()
+        .find_map(ConfigurationVersion::digest))
 }
 
 /// The previous full plan, if it had confirmations and the daemon ended it before its apply. A user's rejection voids them.
@@ -73,12 +80,71 @@ async fn interrupted(context: &Context, run: &Run) -> Result<Option<Run>, store:
     Ok(journal.last().is_some_and(|entry| entry.by == Actor::System).then_some(previous))
 }
 
-async fn has_plan(context: &Context, earlier: &Run, plan: Digest) -> Result<bool, store::Error> {
+/// Other code matches only if it cannot do anything that the changes do not show.
+async fn has_plan(
+    context: &Context,
+    earlier: &Run,
+    plan: Digest,
+    has_same_code: bool,
+) -> Result<bool, store::Error> {
     let Some(json) = earlier.plan.as_ref().and_then(|plan| plan.plan_json) else { return Ok(false) };
-    let read = |json| context.read_plan(json, |json| Fingerprint::read(json));
-    match futures::future::try_join(read(json), read(plan)).await {
-        Ok((then, now)) => Ok(then == now),
-        Err(error) if error.is_transient() => Err(error),
-        Err(_) => Ok(false),
+    let changes = |json| context.read_plan(json, |json| Fingerprint::read(json));
+    let code = |json| context.read_plan(json, |json| serde_json::from_reader::<_, PlanCode>(json));
+    let compare = async {
+        Ok::<_, store::Error>(
+            changes(json).await? == changes(plan).await?
+                && (has_same_code || code(plan).await?.acts_like(&code(json).await?)),
+        )
+    };
+    match compare.await {
+        Err(error) if !error.is_transient() => Ok(false),
+        compared => compared,
+    }
+}
+
+#[derive(Deserialize)]
+struct PlanCode {
+    #[serde(default)]
+    configuration: Json,
+}
+
+impl PlanCode {
+    fn acts_like(&self, other: &Self) -> bool {
+        self.configuration.member("provider_config") == other.configuration.member("provider_config")
+            && !has_provisioner(self.configuration.member("root_module"))
+            && !has_provisioner(other.configuration.member("root_module"))
+    }
+}
+
+fn has_provisioner(module: &Json) -> bool {
+    let mut calls = module.member("module_calls").as_object().into_iter().flat_map(|calls| calls.values());
+    module
+        .member("resources")
+        .items()
+        .iter()
+        .any(|resource| !resource.member("provisioners").items().is_empty())
+        || calls.any(|call| has_provisioner(call.member("module")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_provider_or_any_provisioner_is_no_match() {
+        let code = |region: &str, resource: &str| -> PlanCode {
+            let module =
+                format!(r#"{{"module_calls": {{"a": {{"module": {{"resources": [{resource}]}}}}}}}}"#);
+            let json = format!(
+                r#"{{"configuration": {{"provider_config": {{"aws": "{region}"}}, "root_module": {module}}}}}"#
+            );
+            serde_json::from_str(&json).unwrap()
+        };
+        let earlier = code("east", "{}");
+
+        let later =
+            [code("east", r#"{"name": "b"}"#), code("west", "{}"), code("east", r#"{"provisioners": [{}]}"#)];
+
+        assert_eq!(later.map(|one| one.acts_like(&earlier)), [true, false, false]);
     }
 }

@@ -6,6 +6,7 @@
 use authz::Principal;
 use jiff::SignedDuration;
 use lifecycle::access::Action;
+use lifecycle::approvals::Change;
 use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
@@ -152,7 +153,8 @@ impl Engine {
             if !is_retired {
                 self.workspace_for(caller, workspace.id, Action::Delete).await?;
             }
-            let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;
+            let (settings, mut request) = self.context.prepare_destroy(&workspace, request).await?;
+            Box::pin(self.context.join_deletion(&workspace, &mut submission, &mut request)).await?;
             return self.context.queue_with(&workspace, settings, submission, &request).await;
         }
         queue_current(&self.context, &workspace, submission, request).await
@@ -202,19 +204,34 @@ impl Engine {
         {
             return Ok(Some(current));
         }
-        let newer = match event {
-            Event::Confirm => self.context.readiness_of(&current, &workspace).await?.newer_commit,
-            _ => None,
-        };
-        let note = newer.map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
-        let comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
         let force_cancel_from = match action {
             RunAction::Cancel => Some(self.force_cancel_from()),
             _ => is_first.then(|| self.now()),
         };
         let update = RunUpdate { force_cancel_from, ..RunUpdate::default() };
-        let by = Actor::User(caller.name());
-        match self.context.record_decision(&current, event, by, comment, update).await {
+        self.record_action(caller, &current, &workspace, event, comment, update).await
+    }
+
+    /// Records an action that the caller is permitted. Returns `None` if the run changed concurrently.
+    pub(crate) async fn record_action(
+        &self,
+        caller: Principal<'_>,
+        current: &Run,
+        workspace: &Workspace,
+        event: Event,
+        mut comment: Option<String>,
+        mut update: RunUpdate,
+    ) -> Result<Option<Run>, Refusal> {
+        let (run, by) = (current.id, caller.name());
+        if event == Event::Confirm {
+            let readiness = self.context.readiness_of(current, workspace).await?;
+            update.approvals.push(Change::Confirm(readiness.confirmation_by(&by)));
+            let note = readiness
+                .newer_commit
+                .map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
+            comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
+        }
+        match self.context.record_decision(current, event, Actor::User(by), comment, update).await {
             Ok(run) => Ok(Some(run)),
             Err(RecordError::StateChanged(_)) => Ok(None),
             // The repaired run has already finished.

@@ -1,9 +1,10 @@
 //! Carries out a queue's readiness: ends the runs that can never continue, and finds those that may take a slot.
 
+use lifecycle::approvals::Change;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::Entry;
 use lifecycle::readiness::Ending;
-use store::{Actor, RecordError, RunUpdate};
+use store::{Actor, RecordError, Run, RunUpdate};
 
 use crate::context::Context;
 
@@ -31,12 +32,31 @@ impl Context {
         Ok(admitted.map(|(entry, _)| entry.run).collect())
     }
 
+    /// A confirmation changes no state, so a plan may have got a new one meanwhile.
+    async fn still_ends(&self, run: &Run, ending: &Ending) -> Result<bool, store::Error> {
+        if !run.state.waits_for_person() || run.approvals().confirmations.is_empty() {
+            return Ok(true);
+        }
+        let workspace = self.store.workspace(run.workspace).await?;
+        Ok(self.readiness_of(run, &workspace).await?.ending.as_ref() == Some(ending))
+    }
+
     /// Does nothing if the run has started or been confirmed meanwhile.
     async fn end(&self, entry: &Entry, ending: &Ending) -> Result<(), RecordError> {
         let run = self.store.run(entry.run).await?;
-        if run.state == entry.state {
-            let why = Some(ending.to_string());
-            self.record_decision(&run, ending.event(), Actor::System, why, RunUpdate::default()).await?;
+        if run.state == entry.state && self.still_ends(&run, ending).await? {
+            let repeat = ending.cause_to_repeat().filter(|_| run.facts.cause.is_automatic());
+            // Whoever follows a queued apply must learn that it did not happen, unless another run takes its place.
+            let is_replaced = repeat.is_some() || matches!(ending, Ending::Superseded(_));
+            let error = (run.state.is_apply_queued() && !is_replaced)
+                .then(|| format!("the plan was not applied: {ending}; plan again"));
+            let why = error.clone().unwrap_or_else(|| ending.to_string());
+            let update = RunUpdate {
+                error,
+                approvals: Vec::from_iter(repeat.map(Change::Repeat)),
+                ..RunUpdate::default()
+            };
+            self.record_decision(&run, ending.event(), Actor::System, Some(why), update).await?;
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use authz::Principal;
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::Decision;
+use lifecycle::controls::Controls;
 use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, Event, Rule, State, step};
 use store::{PlanSummary, Run, Workspace};
@@ -24,7 +25,14 @@ impl Context {
             return Ok(Decision::OFF);
         };
         let workspace = self.store.workspace(run.workspace).await?;
-        Ok(facts.consent.decide(&self.readiness_with(run, &workspace, plan, None).await?.confirmations))
+        Ok(self.readiness_with(run, &workspace, plan, None).await?.auto_apply)
+    }
+
+    /// What binds the launch of the run's stage. An apply waits while its run is about to be ended.
+    pub(crate) async fn controls_of(&self, run: &Run) -> Result<Controls, store::Error> {
+        let Some(plan) = &run.plan else { return Ok(Controls::default()) };
+        let workspace = self.store.workspace(run.workspace).await?;
+        Ok(self.readiness_with(run, &workspace, plan, None).await?.controls)
     }
 
     /// Says why a new plan unexpectedly needs confirmation, and how to give it. Terraform shows only the log, and with
@@ -83,8 +91,7 @@ impl Context {
         let subject = [Subject { workspace, entry: run.entry(), run: Some(run), plan: Some(plan) }];
         // The queue does not affect these reasons.
         let readiness = self.examine(&subject, Some(&[]), viewer).await?.pop();
-        Ok(readiness
-            .unwrap_or_else(|| Readiness { confirmations: vec![Reason::Off], ..Readiness::default() }))
+        Ok(readiness.unwrap_or_default())
     }
 }
 

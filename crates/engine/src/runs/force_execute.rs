@@ -3,7 +3,7 @@
 use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
-use lifecycle::queue::{ForceExecuteError, is_in_apply_phase, runs_to_preempt};
+use lifecycle::queue::{ForceExecuteError, is_applying, runs_to_preempt};
 use lifecycle::{Event, step};
 use store::{Actor, RecordError, RunUpdate};
 
@@ -11,7 +11,8 @@ use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// Moves a pending run to the front by discarding or canceling the runs ahead of it. Never stops an apply.
+    /// Moves a pending run to the front by discarding or canceling the runs ahead of it. Never stops an apply
+    /// that has started.
     /// `comment` is recorded in their journals.
     ///
     /// # Errors
@@ -49,8 +50,8 @@ impl Engine {
     async fn preempt(&self, caller: Principal<'_>, run: RunId, why: String) -> Result<(), Refusal> {
         loop {
             let (current, workspace) = self.run_for(caller, run, Action::Read).await?;
-            // The run was confirmed concurrently.
-            if is_in_apply_phase(current.state) {
+            // Its apply was launched concurrently.
+            if is_applying(current.state) {
                 return Err(conflict(ForceExecuteError::Applying(run)));
             }
             let can_be_declined = step(current.state, current.facts, Event::Discard).is_ok();

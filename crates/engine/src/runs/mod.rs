@@ -2,10 +2,13 @@
 
 pub(crate) mod act;
 mod admission;
+mod changed_variables;
+pub(crate) mod compared_variables;
 mod consent;
 pub(crate) mod creation;
 pub(crate) mod force_execute;
 mod order;
+pub(crate) mod overrides;
 pub(crate) mod pinning;
 pub(crate) mod queue;
 mod readiness;

@@ -19,8 +19,8 @@ use crate::repositories::{Repository, Watch};
 use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
-/// How long a run waits for the fetch that pins its commit.
-const PIN_TIME_LIMIT: Duration = Duration::from_secs(20);
+/// How long a run waits for a fetch of its repository.
+pub(crate) const FETCH_TIME_LIMIT: Duration = Duration::from_secs(20);
 
 /// A run that is about to be queued.
 struct Draft<'a> {
@@ -61,7 +61,7 @@ pub(crate) async fn queue_current(
         draft.join_change(version.sibling()).await?;
     } else if let Some((repository, watch)) = watched {
         let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
-        let fetched = repository.live.fetch_for(command, PIN_TIME_LIMIT).await;
+        let fetched = repository.live.fetch_for(command, FETCH_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
             _guard = repository.live.cursors.lock().await;
             draft.pin(repository, watch, fetched.err()).await?;

@@ -289,7 +289,8 @@ fn facts(
     tasks: TaskStages,
     on_agent: bool,
 ) -> Facts {
-    let requester = match submission.cause {
+    let origin = request.options.repeats.as_ref().map_or(submission.cause, |first| first.cause);
+    let requester = match origin {
         RunCause::Trigger if request.auto_apply != Some(false) => Requester::System,
         RunCause::User
         | RunCause::Trigger
@@ -299,7 +300,7 @@ fn facts(
         | RunCause::Schedule
         | RunCause::DriftCheck => Requester::User { auto_apply: request.auto_apply },
     };
-    let is_push = submission.cause == RunCause::Push;
+    let is_push = origin == RunCause::Push;
     let auto_apply = AutoApplySettings {
         user_runs: settings.auto_apply || (is_push && settings.auto_apply_reviewed),
         triggered_runs: settings.auto_apply_run_trigger,

@@ -6,6 +6,7 @@ use authz::Principal;
 use automation::Cursor;
 use futures::future::BoxFuture;
 use lifecycle::access::Action;
+use lifecycle::approvals::Confirmation;
 use lifecycle::consent::AutoApplySettings;
 use lifecycle::controls::Controls;
 use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
@@ -14,8 +15,8 @@ use lifecycle::readiness::{
     self, AgentWait, Blocker, CommitSnapshot, Lock, PlanSnapshot, Readiness, Relations, Removal, Review,
     RunSnapshot, Settings, Upload, WorkspaceSnapshot,
 };
-use lifecycle::{State, gate};
-use store::{ConfigurationVersion, PlanSummary, Run, Verdict, Workspace};
+use lifecycle::{Consent, State, gate};
+use store::{ConfigurationVersion, Origin, PlanSummary, Run, Verdict, Waiver, Workspace};
 
 use super::order::{Planned, is_held};
 use crate::Engine;
@@ -33,9 +34,9 @@ pub(super) struct Subject<'a> {
 }
 
 impl Subject<'_> {
-    /// Whether the other runs of the workspace can block it.
+    /// Whether the other runs of the workspace can block it, or take its place.
     fn needs_queue(&self) -> bool {
-        self.entry.state == State::PlannedAndSaved
+        self.entry.state.has_waiting_plan()
             || self.entry.state == State::Pending && !self.entry.bypasses_queue
     }
 
@@ -43,7 +44,7 @@ impl Subject<'_> {
     fn needs_history(&self) -> bool {
         let has_commit =
             |run: &Run| !run.facts.plan_only && (run.options.commit.is_some() || run.facts.fetches);
-        self.plan.is_some() || self.entry.state.waits_for_person() || self.run.is_some_and(has_commit)
+        self.plan.is_some() || self.entry.state.has_waiting_plan() || self.run.is_some_and(has_commit)
     }
 
     /// The configuration version that names the run's commit or uploader, if that matters.
@@ -62,6 +63,7 @@ struct Batch {
     verdicts: HashMap<ConfigurationVersionId, Verdict>,
     /// The sequence number of each workspace's newest push.
     pushes: HashMap<WorkspaceId, i64>,
+    changed_variables: HashMap<RunId, Vec<String>>,
 }
 
 impl Batch {
@@ -92,7 +94,7 @@ impl Context {
         let unfinished = runs.iter().filter(|(run, _)| !run.state.is_final());
         let subjects: Vec<_> = unfinished
             .map(|(run, workspace)| {
-                let plan = run.plan.as_ref().filter(|_| run.state.waits_for_person());
+                let plan = run.plan.as_ref().filter(|_| run.state.has_waiting_plan());
                 Subject { workspace, entry: run.entry(), run: Some(run), plan }
             })
             .collect();
@@ -125,7 +127,7 @@ impl Context {
         Ok(pairs.iter().map(|(run, _)| run.id).zip(self.readiness(&pairs, None).await?).collect())
     }
 
-    /// Returns the blockers and endings of a workspace's whole queue, without the reasons for confirmation.
+    /// Returns the blockers and endings of a workspace's whole queue. Only plans with some consent are examined.
     pub(crate) async fn readiness_of_queue(
         &self,
         workspace: &Workspace,
@@ -137,7 +139,17 @@ impl Context {
         // A run that has changed meanwhile causes another pass.
         let subject = |entry: &Entry| {
             let run = runs.get(&entry.run).filter(|run| run.state == entry.state);
-            Subject { workspace, entry: *entry, run, plan: None }
+            let has_consent = |run: &&Run| {
+                let is_given =
+                    run.facts.consent != Consent::None || !run.approvals().confirmations.is_empty();
+                run.state.is_apply_queued() || run.state.waits_for_person() && is_given
+            };
+            Subject {
+                workspace,
+                entry: *entry,
+                run,
+                plan: run.filter(has_consent).and_then(|run| run.plan.as_ref()),
+            }
         };
         self.examine(&queue.iter().map(subject).collect::<Vec<_>>(), Some(queue), None).await
     }
@@ -182,6 +194,11 @@ impl Context {
                     Some(run) => self.controls(run, workspace, *plan).await?,
                     None => Controls::default(),
                 });
+                if let (Some(run), Some(plan)) = (run, plan) {
+                    batch
+                        .changed_variables
+                        .insert(run.id, self.changed_variables(run, workspace, plan).await?);
+                }
             }
             let absent = WorkspaceSnapshot::default();
             let examined = subjects.iter().zip(controls).map(|(subject, controls)| {
@@ -224,8 +241,10 @@ impl Context {
             (snapshot.baseline, snapshot.tracking) = (baseline, self.tracking(id, cursor).await?);
             batch.states.insert(id, state);
         }
-        let without_revision =
-            workspaces_of(subjects, |one| one.run.is_some_and(|run| run.revision().is_none()));
+        let is_unplaced = |run: &Run| {
+            run.options.commit.as_ref().is_none_or(|commit| commit.revision.is_none() || commit.was_outdated)
+        };
+        let without_revision = workspaces_of(subjects, |one| one.run.is_some_and(is_unplaced));
         let newest = without_revision.iter().filter_map(|id| batch.workspaces.get(id)?.tracking.newest_run);
         let newest = self.store.runs_with(&newest.collect::<Vec<_>>()).await?;
         batch.pushes = newest.values().map(|run| (run.workspace, run.seq)).collect();
@@ -290,13 +309,26 @@ impl Context {
         pending.extend(unread.values().map(|run| (run.id, run)));
         let planned = subjects.iter().filter_map(|subject| {
             let run = subject.run.filter(|run| !run.facts.plan_only)?;
-            let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.waits_for_person()))?;
+            let plan = subject.plan.or(run.plan.as_ref().filter(|_| run.state.has_waiting_plan()))?;
             let code = subject.plan.and_then(|_| run.code(batch.fetched_commit(subject)));
             let doubts = &batch.workspaces.get(&subject.workspace.id)?.baseline.rollout.doubts;
             Some(Planned { run, plan, code, doubts })
         });
         let (pending, planned): (Vec<_>, Vec<_>) = (pending.into_values().collect(), planned.collect());
         let mut relations = self.relations(&pending, &planned, viewer).await?;
+        let config = self.config();
+        let unmatched = subjects
+            .iter()
+            .filter(|one| is_ordered(&one.entry) && one.workspace.origin == Origin::ConfigFile);
+        let unmatched =
+            unmatched.map(|one| (one.entry.run, config.unmatched_dependencies(&one.workspace.name)));
+        let mut unmatched: HashMap<_, _> = unmatched.filter(|(_, entries)| !entries.is_empty()).collect();
+        for released in self.waived(&Vec::from_iter(unmatched.keys().copied()), Waiver::Order).await? {
+            unmatched.remove(&released);
+        }
+        for (run, entries) in unmatched {
+            relations.entry(run).or_default().unmatched = entries.to_vec();
+        }
         for (run, first) in behind {
             if relations.get(&first).is_some_and(is_held) {
                 relations.entry(run).or_default().held_ahead = Some(first);
@@ -317,8 +349,14 @@ impl Context {
         let is_outdated = |current: &Option<_>| {
             gate::is_outdated(run.id, run.planned_on(*current), *current, &workspace.baseline)
         };
+        let mut approvals = subject.plan.map_or(run.approvals(), |plan| &plan.approvals).clone();
+        // Releases up to format 4 recorded only the name.
+        let unrecorded = run.confirmed_by.clone().filter(|by| !approvals.is_confirmed_by(by));
+        approvals.confirmations.extend(unrecorded.map(|by| Confirmation { by, ..Confirmation::default() }));
         RunSnapshot {
             facts: run.facts,
+            origin: run.origin(),
+            is_repeat: run.options.repeats.is_some(),
             created_at: run.created_at,
             is_partial: run.is_partial(),
             slots: Some(self.slots.borrow().usage_for(run.id)),
@@ -336,7 +374,7 @@ impl Context {
             }),
             is_outdated: batch.states.get(&run.workspace).is_some_and(is_outdated),
             plan: subject.plan.map(|plan| self.plan_snapshot(run, subject.workspace, plan, batch)),
-            approvals: subject.plan.map_or(run.approvals(), |plan| &plan.approvals).clone(),
+            approvals,
             plan_age: run.plan_age(self.now()),
             ..RunSnapshot::new(subject.entry)
         }
@@ -367,6 +405,14 @@ impl Context {
                 .as_ref()
                 .map(|one| Review { number: one.pull_request.number, matches: one.matches() }),
             creator_may_apply: may_apply(&run.created_by),
+            former_approvers: plan
+                .approvals
+                .confirmations
+                .iter()
+                .map(|one| one.by.clone())
+                .filter(|by| !may_apply(by))
+                .collect(),
+            changed_variables: batch.changed_variables.get(&run.id).cloned().unwrap_or_default(),
             upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),
         }
     }

@@ -36,7 +36,7 @@ impl Context {
         self.record_with(run, event, by, why, update, decision).await
     }
 
-    /// Records a decision only if the run is still in the state for which it was authorized.
+    /// Records a decision only if the run is still in the state for which it was authorized. Discarding a queued apply cancels it.
     pub(crate) async fn record_decision(
         &self,
         run: &Run,
@@ -46,7 +46,7 @@ impl Context {
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
         let (event, update) = match event {
-            Event::Discard if self.must_not_be_discarded(run).await? => {
+            Event::Discard if run.state.is_apply_queued() || self.must_not_be_discarded(run).await? => {
                 (Event::Cancel, RunUpdate { force_cancel_from: Some(self.now()), ..update })
             }
             _ => (event, update),
@@ -89,7 +89,10 @@ impl Context {
     /// Only these events pass the gate.
     async fn controls_for(&self, run: &Run, event: Event) -> Result<Controls, store::Error> {
         match event {
-            Event::Confirm | Event::Launch => Box::pin(self.controls_of(run)).await,
+            Event::Launch => Box::pin(self.controls_of(run)).await,
+            Event::Confirm => {
+                self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await
+            }
             _ => Ok(Controls::default()),
         }
     }

@@ -63,7 +63,7 @@ fn continues(run: &Run, readiness: &Readiness, ahead: &mut Vec<RunId>) -> bool {
         return false;
     }
     if run.state.waits_for_person() {
-        return run.state == State::PolicyChecked && run.plan.is_some() && readiness.confirmations.is_empty();
+        return readiness.is_confirmed;
     }
     let before = ahead.len();
     ahead.extend(outlooks.iter().filter_map(|outlook| match outlook {

@@ -5,7 +5,7 @@ use automation::{PullRequest, Retried};
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use lifecycle::{Stage, State};
-use store::{Comment, Object, ObjectFilter, Run, Waiver, Workspace};
+use store::{Comment, NoteKind, Object, ObjectFilter, Run, Waiver, Workspace};
 
 use crate::context::Context;
 use crate::runs::request::check_text;
@@ -165,15 +165,29 @@ impl Engine {
             Waiver::Failure => "Waived the failed plan for the pull request",
             Waiver::Policies => "Overrode the failed policies for the pull request",
         };
-        let body = comment.map_or_else(|| action.to_owned(), |comment| format!("{action}: {comment}"));
-        let comment = Comment { by: caller.name(), body, waiver: Some(waiver) };
-        self.context
-            .store
-            .create(Object::new(workspace.organization, run.id, None, comment, self.now()))
-            .await?;
+        self.record_override(caller, run, workspace, action, Some(waiver), comment).await?;
         if let Some((repository, _)) = self.context.watched.latest().watch_of(workspace.id) {
             repository.live.report.notify_one();
         }
+        Ok(())
+    }
+
+    /// Adds an override to the run's timeline.
+    pub(super) async fn record_override(
+        &self,
+        caller: Principal<'_>,
+        run: &Run,
+        workspace: &Workspace,
+        action: &str,
+        waiver: Option<Waiver>,
+        comment: Option<String>,
+    ) -> Result<(), store::Error> {
+        let body = comment.map_or_else(|| action.to_owned(), |comment| format!("{action}: {comment}"));
+        let note = Comment { by: caller.name(), body, waiver, kind: Some(NoteKind::Override) };
+        self.context
+            .store
+            .create(Object::new(workspace.organization, run.id, None, note, self.now()))
+            .await?;
         Ok(())
     }
 }

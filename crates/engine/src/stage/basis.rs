@@ -41,6 +41,7 @@ pub(super) async fn of_plan(
         state: identity(meta, has_resources),
         is_external: matches!(target, Some(Target::Backend(_))),
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
+        follows: baseline.rollout.doubts.proven().map(str::to_owned),
         ..selection.basis(&baseline.fingerprints)
     };
     if settings.source.is_some() && !is_from_source(run) {

@@ -15,6 +15,7 @@ mod plan;
 mod plan_files;
 mod policy_check;
 mod policy_sets;
+mod precedents;
 mod provider_schemas;
 mod recover;
 mod reviewed;

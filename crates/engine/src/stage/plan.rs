@@ -13,7 +13,7 @@ use super::conclusion::{Conclusion, detailed_reason, reason};
 use super::configuration::store_configuration;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{basis, inputs, verify};
+use super::{basis, inputs, precedents, verify};
 use crate::context::Context;
 use crate::controls::approvals_of;
 use crate::logs::secrets;
@@ -86,10 +86,15 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         plan.inputs = inputs::of_plan(context, run, workspace, &remote_states.unwrap_or_default()).await?;
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
         let code = configuration_version.or(run.configuration_version);
-        *plan.approvals = Box::pin(approvals_of(context, run, workspace, code, json)).await?;
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
-            plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
+            let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;
+            if !run.facts.plan_only {
+                basis.ancestry = Box::pin(precedents::ancestry(context, run, code)).await?;
+                basis.rejected_in = Box::pin(precedents::rejection(context, run, json)).await?;
+            }
+            plan.basis = Some(Box::new(basis));
         }
+        *plan.approvals = Box::pin(approvals_of(context, run, workspace, code, plan)).await?;
     }
     if !run.entry().bypasses_queue {
         secrets::remember(context, run, plan.as_ref()).await?;

@@ -4,10 +4,10 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use automation::{Closed, PullRequest};
-use lifecycle::State;
 use lifecycle::id::RunId;
+use lifecycle::{RunCause, State};
 use review::{Difference, Fingerprint};
-use store::{Cause, Digest, PinnedCommit, ReviewComparison, Run};
+use store::{Cause, Digest, ReviewComparison, Run};
 
 use crate::context::Context;
 
@@ -31,11 +31,14 @@ pub(super) async fn compare(
     run: &Run,
     plan: Digest,
 ) -> Result<Option<ReviewComparison>, store::Error> {
-    let Some(PinnedCommit { sha, cause: Cause::Push { previous: Some(previous) }, .. }) =
-        run.options.commit.as_deref()
-    else {
+    let Some(commit) = run.options.commit.as_deref().filter(|_| run.origin() == RunCause::Push) else {
         return Ok(None);
     };
+    let previous = match &commit.cause {
+        Cause::Push { previous } => previous.as_ref(),
+        _ => run.revision().and_then(|revision| revision.previous.as_ref()),
+    };
+    let Some(previous) = previous else { return Ok(None) };
     let registry = context.registry().await?;
     let watched = registry.watch_of(run.workspace);
     let Some((repository, _)) =
@@ -43,7 +46,16 @@ pub(super) async fn compare(
     else {
         return Ok(None);
     };
-    let Ok(commits) = repository.live.mirror.commits(previous, sha).await else { return Ok(None) };
+    let mirror = &repository.live.mirror;
+    let Ok(mut commits) = mirror.commits(previous, &commit.sha).await else { return Ok(None) };
+    // The run was expected to replace an earlier one, which a user may have applied or rejected instead.
+    let verdicts = context.store.baseline(run.workspace).await?.verdicts;
+    let is_decided = |sha: &&String| {
+        Some(sha.as_str()) != run.pinned_key() && (verdicts.is_accepted(sha) || verdicts.is_rejected(sha))
+    };
+    for decided in Vec::from_iter(commits.iter().filter(is_decided).cloned()) {
+        commits = &commits - &mirror.commits(previous, &decided).await.unwrap_or_default();
+    }
     let mut listings = 0;
     loop {
         let mut records: Vec<PullRequest> = context.store.tracked(&repository.key).await?;

@@ -1,15 +1,16 @@
 //! The settings and requests for runs of discovered workspaces whose roots a commit has changed or deleted.
 
 use automation::discovery::Proposal;
+use automation::{Followed, Pushed};
 use config::{Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
-use store::{Cause, PinnedCommit, Settings, Workspace};
+use store::{Cause, PinnedCommit, Settings, Tracked as _, Workspace};
 
 use super::fingerprints::Selection;
 use super::settings::from_config;
 use crate::context::Context;
 use crate::repositories::Remote;
-use crate::{Refusal, RunRequest};
+use crate::{Refusal, RunRequest, Submission};
 
 impl Context {
     /// The settings for a pull request's plan, which uses the root as the pull request has it.
@@ -58,6 +59,32 @@ impl Context {
         Ok(applied
             .filter(|run| run.basis().is_none_or(|basis| selection.matches(&basis.fingerprints)))
             .and_then(|run| run.configuration_version))
+    }
+
+    /// Makes a user's destroy of a deleted root part of the commit that deleted it, in place of the one that did not succeed.
+    pub(crate) async fn join_deletion(
+        &self,
+        workspace: &Workspace,
+        submission: &mut Submission<'_>,
+        request: &mut RunRequest,
+    ) -> Result<(), store::Error> {
+        let (config, options) = (self.config(), &request.options);
+        let is_whole =
+            !request.plan_only && options.plan.target_addrs.is_empty() && options.exclude_addrs.is_empty();
+        let source = config.retired.get(&workspace.name).and_then(|block| block.source.as_ref());
+        let (Some(Source::Git(git)), true) = (source, is_whole) else { return Ok(()) };
+        let key = Remote::of_config(&config, git, None).key();
+        let pushes = self.store.tracked::<Pushed>(&key).await?.into_iter();
+        let Some(last) = pushes.filter(|push| push.workspace == workspace.id).max_by_key(|push| push.at)
+        else {
+            return Ok(());
+        };
+        let earlier = self.store.runs_with(&[last.followed.run]).await?.into_values().next();
+        let Some(earlier) = earlier.filter(|run| run.facts.destroy) else { return Ok(()) };
+        request.options.change = request.options.change.or(earlier.options.change);
+        let followed = Followed::queued(submission.id);
+        submission.progress.push(Pushed { at: self.now(), followed, is_repeat: true, ..last }.saved(&key));
+        Ok(())
     }
 
     /// The settings and the request for a destroy run of a deleted root. It uses the configuration that was applied last, or else

@@ -2,6 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use config::local_repository;
 use lifecycle::baseline::{Basis, Fingerprints, Values};
 use serde::Serialize;
 use store::{Digest, Settings, Source};
@@ -63,11 +64,12 @@ impl Selection<'_> {
         }
     }
 
-    /// The source without credentials, because a rotated token is no change.
+    /// The source without credentials, because a rotated token is no change, and with one spelling of a local path.
     fn source(&self) -> Option<Source> {
         self.settings.source.as_ref().map(|source| match source {
             Source::Git { url, reference } => {
-                Source::Git { url: public_url(url), reference: reference.clone() }
+                let url = public_url(url);
+                Source::Git { url: local_repository(&url).unwrap_or(url), reference: reference.clone() }
             }
             Source::Directory { path } => Source::Directory { path: path.components().collect() },
         })
@@ -129,7 +131,7 @@ fn urls(url: &str) -> Vec<String> {
     let given = [url.to_owned(), source::without_credentials(url), public_url(url)];
     // On a file system, `infra` and `infra.git` can be two repositories.
     if url.starts_with('/') || url.starts_with("file:") {
-        return given.into();
+        return given.into_iter().chain(local_urls(url)).collect();
     }
     let respelled = given.iter().flat_map(|url| {
         let base = url.trim_end_matches('/');
@@ -137,6 +139,18 @@ fn urls(url: &str) -> Vec<String> {
         ["", "/", ".git", ".git/"].map(|end| format!("{base}{end}"))
     });
     respelled.collect()
+}
+
+/// The usual spellings of a local repository. Earlier releases stored the fingerprint of the path as it was written.
+fn local_urls(url: &str) -> Vec<String> {
+    let Some(path) = local_repository(&public_url(url)) else { return Vec::new() };
+    let padded = path.match_indices('/').flat_map(|(at, _)| {
+        let (start, rest) = path.split_at(at);
+        ["/.", "/"].map(|padding| format!("{start}{padding}{rest}"))
+    });
+    let ended =
+        padded.chain([path.clone()]).flat_map(|path| ["", "/", "/."].map(|end| format!("{path}{end}")));
+    ended.flat_map(|path| [format!("file://{path}"), path]).collect()
 }
 
 /// The names of the same branch or tag.
@@ -214,6 +228,32 @@ mod tests {
             let (old, new) = (Selection { settings: &old, refs }, Selection { settings: &new, refs });
             assert_eq!(new.matches(&old.fingerprints()), is_same, "{:?}", new.fingerprints());
             assert_eq!(old.matches(&new.fingerprints()), is_same, "{:?}", old.fingerprints());
+        }
+    }
+
+    #[test]
+    fn another_spelling_of_a_local_repository_is_no_change() {
+        let usual = [
+            "/srv/infra",
+            "/srv/infra/",
+            "/srv/./infra",
+            "/srv//infra",
+            "file:///srv/infra",
+            "file:///srv/infra/",
+        ];
+        let others = ["/srv/infra.git", "file:///srv/infra.git/", "/srv/infra/net", "/srv/x/../infra"];
+        for new in usual.into_iter().chain(["/./srv/.//infra//"]) {
+            let new = git(new, "main");
+            let new = Selection { settings: &new, refs: None };
+            for (url, is_same) in
+                usual.map(|url| (url, true)).into_iter().chain(others.map(|url| (url, false)))
+            {
+                let old = git(url, "main");
+                assert_eq!(new.means(&of(&(&old.source, ""))), is_same, "{url} from an earlier release");
+                let old = Selection { settings: &old, refs: None };
+                assert_eq!(new.matches(&old.fingerprints()), is_same, "{url}");
+                assert_eq!(old.matches(&new.fingerprints()), is_same, "{url}");
+            }
         }
     }
 

@@ -1,5 +1,7 @@
 //! The settings of workspaces, from the config file or the API.
 
+pub(crate) mod binding;
+pub(crate) mod control_changes;
 pub(crate) mod declare;
 mod delete;
 pub(crate) mod derived;

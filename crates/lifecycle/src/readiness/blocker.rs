@@ -44,12 +44,16 @@ pub struct Stall {
 pub enum Blocker {
     /// The workspace's block of the config file cannot take effect, for this reason.
     Conflict(String),
+    /// These entries of `depends_on` match no workspace.
+    Unmatched(Vec<String>),
     /// A run of the upstream workspace with this name comes first.
     Upstream(String, rollout::Blocker),
     /// The destroy run of the downstream workspace with this name comes first.
     Downstream(String, rollout::Blocker),
     /// This run is first in the queue, and a failure in another workspace holds it.
     HeldRun(RunId),
+    /// This run comes first, and its plan waits during a freeze.
+    FrozenRun(RunId),
     /// The launcher of the run's pool reports this wait.
     Launcher(String),
     /// A machine has a fault.
@@ -69,6 +73,8 @@ pub enum Blocker {
     Space(LowSpace),
     /// A wide push is being recorded, which checkouts would slow down.
     RecordingPush,
+    /// A freeze has ended, and the repository may have newer commits.
+    Fetch,
     /// No agent has started the plan or apply.
     Agent {
         /// The name of the pool.
@@ -99,6 +105,10 @@ impl Blocker {
             Self::Upstream(other, _) | Self::Downstream(other, _) => {
                 description.remedy_with(run, workspace, other)
             }
+            Self::Unmatched(_) => format!(
+                "Correct `depends_on`, or add the workspace. To go ahead without it, use `signalbox run override {run} {} --reason TEXT`.",
+                description.code
+            ),
             _ => description.remedy(run, workspace),
         }
     }
@@ -106,7 +116,7 @@ impl Blocker {
     /// The blocker's entry in the catalog.
     pub const fn kind(&self) -> BlockerKind {
         match self {
-            Self::Conflict(_) => BlockerKind::Conflict,
+            Self::Conflict(_) | Self::Unmatched(_) => BlockerKind::Conflict,
             Self::Upstream(_, rollout::Blocker::Unfinished(_)) => BlockerKind::UpstreamUnfinished,
             Self::Upstream(_, rollout::Blocker::FailedHook(_)) => BlockerKind::UpstreamHook,
             Self::Upstream(..) => BlockerKind::UpstreamFailed,
@@ -115,11 +125,12 @@ impl Blocker {
             Self::HeldRun(_) => BlockerKind::EarlierHeld,
             Self::Recovery(_) => BlockerKind::Recovery,
             Self::Run { state, .. } if state.waits_for_person() => BlockerKind::EarlierDecision,
+            Self::FrozenRun(_) => BlockerKind::EarlierDecision,
             Self::Run { .. } => BlockerKind::EarlierRun,
             Self::Lock(_) => BlockerKind::Lock,
             Self::Freeze(_) => BlockerKind::Freeze,
             Self::Space(_) => BlockerKind::Space,
-            Self::RecordingPush => BlockerKind::RecordingPush,
+            Self::RecordingPush | Self::Fetch => BlockerKind::RecordingPush,
             Self::Launcher(_) | Self::Agent { .. } => BlockerKind::Agent,
             Self::Slot(_) => BlockerKind::Slot,
         }
@@ -130,13 +141,16 @@ impl Blocker {
         match self {
             Self::Launcher(_) | Self::Recovery(_) | Self::Agent { .. } | Self::Slot(_) => true,
             Self::Conflict(_)
+            | Self::Unmatched(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
             | Self::HeldRun(_)
             | Self::Run { .. }
+            | Self::FrozenRun(_)
             | Self::Lock(_)
             | Self::Freeze(_)
             | Self::Space(_)
+            | Self::Fetch
             | Self::RecordingPush => false,
         }
     }
@@ -145,6 +159,7 @@ impl Blocker {
     pub const fn outlasts_preemption(&self) -> bool {
         match self {
             Self::Conflict(_)
+            | Self::Unmatched(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
             | Self::Lock(_)
@@ -154,6 +169,8 @@ impl Blocker {
             | Self::HeldRun(_)
             | Self::Recovery(_)
             | Self::Run { .. }
+            | Self::FrozenRun(_)
+            | Self::Fetch
             | Self::RecordingPush
             | Self::Agent { .. }
             | Self::Slot(_) => false,
@@ -165,8 +182,10 @@ impl Blocker {
         match self {
             Self::Upstream(_, rollout::Blocker::Unfinished(run))
             | Self::Downstream(_, rollout::Blocker::Unfinished(run))
+            | Self::FrozenRun(run)
             | Self::Run { run, .. } => Outlook::Behind(*run),
             Self::Conflict(_)
+            | Self::Unmatched(_)
             | Self::Lock(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
@@ -175,6 +194,7 @@ impl Blocker {
             Self::Launcher(_)
             | Self::Recovery(_)
             | Self::Space(_)
+            | Self::Fetch
             | Self::RecordingPush
             | Self::Agent { .. }
             | Self::Slot(_) => Outlook::Continues,
@@ -208,6 +228,17 @@ impl fmt::Display for Blocker {
                 | rollout::Blocker::Abandoned(run),
             ) => write!(f, "downstream workspace {workspace} to be destroyed, because {run} was not applied"),
             Self::HeldRun(run) => write!(f, "{run}, which is held by a failure in another workspace"),
+            Self::Unmatched(entries) => {
+                write!(
+                    f,
+                    "a workspace that matches {} in depends_on",
+                    text::escaped(&text::listed(entries, "and"))
+                )
+            }
+            Self::FrozenRun(run) => write!(f, "{run}, whose plan waits during a freeze"),
+            Self::Fetch => {
+                f.write_str("the repository to be checked for commits that were pushed during the freeze")
+            }
             Self::Launcher(note) => f.write_str(note),
             Self::Recovery(Stall { machine, cause }) => write!(f, "{machine}: {cause}"),
             Self::Run { run, state: State::NeedsConfirmation | State::PolicyChecked } => {

@@ -14,10 +14,13 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
     if is_pending || is_queued || state.waits_for_person() {
         all.extend(workspace.conflict.clone().map(Blocker::Conflict));
     }
-    if state.waits_for_person() || state == State::Applying(Work::Queued) {
+    if state.has_waiting_plan() {
         all.extend(run.controls.holding(&run.approvals).cloned().map(Blocker::Freeze));
+        all.extend((run.approvals.awaits_fetch && run.controls.freezes.is_empty()).then_some(Blocker::Fetch));
     }
     if is_pending && entry.is_ordered {
+        let unmatched = &run.relations.unmatched;
+        all.extend((!unmatched.is_empty()).then(|| Blocker::Unmatched(unmatched.clone())));
         let blocker = if run.facts.destroy { Blocker::Downstream } else { Blocker::Upstream };
         all.extend(run.relations.blockers.iter().cloned().map(|(name, cause)| blocker(name, cause)));
     }
@@ -29,8 +32,12 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
         State::Pending if !entry.bypasses_queue => {
             // Going first would not help a run that waits for another workspace itself.
             let held = run.relations.held_ahead.filter(|_| run.relations.blockers.is_empty());
+            let is_frozen = !run.controls.freezes.is_empty();
             all.extend(in_queue(workspace, Some(entry)).into_iter().map(|blocker| match blocker {
                 Blocker::Run { run, .. } if held == Some(run) => Blocker::HeldRun(run),
+                Blocker::Run { run, state } if is_frozen && state.has_waiting_plan() => {
+                    Blocker::FrozenRun(run)
+                }
                 other => other,
             }));
         }

@@ -1,8 +1,7 @@
 //! Checks a run's commit against its workspace's verdicts and newer pushes.
 
 use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
-use crate::RunCause;
-use crate::queue::is_in_apply_phase;
+use crate::Consent;
 use crate::revision::{Candidate, Objection};
 
 /// The commit that changed the workspace's code after the run's commit, if one has.
@@ -15,8 +14,18 @@ pub(super) fn newer(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<
         .filter(|_| !run.facts.plan_only && !run.entry.state.is_final())?;
     // Without a revision, only the order of the runs shows which commit is newer.
     let is_behind = commit.arrival.is_some() || commit.was_outdated || commit.precedes_newest_push;
-    let is_own = current.sha == commit.key || commit.pinned.as_ref() == Some(&current.sha);
+    let is_own = current.sha == commit.key
+        || commit.pinned.as_ref() == Some(&current.sha)
+        || commit.arrival.is_none() && workspace.tracking.tip.as_ref() == Some(&commit.key);
     (is_behind && !is_own).then(|| current.sha.clone())
+}
+
+/// The newer commit, unless it makes no difference to the plan, or the run's creator chose older code and confirmed that.
+pub(super) fn replacement(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<String> {
+    let commit = run.commit.as_ref()?;
+    let was_known =
+        run.facts.consent == Consent::Creator && commit.was_outdated && !commit.precedes_newest_push;
+    newer(workspace, run).filter(|_| !run.facts.destroy && !was_known)
 }
 
 /// Why no workspace setting may apply the run's commit. See [`Candidate::lacks_review`].
@@ -27,18 +36,11 @@ pub(super) fn objection(
 ) -> Option<Objection> {
     let (commit, tracking, verdicts) =
         (run.commit.as_ref()?, &workspace.tracking, &workspace.baseline.verdicts);
-    let is_replaceable =
-        tracking.supersedes_plans && run.facts.cause == RunCause::Push && !is_in_apply_phase(run.entry.state);
-    if commit.was_outdated || is_replaceable && newer(workspace, run).is_some() {
+    if commit.was_outdated {
         return Some(Objection::Superseded);
     }
     if verdicts.is_accepted(&commit.key) {
         return None;
-    }
-    // A run that fetched its own commit may have applied newer code from an earlier place in the queue.
-    let is_accepted = |sha: &String| verdicts.is_accepted(sha);
-    if newer(workspace, run).is_some_and(|sha| is_accepted(&sha) || tracking.tip.iter().any(is_accepted)) {
-        return Some(Objection::Superseded);
     }
     // A run without a revision was rejected under its commit.
     if commit.pinned.as_ref().is_some_and(|sha| verdicts.is_rejected(sha)) {
@@ -48,7 +50,7 @@ pub(super) fn objection(
         sha: &commit.key,
         arrival: commit.arrival,
         is_watched: tracking.is_watched,
-        is_indirect: run.facts.cause.is_indirect(),
+        is_indirect: run.origin.is_indirect(),
         lacks_review,
     };
     let objection = verdicts.objection(candidate);

@@ -2,8 +2,9 @@
 
 use super::commits;
 use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
+use super::standing::Standing;
 use crate::id::RunId;
-use crate::{Event, RunCause, State, Work, rollout};
+use crate::{Event, RunCause, State, rollout};
 
 /// Why the daemon ends a run. The message goes into its timeline.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -20,7 +21,9 @@ pub enum Ending {
     #[error("the state has changed since the plan was made")]
     Outdated,
     #[error("the freeze has ended, and the plan is over a day old; it must be repeated")]
-    Stale { is_queued: bool },
+    Stale,
+    #[error("its consent has lapsed, because {cause}")]
+    Lapsed { cause: String, is_repeatable: bool },
     #[error("the workspace was removed from the configuration")]
     Removed,
     #[error("the workspace was removed from the configuration, so no user can confirm or discard the run")]
@@ -28,47 +31,62 @@ pub enum Ending {
 }
 
 impl Ending {
-    /// The event that ends the run.
+    /// The event that ends the run. Discarding a queued apply cancels it.
     pub const fn event(&self) -> Event {
         match self {
-            Self::Superseded(_)
-            | Self::UpstreamReplaced(_)
-            | Self::DownstreamReplaced(_)
-            | Self::InputChanged(_)
-            | Self::Stale { is_queued: false }
-            | Self::Outdated => Event::Discard,
-            Self::Stale { is_queued: true } | Self::Removed | Self::NoApprover => Event::Cancel,
+            Self::Removed | Self::NoApprover => Event::Cancel,
+            _ => Event::Discard,
+        }
+    }
+
+    /// Why a new plan would help, phrased to follow "because". The daemon repeats only its own runs.
+    pub fn cause_to_repeat(&self) -> Option<String> {
+        match self {
+            Self::Stale => Some("its plan has waited for a freeze for over a day".to_owned()),
+            Self::Lapsed { cause, is_repeatable: true } => Some(cause.clone()),
+            _ => None,
         }
     }
 }
 
-pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<Ending> {
-    let (is_pending, awaits_user) = (run.entry.state == State::Pending, run.entry.state.waits_for_person());
+pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &Standing) -> Option<Ending> {
+    let state = run.entry.state;
+    let (is_pending, is_waiting) = (state == State::Pending, state.has_waiting_plan());
     let tracking = &workspace.tracking;
     let can_be_superseded = match run.facts.cause {
-        RunCause::Push => is_pending || awaits_user && tracking.supersedes_plans,
+        _ if matches!(standing, Standing::Lapsed { .. }) && is_covered_by_newer_push(workspace, run) => true,
+        RunCause::Push => is_pending || state.waits_for_person() && tracking.supersedes_plans,
         RunCause::Trigger | RunCause::Schedule => is_pending && is_covered_by_newer_push(workspace, run),
         RunCause::User | RunCause::Command | RunCause::PullRequest | RunCause::DriftCheck => false,
     };
     if let Some(newest) = tracking.newest_run.filter(|newest| can_be_superseded && *newest != run.entry.run) {
         return Some(Ending::Superseded(newest));
     }
-    if awaits_user && run.is_outdated {
+    if is_waiting && run.is_outdated {
         return Some(Ending::Outdated);
     }
-    if let Some(name) = run.relations.changed_input.as_ref().filter(|_| awaits_user) {
+    if let Some(name) = run.relations.changed_input.as_ref().filter(|_| is_waiting) {
         return Some(Ending::InputChanged(name.clone()));
     }
-    let is_queued = run.entry.state == State::Applying(Work::Queued);
-    if (awaits_user || is_queued) && run.controls.is_stale(&run.approvals, run.plan_age) {
-        return Some(Ending::Stale { is_queued });
+    if is_waiting && run.controls.is_stale(&run.approvals, run.plan_age) {
+        return Some(Ending::Stale);
+    }
+    if let Standing::Lapsed { by, cause } = standing {
+        // A newer push has had a run of its own.
+        let is_repeatable = run.facts.cause.is_automatic()
+            && !(run.facts.destroy || run.is_partial)
+            && !(run.origin == RunCause::Push && commits::newer(workspace, run).is_some());
+        // Any other plan waits for a new confirmation, which a queued apply cannot.
+        if state.is_apply_queued() || by.is_none() && is_repeatable && !run.is_repeat {
+            return Some(Ending::Lapsed { cause: cause.clone(), is_repeatable });
+        }
     }
     match (workspace.removal, run.relations.blockers.first()) {
         // A removed workspace accepts destroy runs.
         (Some(removal), _) if is_pending && !(run.facts.destroy && run.created_at > removal.at) => {
             Some(Ending::Removed)
         }
-        (Some(removal), _) if awaits_user && !removal.has_approver => Some(Ending::NoApprover),
+        (Some(removal), _) if state.waits_for_person() && !removal.has_approver => Some(Ending::NoApprover),
         (_, Some((_, rollout::Blocker::Abandoned(other)))) if is_pending && run.entry.is_ordered => {
             Some(if run.facts.destroy {
                 Ending::DownstreamReplaced(*other)

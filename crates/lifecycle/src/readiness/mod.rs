@@ -9,6 +9,7 @@ mod commits;
 mod ending;
 mod reasons;
 mod snapshot;
+mod standing;
 
 pub use blocker::{Blocker, Lock, LowSpace, Outlook, Stall};
 pub use ending::Ending;
@@ -17,16 +18,20 @@ pub use snapshot::{
     Upload, WorkspaceSnapshot,
 };
 
-use crate::approvals::{Approvals, Tally};
+use self::standing::Standing;
+use crate::State;
+use crate::approvals::{Confirmation, Tally};
 use crate::catalog::Description;
 use crate::confirmation::Reason;
+use crate::consent::Decision;
+use crate::controls::Controls;
 
 /// Everything that keeps a run from continuing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Readiness {
     /// What keeps its next stage from starting, most lasting first.
     pub blockers: Vec<Blocker>,
-    /// Why its plan needs confirmation. Empty if it may be auto-applied, or the snapshot has no plan.
+    /// Why its plan needs confirmation. Empty if it needs none, or the snapshot has no plan.
     pub confirmations: Vec<Reason>,
     /// Why the run can never continue, and must be ended.
     pub ending: Option<Ending>,
@@ -36,17 +41,49 @@ pub struct Readiness {
     pub dependents: Vec<String>,
     /// The state of each approval rule that matches its plan.
     pub approvals: Vec<Tally>,
+    /// Whether a confirmation or auto-apply covers its waiting plan, and the rules are met.
+    pub is_confirmed: bool,
+    /// The principal whose confirmation covers its plan, unless auto-apply does.
+    pub confirmer: Option<String>,
+    /// Whether its plan may be auto-applied.
+    pub auto_apply: Decision,
+    /// What binds the launch of its apply.
+    pub controls: Controls,
+    /// The plan's warnings, including those that its consent covers.
+    pub all_warnings: Vec<Reason>,
 }
 
 /// Returns a run's readiness.
 pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
+    let mut reasons = run.plan.as_ref().map(|plan| reasons::of(workspace, run, plan)).unwrap_or_default();
+    let standing = run.plan.as_ref().map(|plan| standing::of(run, plan, &reasons)).unwrap_or_default();
+    let auto_apply = run.plan.as_ref().map(|_| run.facts.consent.decide(&reasons)).unwrap_or_default();
+    let (blockers, ending) = (blockers::of(workspace, run), ending::of(workspace, run, &standing));
+    let approvals: Vec<_> = run.controls.tallies(&run.approvals).collect();
+    let is_confirmed = matches!(standing, Standing::Automatic | Standing::Confirmed(_))
+        && approvals.iter().all(Tally::is_met);
+    let all_warnings = reasons.iter().filter(|reason| reason.is_warning()).cloned().collect();
+    match &standing {
+        _ if is_confirmed || auto_apply == Decision::Allowed => reasons.clear(),
+        Standing::Lapsed { by: Some(by), cause } => reasons.push(Reason::Lapsed(by.clone(), cause.clone())),
+        _ => {}
+    }
+    let fetch = blockers.iter().find(|blocker| **blocker == Blocker::Fetch).map(ToString::to_string);
     Readiness {
-        blockers: blockers::of(workspace, run),
-        confirmations: run.plan.as_ref().map(|plan| reasons::of(workspace, run, plan)).unwrap_or_default(),
-        ending: ending::of(workspace, run),
+        controls: Controls {
+            hold: ending.as_ref().map(ToString::to_string).or(fetch),
+            ..run.controls.clone()
+        },
+        confirmer: if let Standing::Confirmed(by) = standing { Some(by) } else { None },
+        confirmations: reasons,
         newer_commit: commits::newer(workspace, run),
         dependents: run.relations.dependents.clone(),
-        approvals: run.controls.tallies(&run.approvals).collect(),
+        blockers,
+        ending,
+        approvals,
+        is_confirmed,
+        auto_apply,
+        all_warnings,
     }
 }
 
@@ -63,21 +100,54 @@ impl Readiness {
 
     /// Whether the run waits for another workspace, and can be released from that.
     pub fn is_releasable(&self) -> bool {
-        self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Upstream(..) | Blocker::Downstream(..)))
+        self.blockers.iter().any(|blocker| {
+            matches!(blocker, Blocker::Unmatched(_) | Blocker::Upstream(..) | Blocker::Downstream(..))
+        })
     }
 
-    /// Whether this user's confirmation would bring a waiting plan closer to its apply, given that they may apply.
-    pub fn awaits(&self, user: &str, approvals: &Approvals) -> bool {
-        let mut unmet = self.approvals.iter().filter(|tally| !tally.is_met()).peekable();
-        match unmet.peek() {
-            Some(_) => unmet.any(|tally| tally.remaining.iter().any(|other| other == user)),
-            None => {
-                !self.confirmations.is_empty() && approvals.confirmations.iter().all(|one| one.is_carried)
-            }
+    /// The run's summary for lists and pages, which says who acts next.
+    pub fn label(&self, state: State) -> &'static str {
+        match state {
+            _ if self.is_confirmed && self.is_frozen() => "Confirmed, frozen",
+            _ if !state.waits_for_person() || state == State::PolicyOverride => state.name(),
+            _ if self.is_confirmed && !self.blockers.is_empty() => "Confirmed, waiting",
+            _ if self.needs_approval() => "Needs Approval",
+            _ => state.name(),
         }
     }
 
-    /// The reasons that concern the plan itself.
+    /// Whether a freeze holds the plan.
+    pub fn is_frozen(&self) -> bool {
+        self.blockers.iter().any(|blocker| matches!(blocker, Blocker::Freeze(_)))
+    }
+
+    /// Whether a rule is not met.
+    pub fn needs_approval(&self) -> bool {
+        !self.approvals.iter().all(Tally::is_met)
+    }
+
+    /// Whether too few people can approve the plan.
+    pub fn is_deadlocked(&self) -> bool {
+        self.approvals.iter().any(Tally::is_impossible)
+    }
+
+    /// Whether this user's confirmation would bring a waiting plan closer to its apply, given that they may apply.
+    pub fn awaits(&self, user: &str) -> bool {
+        let mut unmet = self.approvals.iter().filter(|tally| !tally.is_met()).peekable();
+        match unmet.peek() {
+            Some(_) => unmet.any(|tally| tally.remaining.iter().any(|other| other == user)),
+            None => !self.confirmations.is_empty(),
+        }
+    }
+
+    /// The record of a confirmation that this principal gives now.
+    pub fn confirmation_by(&self, by: &str) -> Confirmation {
+        let rules = self.controls.requirements.iter().map(|rule| (rule.name().to_owned(), rule.accepts(by)));
+        let seen = Some(self.all_warnings.iter().map(Reason::key).collect());
+        Confirmation { by: by.to_owned(), is_carried: false, seen, rules: rules.collect() }
+    }
+
+    /// The reasons for confirmation that concern the plan itself.
     pub fn warnings(&self) -> impl Iterator<Item = &Reason> {
         self.confirmations.iter().filter(|reason| reason.is_warning())
     }
@@ -114,5 +184,6 @@ impl Readiness {
 }
 
 fn confirmation(reason: &Reason) -> String {
-    format!("confirmation, because {reason}")
+    let awaited = if matches!(reason, Reason::Unapproved(_)) { "approval" } else { "confirmation" };
+    format!("{awaited}, because {reason}")
 }

@@ -4,39 +4,41 @@ use super::commits;
 use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
-use crate::revision::{Arrival, Objection};
+use crate::revision::{Ancestry, Arrival, Objection};
 use crate::{Consent, RunCause, State, gate};
 
-/// Returns no reason if the run's consent covers the plan. Otherwise it returns all, even those that its consent would have
-/// covered, because a user now decides.
+/// Every reason, even those that the run's consent covers.
 pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
     if run.facts.plan_only {
         return Vec::new();
     }
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
-    all.extend(run.controls.unmet(&run.approvals).map(Reason::Unapproved));
+    all.extend(run.controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved));
     all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
     all.extend(first_plan(workspace, run, plan));
     all.extend(upstream_doubt(workspace, run));
     all.extend(of_code(workspace, run, plan));
-    all.extend(commits::newer(workspace, run).map(Reason::NewerCommit));
+    all.extend(commits::replacement(workspace, run).map(Reason::NewerCommit));
+    all.extend(
+        (!plan.changed_variables.is_empty())
+            .then(|| Reason::VariablesChanged(plan.changed_variables.clone())),
+    );
     all.extend(
         plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview(review.number)),
     );
-    match run.facts.consent.decide(&all) {
-        Decision::Withheld(_) => {}
-        // This state is left only by a user, although the reason for it has gone.
-        Decision::Allowed if run.entry.state == State::NeedsConfirmation => {
-            all.insert(0, Reason::WasWithheld)
-        }
-        Decision::Allowed => all.clear(),
+    // Only a user continues a plan that was withheld, even if the reason for that has gone.
+    let state = run.entry.state;
+    let was_withheld =
+        state == State::NeedsConfirmation || run.approvals.was_unapproved && state.waits_for_person();
+    if was_withheld && run.facts.consent.decide(&all) == Decision::Allowed {
+        all.insert(0, Reason::WasWithheld);
     }
     all
 }
 
 /// Whether the workspace auto-applies this run if, and only if, its plan was reviewed.
 fn depends_on_review(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> bool {
-    workspace.settings.requires_review && run.facts.cause == RunCause::Push
+    workspace.settings.requires_review && run.origin == RunCause::Push
 }
 
 const fn relies_on_setting(consent: Consent) -> bool {
@@ -64,10 +66,7 @@ fn missing_authorization(
 /// Before the first accepted plan there is no baseline, so a wrong state or wrong variables cannot be detected.
 fn first_plan(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
     let (baseline, basis, consent) = (&workspace.baseline, plan.basis.as_ref(), run.facts.consent);
-    if consent == Consent::None
-        || baseline.has_accepted_plan
-        || basis.is_some_and(|basis| basis.accepts_new_state)
-    {
+    if baseline.has_accepted_plan || basis.is_some_and(|basis| basis.accepts_new_state) {
         return Vec::new();
     }
     // Earlier releases left only these traces of a workspace's use.
@@ -107,22 +106,28 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
         Some(Upload::Undecided { .. }) => Some(Reason::NotAccepted),
         Some(Upload::Rejected) => Some(Reason::RejectedUpload),
     };
+    let basis = plan.basis.as_ref();
+    let ancestry = basis.and_then(|basis| basis.ancestry);
+    let objection = objection.or((ancestry == Some(Ancestry::Unknown)).then_some(Objection::Unverified));
     // Another objection hides a rollback, which the approver must still know about.
-    let hides_rollback = objection.is_some_and(|objection| objection != Objection::Rollback)
-        && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
+    let is_rollback = ancestry == Some(Ancestry::Older)
+        || objection.is_some()
+            && run.commit.as_ref().is_some_and(|commit| commit.arrival == Some(Arrival::Rollback));
     let destroys = run.facts.destroy || plan.destroys_all;
     // No pull request shows what new upstream outputs or drift do to accepted code.
     let is_unreviewed_destruction =
-        lacks_review && run.facts.cause.is_indirect() && plan.destroys_any && !destroys;
+        lacks_review && run.origin.is_indirect() && plan.destroys_any && !destroys;
     let dependents = &run.relations.dependents;
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
         is_unreviewed_destruction.then_some(Reason::UnreviewedDestruction),
         (!dependents.is_empty()).then(|| Reason::Dependents(dependents.clone())),
-        objection.map(Reason::Commit),
-        hides_rollback.then_some(Reason::Commit(Objection::Rollback)),
+        objection.filter(|objection| *objection != Objection::Rollback).map(Reason::Commit),
+        (is_rollback || objection == Some(Objection::Rollback))
+            .then_some(Reason::Commit(Objection::Rollback)),
         of_upload,
+        basis.and_then(|basis| basis.rejected_in).map(Reason::RejectedPlan),
     ];
     reasons.into_iter().flatten().collect()
 }

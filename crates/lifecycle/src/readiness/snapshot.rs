@@ -3,7 +3,6 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::blocker::{Lock, LowSpace, Stall};
-use crate::Facts;
 use crate::approvals::Approvals;
 use crate::baseline::{Baseline, Basis};
 use crate::consent::AutoApplySettings;
@@ -14,6 +13,7 @@ use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
 use crate::slots::SlotUsage;
+use crate::{Facts, RunCause};
 
 /// What the runs of one workspace have in common.
 #[derive(Debug, Clone, Default)]
@@ -82,6 +82,10 @@ pub struct RunSnapshot {
     pub entry: Entry,
     /// Its fixed properties.
     pub facts: Facts,
+    /// Its cause, or if it repeats an automatic run with the same code, the cause of that run.
+    pub origin: RunCause,
+    /// Whether the daemon queued it to repeat an outdated plan.
+    pub is_repeat: bool,
     /// When it was queued.
     pub created_at: Timestamp,
     /// Whether its plan may leave out changes, as a targeted one does.
@@ -114,6 +118,8 @@ impl RunSnapshot {
         Self {
             entry,
             facts: Facts::default(),
+            origin: RunCause::User,
+            is_repeat: false,
             created_at: Timestamp::MIN,
             is_partial: false,
             relations: Relations::default(),
@@ -130,11 +136,13 @@ impl RunSnapshot {
     }
 }
 
-/// How other workspaces, given by name, affect a run. A release lifts `blockers` and `suspicions`.
+/// How other workspaces, given by name, affect a run. An override lifts `blockers`, `unmatched` and `suspicions`.
 #[derive(Debug, Clone, Default)]
 pub struct Relations {
     /// The first workspace that it waits for, and the others that hold it.
     pub blockers: Vec<(String, rollout::Blocker)>,
+    /// The entries of its workspace's `depends_on` that match no workspace.
+    pub unmatched: Vec<String>,
     /// The first run of its queue, if a failure in another workspace holds that.
     pub held_ahead: Option<RunId>,
     /// The upstream workspaces that may have failed on its code.
@@ -165,7 +173,7 @@ pub struct CommitSnapshot {
     pub arrival: Option<Arrival>,
     /// Whether the workspace already had another revision when the run was queued.
     pub was_outdated: bool,
-    /// Whether the run of the newest push was queued after this one. Needed only if the revision is unknown.
+    /// Whether the run of the newest push was queued after this one. Needed only if the revision is unknown or was outdated.
     pub precedes_newest_push: bool,
 }
 
@@ -182,6 +190,10 @@ pub struct PlanSnapshot {
     pub review: Option<Review>,
     /// Whether the run's creator may apply now.
     pub creator_may_apply: bool,
+    /// The principals who have confirmed it, and may no longer apply.
+    pub former_approvers: Vec<String>,
+    /// The variables that it has used, and that now have other values.
+    pub changed_variables: Vec<String>,
     /// Set if the run named no configuration, and uses the workspace's latest upload.
     pub upload: Option<Upload>,
 }

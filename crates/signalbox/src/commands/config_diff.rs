@@ -66,13 +66,17 @@ fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &Conf
         json!({ "address": block.address, "action": block.action, "settings": settings })
     };
     let effect = |effect: &WorkspaceEffect| {
-        json!({
+        let mut document = json!({
             "name": effect.name,
             "action": effect.action,
             "message": effect.message,
             "renamed_from": effect.renamed_from,
             "resource_count": effect.resource_count,
-        })
+        });
+        if let Some(run) = &effect.run {
+            document["run"] = json!(run);
+        }
+        document
     };
     json!({
         "file": status.file,

@@ -65,7 +65,7 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
         ("", "cancel" | "stop" | "abort" | "kill") | ("run", "stop" | "abort" | "kill") => {
             "signalbox run cancel RUN"
         }
-        ("", "override") => "signalbox run override RUN",
+        ("", "override") => "signalbox run override RUN CODE --reason TEXT",
         ("" | "run", "log" | "logs" | "watch" | "follow" | "tail" | "attach") => "signalbox logs -f RUN",
         ("", "runs" | "list" | "ls" | "status" | "ps") | ("workspace", "runs") => "signalbox run list",
         ("", "show" | "get" | "describe") | ("run", "get" | "describe" | "view" | "status" | "info") => {

@@ -16,6 +16,21 @@ pub struct Comment {
     /// Set if it records a decision that does not change the run's state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiver: Option<Waiver>,
+    /// Set if it records a decision about the run's plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<NoteKind>,
+}
+
+/// A user's decision about a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoteKind {
+    /// A confirmation that did not start the apply.
+    Approval,
+    /// The withdrawal of a confirmation.
+    Withdrawal,
+    /// An override of freezes or rules.
+    Override,
 }
 
 /// A requirement that a user has lifted for one run.

@@ -44,7 +44,7 @@ pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
 pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
 pub use change::{ChangeOutline, change_id};
-pub use comment::{Comment, Waiver};
+pub use comment::{Comment, NoteKind, Waiver};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
@@ -66,7 +66,8 @@ pub use relations::StoredRelations;
 pub use reserved_tag_key::ReservedTagKey;
 pub use resources::Resources;
 pub use run::{
-    Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Run, RunOptions, SCHEDULE, TriggeredBy, Waiting,
+    Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Repeated, Run, RunOptions, SCHEDULE,
+    TriggeredBy, Waiting,
 };
 pub(crate) use run::{derive_cause, entry};
 pub use run_filter::RunFilter;

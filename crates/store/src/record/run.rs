@@ -125,6 +125,21 @@ impl Run {
         self.timestamps.get("planned-at").map_or(SignedDuration::ZERO, |at| now.duration_since(*at))
     }
 
+    /// Its cause, or if it repeats a run with the same code, the cause of that run.
+    pub fn origin(&self) -> RunCause {
+        let repeated =
+            self.options.repeats.as_ref().filter(|first| first.revision.as_deref() == self.pinned_key());
+        repeated.map_or(self.facts.cause, |first| first.cause)
+    }
+
+    /// Whether the daemon has ended its waiting plan, although nothing failed.
+    pub fn was_withdrawn(&self) -> bool {
+        self.state == State::Canceled(Stage::Apply)
+            && !self.has_launched_apply()
+            && self.cancel.is_none()
+            && self.error.is_none()
+    }
+
     /// Whether a push queued it.
     pub fn is_push(&self) -> bool {
         self.facts.cause == RunCause::Push
@@ -239,9 +254,15 @@ pub struct RunOptions {
     /// The upstream run, if a run trigger queued this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered_by: Option<TriggeredBy>,
+    /// Set if the daemon queued this run to repeat an outdated plan.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeats: Option<Box<Repeated>>,
     /// The commit to run, in a workspace that watches its repository.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commit: Option<Box<PinnedCommit>>,
+    /// For the destroy that discovery queues: the commit that deleted the root.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deleted_in: Option<String>,
     /// The pool whose agents execute it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agent_pool: Option<Box<ChosenPool>>,
@@ -257,6 +278,15 @@ pub struct ChosenPool {
     pub id: AgentPoolId,
     /// Its name.
     pub name: String,
+}
+
+/// The first of the runs that a run repeats.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repeated {
+    /// Its cause.
+    pub cause: RunCause,
+    /// See [`Run::pinned_key`].
+    pub revision: Option<String>,
 }
 
 /// The upstream apply that triggered a run.

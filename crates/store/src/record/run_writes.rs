@@ -7,9 +7,9 @@ use lifecycle::controls::Controls;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::{Event, Facts, Stage};
 
-use super::Actor;
 use super::run::RunOptions;
 use super::run_results::{PlanSummary, PolicyCheckRecord};
+use super::{Actor, Comment, Object};
 use crate::Digest;
 
 /// A run to be queued.
@@ -71,4 +71,8 @@ pub struct RunUpdate {
     pub log: Option<(Stage, Digest)>,
     /// The apply's effect on the workspace's baseline, if the apply started.
     pub apply: Option<ApplyEffect>,
+    /// Changes of [`Run::approvals`](super::Run::approvals).
+    pub approvals: Vec<lifecycle::approvals::Change>,
+    /// Entries for the run's timeline.
+    pub notes: Vec<Object<Comment>>,
 }

@@ -1,13 +1,14 @@
 //! Stores the confirmations of plans, and the freezes that users start.
 
-use lifecycle::approvals::Approvals;
+use lifecycle::approvals;
 use lifecycle::controls::{Controls, Freeze};
 use lifecycle::id::{OrganizationId, RunId};
 use serde::{Deserialize, Serialize};
 
 use super::{Change, Records, Store};
 use crate::db::Db;
-use crate::record::{Run, RunEvent, Tracked};
+use crate::record::{Comment, Object, Run, RunEvent, Tracked};
+use crate::writer::Tx;
 use crate::{Error, RecordError, sql};
 
 /// The owner of the record that lists the freezes.
@@ -42,7 +43,10 @@ pub(super) async fn with_freezes(db: &mut Db, run: &Run, happened: &RunEvent) ->
     if !stored.is_empty() {
         let workspace = sql::workspaces::by_id(db, run.workspace).await?;
         let is_bound = workspace.organization == OrganizationId::CONFIG_FILE;
-        stored.retain(|freeze| is_bound && freeze.lasts_at(happened.at) && freeze.covers(&workspace.name));
+        let names = || happened.controls.other_names.iter().chain([&workspace.name]);
+        stored.retain(|freeze| {
+            is_bound && freeze.lasts_at(happened.at) && names().any(|name| freeze.covers(name))
+        });
         controls.freezes.extend(stored);
     }
     Ok(controls)
@@ -61,22 +65,24 @@ impl Store {
         self.track(vec![Freezes(freezes).saved(FREEZES)]).await
     }
 
-    /// Changes what is recorded with a run's plan. The run's version stays, so that other users' reviews remain valid.
+    /// Changes what is recorded with a run's plan, and adds to its timeline. The run's version stays, so that other users' reviews
+    /// remain valid.
     ///
     /// # Errors
-    /// [`RecordError::StateChanged`] unless the run still has a plan, and the state of `seen`.
+    /// [`RecordError::StateChanged`] unless the run still has a plan and the state of `seen`, and every change is possible.
     pub async fn change_approvals(
         &self,
         seen: &Run,
-        change: impl FnOnce(&mut Approvals) + Send + 'static,
+        changes: Vec<approvals::Change>,
+        notes: Vec<Object<Comment>>,
     ) -> Result<Run, RecordError> {
         let (id, state): (RunId, _) = (seen.id, seen.state);
         self.write(move |tx| {
             Box::pin(async move {
                 let mut run = sql::runs::by_id(tx.sql(), id).await?;
+                decide(tx, &mut run, &changes, &notes).await?;
                 let plan =
-                    run.plan.as_mut().filter(|_| run.state == state).ok_or(RecordError::StateChanged(id))?;
-                change(&mut plan.approvals);
+                    run.plan.as_ref().filter(|_| run.state == state).ok_or(RecordError::StateChanged(id))?;
                 sql::runs::set_plan(tx.sql(), id, plan).await?;
                 tx.invalidate_only(run.workspace);
                 tx.changed(Change::Run { workspace: run.workspace, run: id });
@@ -85,4 +91,20 @@ impl Store {
         })
         .await
     }
+}
+
+/// Stores the notes, and makes the changes in `run`, which the caller stores.
+pub(super) async fn decide(
+    tx: &mut Tx,
+    run: &mut Run,
+    changes: &[approvals::Change],
+    notes: &[Object<Comment>],
+) -> Result<(), RecordError> {
+    if let Some(plan) = run.plan.as_mut().filter(|_| !changes.is_empty()) {
+        *plan.approvals = plan.approvals.after(changes).ok_or(RecordError::StateChanged(run.id))?;
+    }
+    for note in notes {
+        sql::objects::insert(tx.sql(), note).await?;
+    }
+    Ok(())
 }

@@ -104,6 +104,7 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
                 let setback = match state {
                     _ if is_rejected => Setback::Rejected,
                     State::Discarded(_) => Setback::Skipped,
+                    _ if run.was_withdrawn() => Setback::Skipped,
                     _ => Setback::Failed,
                 };
                 rollout.doubts.record_failure(run.id, run.seq, code, setback);

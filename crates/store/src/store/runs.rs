@@ -62,7 +62,7 @@ impl Store {
     /// it never sees stale data. The run and its journal change atomically.
     ///
     /// A start is also checked against the queue and the workspace's lock. A confirmation and the launch of an
-    /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead, unless only a freeze is in its way.
+    /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead, unless it only has to wait.
     ///
     /// # Errors
     /// Nothing is changed on any [`RecordError`].
@@ -127,11 +127,14 @@ pub(super) async fn record(
         let controls = controls::with_freezes(tx.sql(), &run, &happened).await?;
         match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply), &controls).await? {
             Ok(granted) => permit = Some(granted),
-            Err(frozen @ Denied::Frozen(_)) => return Err(RecordError::Held(frozen.to_string())),
+            Err(held @ (Denied::Frozen(_) | Denied::Held(_))) => {
+                return Err(RecordError::Held(held.to_string()));
+            }
             Err(denied) => happened = gate::cancel(happened, &denied),
         }
     }
-    let (run, rule) = transition::after(run, &happened, permit)?;
+    let (mut run, rule) = transition::after(run, &happened, permit)?;
+    controls::decide(tx, &mut run, &happened.update.approvals, &happened.update.notes).await?;
     if is_progress && let Some(reason) = sql::workspaces::by_id(tx.sql(), run.workspace).await?.hold_reason()
     {
         return Err(RecordError::Held(reason.to_owned()));

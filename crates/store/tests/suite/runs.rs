@@ -38,6 +38,8 @@ pub(crate) async fn run_round_trips_with_options(store: Store) {
             allow_new_state: false,
             generate_configuration: false,
             triggered_by: None,
+            repeats: None,
+            deleted_in: None,
             message: "größer; -- 'quoted' \u{0} \n".into(),
             plan: PlanOptions {
                 refresh: false,

@@ -134,7 +134,7 @@ async fn adopt(
     for one in &resolution.changed {
         let was = derived.workspaces.get(label).and_then(|all| all.get(&one.name)).map(|old| &old.presence);
         if was != Some(&one.presence) {
-            progress.extend(teardown::prepare(context, block, one, was, &now.tip).await?);
+            progress.extend(teardown::prepare(context, block, one, was, &now).await?);
             if one.presence != Presence::Present || one.before.is_some() {
                 tracing::info!(workspace = one.name, root = %one.root.id, presence = ?one.presence, "discovery has changed");
             }

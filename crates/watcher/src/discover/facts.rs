@@ -112,7 +112,8 @@ impl Search<'_> {
             return false;
         };
         let plain = |url: &str| {
-            source::without_credentials(url).trim_end_matches('/').trim_end_matches(".git").to_owned()
+            let url = config::local_repository(url).unwrap_or_else(|| source::without_credentials(url));
+            url.trim_end_matches('/').trim_end_matches(".git").to_owned()
         };
         let resolve = |reference| self.repository.live.refs()?.resolve(reference).map(|tip| tip.name);
         plain(url) == plain(&own.url)

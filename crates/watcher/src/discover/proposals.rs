@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use automation::PullRequest;
-use automation::discovery::{Note, Proposal, Proposals};
+use automation::discovery::{Note, Proposal, Proposals, Scanned};
 use config::{DiscoverBlock, Discovered, Presence, Scan};
 use engine::repositories::{Error, Repository};
 use engine::{DerivedChange, SyncError, WatcherPort};
@@ -269,10 +269,17 @@ pub(crate) async fn withdraw(
             };
             let tip = repository.live.refs().and_then(|refs| tip_of(block, &refs));
             match (store.baselines(&ids).await?.values().any(was_applied), tip) {
-                (true, Some((tip, _))) => {
+                (true, Some((tip, url))) => {
                     let deleted = Discovered { presence: Presence::Deleted, ..one.clone() };
                     change.progress.extend(
-                        teardown::prepare(context, block, &deleted, Some(&one.presence), &tip).await?,
+                        teardown::prepare(
+                            context,
+                            block,
+                            &deleted,
+                            Some(&one.presence),
+                            &Scanned { url, tip },
+                        )
+                        .await?,
                     );
                     change.changed.push((label.clone(), deleted));
                 }

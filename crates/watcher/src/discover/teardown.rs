@@ -1,7 +1,7 @@
 //! The destroy runs of deleted roots.
 
-use automation::Cursor;
-use automation::discovery::{PendingDestroy, owner};
+use automation::discovery::{PendingDestroy, Scanned, owner};
+use automation::{Cursor, Followed, Pushed};
 use config::{Config, DiscoverBlock, Discovered, Presence};
 use engine::repositories::{Error, Repository};
 use engine::{Refusal, RunRequest, Submission, WatcherPort};
@@ -9,7 +9,7 @@ use lifecycle::RunCause;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{OrganizationId, RunId};
 use store::{RunOptions, StateStorage, Tracked as _, TrackedWrite, Workspace};
-use vcs::{Position, Tip};
+use vcs::Position;
 
 use crate::records::SOURCE;
 
@@ -33,7 +33,7 @@ pub(super) async fn prepare(
     block: &DiscoverBlock,
     one: &Discovered,
     was: Option<&Presence>,
-    tip: &Tip,
+    Scanned { url, tip }: &Scanned,
 ) -> Result<Vec<TrackedWrite>, store::Error> {
     let is_retired = |presence: &Presence| matches!(presence, Presence::Deleted | Presence::Held(_));
     let (is_deleted, is_restored) =
@@ -57,7 +57,10 @@ pub(super) async fn prepare(
     let pending = PendingDestroy {
         workspace: one.name.clone(),
         run: RunId::generate(),
-        change: store::change_id(&["deleted", &tip.sha]),
+        change: store::change_id(&["push", url, tip.name.as_str(), &tip.sha]),
+        // No commit has deleted a root that only a pull request had.
+        tip: (was != Some(&Presence::Proposed)).then(|| tip.clone()),
+        previous: one.before.as_ref().map(|before| before.sha.clone()),
         message: format!(
             "{} was deleted in {:.10}",
             text::escaped(&format!("{:.200}", one.root.id.to_string())),
@@ -96,8 +99,21 @@ pub(super) async fn queue_destroys(context: &WatcherPort, repository: &Repositor
     }
     let registry = context.registry().await?;
     due.sort_by_key(|(workspace, ..)| std::cmp::Reverse(registry.dependencies.depth(workspace.id)));
-    for (workspace, done, PendingDestroy { run, change, message, .. }) in due {
-        let options = RunOptions { message, change: Some(change), ..RunOptions::default() };
+    for (workspace, done, PendingDestroy { run, change, message, tip, previous, .. }) in due {
+        let deleted_in = tip.as_ref().map(|tip| tip.sha.clone());
+        let report = tip.filter(|_| repository.forge.is_some()).map(|tip| Pushed {
+            workspace: workspace.id,
+            name: workspace.name.clone(),
+            tip,
+            previous,
+            at: context.now(),
+            followed: Followed::queued(run),
+            is_repeat: false,
+            is_triggered: false,
+        });
+        let progress =
+            report.iter().map(|report| report.saved(&repository.key)).chain([done.clone()]).collect();
+        let options = RunOptions { message, deleted_in, change: Some(change), ..RunOptions::default() };
         let request = RunRequest {
             options,
             source: SOURCE.to_owned(),
@@ -107,8 +123,7 @@ pub(super) async fn queue_destroys(context: &WatcherPort, repository: &Repositor
         };
         let queued = async {
             let (settings, request) = context.prepare_destroy(&workspace, &request).await?;
-            let submission =
-                Submission { progress: vec![done.clone()], ..Submission::by_daemon(run, RunCause::Command) };
+            let submission = Submission { progress, ..Submission::by_daemon(run, RunCause::Command) };
             context.queue_with(&workspace, settings, submission, &request).await
         };
         match queued.await {

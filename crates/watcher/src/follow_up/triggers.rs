@@ -1,13 +1,12 @@
 //! Runs that follow from another workspace: those of run triggers, and the replacements of outdated plans.
 
 use automation::{Followed, Pushed};
-use lifecycle::controls::Controls;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::Initiator;
 use lifecycle::{Consent, RunCause, State, inputs};
 use store::{
-    Actor, Digest, JournalEntry, Object, ObjectFilter, Operation, Origin, PageRequest, Run, RunFilter,
-    RunOptions, RunTrigger, Tracked as _, TrackedWrite, TriggeredBy, Workspace,
+    Actor, Digest, JournalEntry, Object, ObjectFilter, Operation, Origin, PageRequest, Repeated, Run,
+    RunFilter, RunOptions, RunTrigger, Tracked as _, TrackedWrite, TriggeredBy, Workspace,
 };
 
 use engine::Submission;
@@ -45,8 +44,11 @@ pub(super) async fn fire(
         }
         _ => return Ok(()),
     };
+    let first =
+        || Box::new(Repeated { cause: run.facts.cause, revision: run.pinned_key().map(str::to_owned) });
     let options = RunOptions {
         message,
+        repeats: (entry.to != State::Applied).then(|| run.options.repeats.clone().unwrap_or_else(first)),
         triggered_by: Some(TriggeredBy { run: run.id, workspace: workspace.id }),
         change: run.options.change,
         ..RunOptions::default()
@@ -76,12 +78,9 @@ async fn is_followed_by_destroy(context: &WatcherPort, run: &Run) -> Result<bool
 /// Why this run needs a replacement, if the daemon had queued it and no later one does its work. A user's
 /// run may have had variables, so only a user can repeat it.
 async fn cause_to_replace(context: &WatcherPort, run: &Run) -> Result<Option<String>, store::Error> {
-    let is_plain = |run: &Run| {
-        matches!(run.facts.cause, RunCause::Push | RunCause::Trigger | RunCause::Schedule)
-            && run.operation() == Operation::PlanAndApply
-    };
-    let is_stale = Controls::default().is_stale(run.approvals(), run.plan_age(run.state_changed_at));
-    if run.inputs().is_empty() && !is_stale
+    let is_plain = |run: &Run| run.facts.cause.is_automatic() && run.operation() == Operation::PlanAndApply;
+    let recorded = &run.approvals().repeated_because;
+    if run.inputs().is_empty() && recorded.is_none()
         || !is_plain(run)
         || run.cancel.is_some()
         || run.has_launched_apply()
@@ -91,11 +90,9 @@ async fn cause_to_replace(context: &WatcherPort, run: &Run) -> Result<Option<Str
     let standings =
         context.store().baselines(&Vec::from_iter(run.inputs().iter().map(|input| input.workspace))).await?;
     let version = |id| Some(standings.get(&id)?.baseline.rollout.outputs_changed_at);
-    let cause = match inputs::first_changed(run.inputs(), version) {
-        Some(input) => format!("the outputs of {} have changed", input.name),
-        None if is_stale => "its plan has waited for a freeze for over a day".to_owned(),
-        None => return Ok(None),
-    };
+    let of_input = inputs::first_changed(run.inputs(), version)
+        .map(|input| format!("the outputs of {} have changed", input.name));
+    let Some(cause) = of_input.or_else(|| recorded.clone()) else { return Ok(None) };
     let operations = Some(vec![Operation::PlanAndApply]);
     let filter = RunFilter { workspace: Some(run.workspace), operations, ..RunFilter::default() };
     let newest = context.store().newest_runs(&filter, PageRequest::first(20)).await?.items;

@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 
 use engine::ReviewStatus;
+use lifecycle::access::DAEMON;
+use lifecycle::id::OrganizationId;
 use lifecycle::readiness::Readiness;
 use lifecycle::{State, wire as status};
 use store::{ChangeOutline, PolicyCounts, Run, Workspace};
@@ -12,10 +14,11 @@ use wire::{
 
 use super::groups::{Wanted, group};
 use crate::document::commit::pull_request;
-use crate::document::run::plan_counts;
+use crate::document::run::{plan_counts, wait_reasons};
 use crate::jsonapi::{ApiError, Parameter, Result, User};
 use crate::operation::{Action, AuthorizedRequest, InChange, InOrganization, Plain};
 use crate::plan_diffs;
+use crate::reader::Reader;
 
 pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
     Parameter::new("page[number]", "The page number, starting at 1."),
@@ -40,13 +43,31 @@ pub(super) async fn list(
 ) -> Result<Plain<ChangeList>> {
     let found = reader.api.store().newest_changes(&reader.user.visible(id), ask.query.page()?).await?;
     let visible = reader.visible_of(found.items.iter().map(|change| change.first.workspace)).await?;
-    let changes = found
-        .items
-        .iter()
-        .filter(|change| visible.contains_key(&change.first.workspace))
-        .map(summary)
-        .collect();
+    let mut changes = Vec::new();
+    for change in found.items.iter().filter(|change| visible.contains_key(&change.first.workspace)) {
+        // Only a waiting plan can have a label other than its state's name.
+        let has_waiting_plan = change.states.iter().any(|(state, _)| state.has_waiting_plan());
+        changes.push(match has_waiting_plan || destroys_deleted_root(&change.first) {
+            true => Box::pin(summary_of_runs(&reader, id, change)).await?,
+            false => summary(change, &[], []),
+        });
+    }
     Ok(Plain(ChangeList { changes, has_more: found.more }))
+}
+
+/// Reads the runs of a change whose outline is not enough to summarize it.
+async fn summary_of_runs(
+    reader: &Reader,
+    organization: OrganizationId,
+    change: &ChangeOutline,
+) -> Result<ChangeSummary> {
+    let found = reader.api.store().change_with_runs(change.id, &reader.user.visible(organization)).await?;
+    let Some((outline, runs)) = found else { return Ok(summary(change, &[], [])) };
+    let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
+    let runs: Vec<_> = runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
+    let plans = Vec::from_iter(runs.iter().copied().filter(|(run, _)| run.state.has_waiting_plan()));
+    let readiness = reader.api.engine().readiness(reader.user.principal(), &plans).await?;
+    Ok(summary(&outline, &runs, plans.iter().map(|(run, _)| run.state).zip(&readiness)))
 }
 
 pub(super) async fn review(
@@ -68,33 +89,36 @@ pub(super) async fn review(
     let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
     workspaces.get(&outline.first.workspace).ok_or_else(not_found)?;
 
+    // A push that deletes a root has both kinds of run. Destroys go in reverse order, and are listed last.
     let mut graph = HashMap::<_, (usize, Vec<String>)>::new();
-    let members = workspaces.keys().copied().collect();
-    let ordered = match outline.first.facts.destroy {
-        true => engine.dependents_among(&members).await?,
-        false => engine.dependencies_among(&members).await?,
-    };
-    for (id, parents) in ordered {
-        let level = parents.iter().filter_map(|parent| graph.get(parent)).map(|(level, _)| level + 1).max();
-        graph.insert(
-            id,
-            (level.unwrap_or(0), parents.iter().map(|parent| workspaces[parent].name.clone()).collect()),
-        );
+    for destroy in [false, true] {
+        let members = runs.iter().filter(|run| run.facts.destroy == destroy).map(|run| run.workspace);
+        let members = members.filter(|id| workspaces.contains_key(id)).collect();
+        let ordered = match destroy {
+            true => engine.dependents_among(&members).await?,
+            false => engine.dependencies_among(&members).await?,
+        };
+        for (id, parents) in ordered {
+            let levels = parents.iter().filter_map(|parent| graph.get(&(*parent, destroy)));
+            let level = levels.map(|(level, _)| level + 1).max().unwrap_or(0);
+            let names = parents.iter().map(|parent| workspaces[parent].name.clone()).collect();
+            graph.insert((id, destroy), (level, names));
+        }
     }
+    let place = |run: &Run| &graph[&(run.workspace, run.facts.destroy)];
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-    runs.sort_by_key(|(run, workspace)| (graph[&workspace.id].0, &workspace.name, run.seq));
+    runs.sort_by_key(|(run, workspace)| (run.facts.destroy, place(run).0, &workspace.name, run.seq));
     let readiness = engine.readiness(reader.user.principal(), &runs).await?;
     let mut rows: Vec<_> = runs
         .iter()
         .zip(&readiness)
-        .map(|((run, workspace), readiness)| {
-            row(&reader.user, run, workspace, readiness, graph[&workspace.id].clone())
-        })
+        .map(|((run, workspace), readiness)| row(&reader.user, run, workspace, readiness, place(run).clone()))
         .collect();
     let is_settled = Box::pin(engine.are_settled(&runs, &readiness, followed_up)).await?;
     let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await;
-    Ok(Plain(ChangeReview { summary: summary(&outline), runs: rows, groups, edits, is_settled }))
+    let summary = summary(&outline, &runs, runs.iter().map(|(run, _)| run.state).zip(&readiness));
+    Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled }))
 }
 
 fn flag(ask: &AuthorizedRequest, name: &'static str, default: bool) -> Result<bool> {
@@ -129,34 +153,61 @@ pub(super) async fn dependencies(
     Ok(Plain(named.collect()))
 }
 
-fn summary(ChangeOutline { id, first, states }: &ChangeOutline) -> ChangeSummary {
-    let commit = first.options.commit.as_ref().filter(|commit| commit.cause != store::Cause::Request);
-    let link = commit.and_then(|commit| commit.pull_request());
+/// Counts the runs by their labels, in the order of their states. `examined` are the runs whose readiness is known.
+fn counts<'a>(
+    states: &[(State, u64)],
+    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
+) -> Vec<StateCount> {
+    let mut labeled =
+        Vec::from_iter(examined.into_iter().map(|(state, readiness)| (state, readiness.label(state))));
+    labeled.sort_by_key(|(_, label)| *label);
     let mut counts: Vec<StateCount> = Vec::new();
-    for (state, runs) in
+    for (state, total) in
         State::all().into_iter().filter_map(|state| states.iter().copied().find(|one| one.0 == state))
     {
-        match counts.iter_mut().find(|count| count.name == state.name()) {
-            Some(count) => count.runs += runs,
-            None => {
-                counts.push(StateCount { state: RunState::Known(state), name: state.name().to_owned(), runs })
+        let labels = labeled.iter().filter(|one| one.0 == state).map(|(_, label)| (*label, 1));
+        let others = total.checked_sub(labels.clone().count() as u64).filter(|others| *others > 0);
+        for (name, runs) in others.map(|others| (state.name(), others)).into_iter().chain(labels) {
+            match counts.iter_mut().find(|count| count.name == name) {
+                Some(count) => count.runs += runs,
+                None => {
+                    counts.push(StateCount { state: RunState::Known(state), name: name.to_owned(), runs })
+                }
             }
         }
     }
+    counts
+}
+
+/// Whether a push queued the run by deleting a root. Such a run does not have that push's commit.
+fn destroys_deleted_root(run: &Run) -> bool {
+    run.facts.destroy && run.created_by == DAEMON
+}
+
+fn summary<'a>(
+    ChangeOutline { id, first, states }: &ChangeOutline,
+    runs: &[(&Run, &Workspace)],
+    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
+) -> ChangeSummary {
+    let all = std::iter::once(first).chain(runs.iter().map(|(run, _)| *run));
+    let first = all.filter(|run| !destroys_deleted_root(run)).min_by_key(|run| run.seq).unwrap_or(first);
+    let commit = first.options.commit.as_ref().filter(|commit| commit.cause != store::Cause::Request);
+    let link = commit.and_then(|commit| commit.pull_request());
     ChangeSummary {
         id: id.to_string(),
         cause: match (commit, link, first.options.triggered_by) {
             (_, Some(_), _) => ChangeCause::PullRequest,
             (Some(_), ..) => ChangeCause::Push,
+            _ if destroys_deleted_root(first) => ChangeCause::Push,
             (.., Some(_)) => ChangeCause::Other,
             _ => ChangeCause::Command,
         },
         title: first_line(&first.options.message),
         created_by: first.created_by.clone(),
         created_at: first.created_at,
-        commit: commit.map(|commit| commit.sha.clone()),
+        commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
         pull_request: link.map(pull_request),
-        states: counts,
+        states: counts(states, examined),
     }
 }
 
@@ -171,8 +222,10 @@ fn row(
     let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
     let actions = status::actions(run.state, false);
     let counts = plan_counts(run);
+    // A confirmation that is no approval can be recorded once.
     let has_confirmed =
         run.approvals().confirmations.iter().any(|one| one.by == user.name && !one.is_carried);
+    let is_open = !readiness.is_confirmed && (!has_confirmed || readiness.awaits(&user.name));
     ChangeRun {
         id: run.id.to_string(),
         workspace: workspace.name.clone(),
@@ -187,9 +240,9 @@ fn row(
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
         warnings,
         waits_for: readiness.obstacles(),
-        wait_reasons: wire::WaitReason::all(readiness, &run.id.to_string(), &workspace.name),
+        wait_reasons: wait_reasons(run, &workspace.name, readiness),
         token,
-        can_confirm: actions.is_confirmable && access.allows(Action::Apply) && !has_confirmed,
+        can_confirm: actions.is_confirmable && access.allows(Action::Apply) && is_open,
         can_discard: actions.is_discardable && access.allows(Action::Discard),
     }
 }

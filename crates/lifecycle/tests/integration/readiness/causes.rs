@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use lifecycle::RunCause::{self, Command, DriftCheck, PullRequest, Push, Schedule, Trigger, User};
-use lifecycle::approvals::{Authors, Requirement};
+use lifecycle::approvals::{Confirmation, Requirement};
 use lifecycle::baseline::{Basis, Hazard, StateIdentity};
 use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::consent::{AutoApplySettings, Decision};
@@ -130,8 +130,14 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
         ReasonKind::NoPermission => plan.creator_may_apply = false,
         ReasonKind::WasWithheld => run.entry.state = State::NeedsConfirmation,
         ReasonKind::Unapproved => {
-            run.controls.requirements.push(Requirement::new("rule", 1, BTreeSet::new(), &Authors::default()));
+            run.controls.requirements.push(Requirement::new("rule", 1, BTreeSet::new(), &[]));
         }
+        ReasonKind::Lapsed => {
+            (run.facts.consent, plan.former_approvers) = (Consent::None, vec!["ada".into()]);
+            run.approvals.confirmations.push(Confirmation { by: "ada".into(), ..Confirmation::default() });
+        }
+        ReasonKind::VariablesChanged => plan.changed_variables.push("size".into()),
+        ReasonKind::RejectedPlan => basis.rejected_in = Some(id(1)),
         ReasonKind::Restored => workspace.is_restored = true,
         ReasonKind::IncompleteApply => baseline.open_hazard = Some(Hazard::IncompleteApply(id(1))),
         ReasonKind::PartialChange => baseline.open_hazard = Some(Hazard::PartialChange(id(1))),
@@ -192,7 +198,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
 #[test]
 fn each_reason_concerns_the_causes_in_its_row() {
     for kind in ReasonKind::ALL {
-        let is_advisory = matches!(kind, ReasonKind::NewerCommit | ReasonKind::DiffersFromReview);
+        let is_advisory = *kind == ReasonKind::DiffersFromReview;
         for (column, cause) in CAUSES.iter().enumerate() {
             let (mut workspace, mut run) = unblocked(*cause, State::PolicyChecked);
             assert_eq!(readiness::of(&workspace, &run).confirmations, []);
@@ -240,24 +246,20 @@ fn rejected_rollback_has_both_reasons() {
 
 #[test]
 fn older_commit_is_not_auto_applied_over_newer_one() {
-    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
-    withhold(ReasonKind::NewerCommit, &mut workspace, &mut run);
-    let is_superseded = |workspace: &WorkspaceSnapshot| {
-        readiness::of(workspace, &run)
-            .confirmations
-            .iter()
-            .any(|reason| reason.kind() == ReasonKind::Superseded)
-    };
-    assert!(!is_superseded(&workspace));
-    workspace.baseline.verdicts.accept("2");
-    assert!(is_superseded(&workspace));
+    let (workspace, mut run) = unblocked(Push, State::PolicyChecked);
+    run.plan.as_mut().unwrap().basis =
+        Some(Basis { ancestry: Some(lifecycle::revision::Ancestry::Older), ..Basis::default() });
+
+    let kinds: Vec<_> = readiness::of(&workspace, &run).warnings().map(|reason| reason.kind()).collect();
+
+    assert_eq!(kinds, [ReasonKind::Rollback]);
 }
 
 #[test]
 fn confirmation_in_advance_covers_code_but_not_state() {
     use ReasonKind::{
-        Destroys, DiffersFromReview, NewExternalState, NewerCommit, NotAccepted, NotReviewed, Off, Rejected,
-        Rollback, Superseded, Unreviewed, Unverified,
+        Destroys, DiffersFromReview, NewExternalState, NotAccepted, NotReviewed, Off, Rejected, Rollback,
+        Superseded, Unreviewed, Unverified,
     };
     let covered = [
         Off,
@@ -270,7 +272,7 @@ fn confirmation_in_advance_covers_code_but_not_state() {
         Unverified,
         Superseded,
         NotAccepted,
-        NewerCommit,
+        ReasonKind::RejectedPlan,
         DiffersFromReview,
         ReasonKind::UnreviewedDestruction,
         ReasonKind::Dependents,
@@ -305,7 +307,11 @@ fn runs_that_cannot_continue_are_ended() {
         run.commit = Some(CommitSnapshot { key: "1".into(), pinned, arrival, ..CommitSnapshot::default() });
     };
     let change_input: Setup = |_, run| run.relations.changed_input = Some("net".into());
-    let table: [(State, Setup, Ending, Row); 8] = [
+    let queued = State::Applying(Work::Queued);
+    let table: [(State, Setup, Ending, Row); 11] = [
+        (queued, push_behind, Ending::Superseded(id(1)), [1, 1, 1, 0, 1, 1, 0]),
+        (queued, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1]),
+        (queued, |_, run| run.is_outdated = true, Ending::Outdated, [1, 1, 1, 1, 1, 1, 1]),
         (State::Pending, push_behind, Ending::Superseded(id(1)), [0, 0, 1, 0, 1, 1, 0]),
         (State::NeedsConfirmation, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1]),
         (State::Pending, push, Ending::Superseded(id(1)), [0, 0, 1, 0, 0, 0, 0]),
@@ -319,6 +325,8 @@ fn runs_that_cannot_continue_are_ended() {
         for (cause, ends) in CAUSES.iter().zip(row) {
             let (mut workspace, mut run) = unblocked(*cause, state);
             setup(&mut workspace, &mut run);
+            run.plan = run.plan.filter(|_| !run.facts.plan_only);
+
             let found = readiness::of(&workspace, &run);
             assert_eq!(found.ending, (ends == 1).then(|| ending.clone()), "{cause:?} {state}");
             assert_eq!(found.may_take_slot(), ends == 0, "{cause:?} {state}");

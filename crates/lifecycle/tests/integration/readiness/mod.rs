@@ -4,6 +4,7 @@ mod causes;
 mod consent;
 mod manual;
 mod queue;
+mod standing;
 
 use jiff::Timestamp;
 use lifecycle::consent::{AutoApplySettings, Requester};
@@ -49,9 +50,10 @@ fn unblocked(cause: RunCause, state: State) -> (WorkspaceSnapshot, RunSnapshot) 
     workspace.settings.auto_apply = ON;
     let run = RunSnapshot {
         facts: Facts { cause, plan_only, consent, queued_with_apply_right: true, ..Facts::default() },
+        origin: cause,
         slots: Some(FREE),
         plan: state
-            .waits_for_person()
+            .has_waiting_plan()
             .then(|| PlanSnapshot { creator_may_apply: true, ..PlanSnapshot::default() }),
         ..RunSnapshot::new(entry)
     };

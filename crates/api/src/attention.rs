@@ -1,0 +1,37 @@
+//! Finds the workspaces that need a user.
+
+use std::collections::HashSet;
+
+use lifecycle::id::WorkspaceId;
+
+use crate::jsonapi::Result;
+use crate::reader::Reader;
+
+impl Reader {
+    /// The workspaces whose current plan needs a decision. A confirmed plan does not, although its state is the same.
+    pub(crate) async fn undecided_workspaces(&self) -> Result<HashSet<WorkspaceId>> {
+        let (store, engine) = (self.api.store(), self.api.engine());
+        let (mut plans, _) = store.waiting().await?;
+        plans.retain(|one| one.entry.state.waits_for_person());
+        let found: HashSet<_> = plans.iter().map(|one| one.workspace).collect();
+        // Without rules and freezes, a confirmation starts the apply. Only a saved plan can wait without being the current run.
+        let has_controls = !engine.config().approvals.is_empty() || !engine.freezes().is_empty();
+        if !has_controls && plans.iter().all(|one| !one.entry.bypasses_queue) {
+            return Ok(found);
+        }
+        let mut runs = store.current_runs(&Vec::from_iter(found)).await?;
+        runs.retain(|_, run| run.state.waits_for_person());
+        let mut found: HashSet<_> = runs.keys().copied().collect();
+        runs.retain(|_, run| !run.approvals().confirmations.is_empty());
+        let workspaces = self.visible_of(runs.values().map(|run| run.workspace)).await?;
+        let pairs: Vec<_> =
+            runs.values().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
+        for ((run, _), readiness) in pairs.iter().zip(engine.readiness(self.user.principal(), &pairs).await?)
+        {
+            if readiness.is_confirmed {
+                found.remove(&run.workspace);
+            }
+        }
+        Ok(found)
+    }
+}

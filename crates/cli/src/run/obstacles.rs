@@ -1,0 +1,38 @@
+//! Reads and prints what can be overridden in a run.
+
+use std::fmt::Write as _;
+
+use client::{ClientError, Run};
+use wire::RunOverride;
+
+use crate::context::Context;
+use crate::paint::{self, Paint};
+use crate::terminal;
+
+/// Fetches a run's overrides. An older daemon has none.
+pub(super) async fn fetch(run: &Run, context: &Context) -> Result<Vec<RunOverride>, ClientError> {
+    if !run.may_have_overrides() {
+        return Ok(Vec::new());
+    }
+    match context.client.overrides(&run.id).await {
+        Err(ClientError::NotFound(_)) => Ok(Vec::new()),
+        found => found,
+    }
+}
+
+/// Lists each code with its effect, or with the reason why the user cannot override it.
+pub(super) fn section(overrides: &[RunOverride], paint: Paint) -> String {
+    let mut text = paint.with(paint::HEADING, "Overrides") + "\n";
+    let width = overrides.iter().map(|one| one.code.len()).max().unwrap_or(0);
+    for RunOverride { code, effect, refusal, discards, .. } in overrides {
+        let what = match refusal {
+            Some(why) => paint.with(paint::FAINT, &terminal::line(&format!("Not available: {why}"))),
+            None => terminal::line(effect),
+        };
+        let _ = writeln!(text, "  {:width$}  {what}", terminal::line(code));
+        for run in discards {
+            let _ = writeln!(text, "  {:width$}  {}", "", terminal::line(&run.to_string()));
+        }
+    }
+    text
+}

@@ -1,0 +1,23 @@
+//! Overrides of what holds a run back.
+
+use wire::{NewOverride, RunOverride};
+
+use crate::{Client, ClientError};
+
+impl Client {
+    /// Lists what can be overridden in a run, and whether the caller may.
+    pub async fn overrides(&self, id: &str) -> Result<Vec<RunOverride>, ClientError> {
+        self.get_json(self.extension_url(["runs", id, "overrides"]), &[]).await
+    }
+
+    /// Overrides the obstacles with these codes. The daemon checks them all before it overrides any.
+    ///
+    /// # Errors
+    /// [`ClientError::Invalid`] for an unknown code or a blank reason. [`ClientError::Conflict`] if the run does not have a
+    /// code, or the override is refused.
+    pub async fn override_run(&self, id: &str, codes: &[String], reason: &str) -> Result<(), ClientError> {
+        let mut body = NewOverride::default();
+        (body.codes, body.reason) = (codes.to_vec(), reason.to_owned());
+        self.act(self.extension_url(["runs", id, "actions", "override"]), &body).await
+    }
+}

@@ -1,0 +1,137 @@
+//! Asks a forge for the authors of commits, and links them to users.
+
+use std::collections::{BTreeSet, HashMap};
+
+use jiff::{SignedDuration, Timestamp};
+use lifecycle::approvals::Authors;
+use serde::{Deserialize, Serialize};
+use store::Tracked;
+
+use crate::context::Context;
+use crate::repositories::{Error, ForgeApi, Repository};
+use crate::workspaces::derived::ACCOUNTS;
+
+pub(super) const NO_FORGE: &str = "no forge names its authors";
+
+/// The ID that a linked login had when it was first looked up. It stays, because a login can pass to another person.
+#[derive(Serialize, Deserialize)]
+struct PinnedAccount {
+    /// The forge's URL, the user and the login.
+    link: String,
+    id: i64,
+}
+
+impl Tracked for PinnedAccount {
+    const KIND: &'static str = "vcs-account";
+
+    fn name(&self) -> String {
+        self.link.clone()
+    }
+}
+
+/// The forge's answer for one commit.
+#[derive(Serialize, Deserialize)]
+struct Answer {
+    sha: String,
+    /// `None` if the commit has no pull request.
+    accounts: Option<BTreeSet<i64>>,
+    has_unknown: bool,
+    at: Timestamp,
+}
+
+impl Tracked for Answer {
+    const KIND: &'static str = "commit-authors";
+
+    fn name(&self) -> String {
+        self.sha.clone()
+    }
+}
+
+impl Answer {
+    /// An incomplete answer expires soon: git can show a merge before the forge does, and people add addresses to their accounts.
+    fn is_current(&self, now: Timestamp) -> bool {
+        let is_complete = self.accounts.is_some() && !self.has_unknown;
+        now.duration_since(self.at).abs()
+            < if is_complete { SignedDuration::from_hours(30 * 24) } else { SignedDuration::from_mins(5) }
+    }
+
+    fn authors(&self, users: &HashMap<i64, Vec<String>>) -> Authors {
+        let Some(accounts) = &self.accounts else {
+            return Authors::unknown(format!("commit {:.7} has no pull request", self.sha));
+        };
+        let has_unknown = self.has_unknown || accounts.iter().any(|id| !users.contains_key(id));
+        Authors {
+            users: accounts.iter().filter_map(|id| users.get(id)).flatten().cloned().collect(),
+            unknown: has_unknown
+                .then(|| format!("an author of commit {:.7} is not linked to a user", self.sha)),
+        }
+    }
+}
+
+/// Adds the authors of each commit. The answers are stored, so the workspaces of one push share them.
+pub(super) async fn add(
+    context: &Context,
+    repository: &Repository,
+    commits: &[&str],
+    all: &mut Vec<Authors>,
+) -> Result<(), Error> {
+    let Some(forge) = repository.forge.as_deref() else {
+        all.push(Authors::unknown(NO_FORGE));
+        return Ok(());
+    };
+    let (store, key, now) = (&context.store, &repository.key, context.now());
+    let (known, expired): (Vec<Answer>, Vec<_>) =
+        store.tracked(key).await?.into_iter().partition(|one: &Answer| one.is_current(now));
+    store.track(expired.iter().map(|one| one.removed(key)).collect()).await?;
+    let users = linked_users(context, repository, forge).await?;
+    for sha in commits {
+        if let Some(answer) = known.iter().find(|one| one.sha == *sha) {
+            all.push(answer.authors(&users));
+            continue;
+        }
+        let found = forge.contributors(sha).await?;
+        let has_unknown = found.as_ref().is_some_and(|found| found.has_unknown);
+        let answer = Answer {
+            sha: (*sha).to_owned(),
+            accounts: found.map(|found| found.accounts),
+            has_unknown,
+            at: now,
+        };
+        all.push(answer.authors(&users));
+        store.track(vec![answer.saved(key)]).await?;
+    }
+    Ok(())
+}
+
+/// The users of each account ID on the repository's forge.
+async fn linked_users(
+    context: &Context,
+    repository: &Repository,
+    forge: &dyn ForgeApi,
+) -> Result<HashMap<i64, Vec<String>>, Error> {
+    let mut users: HashMap<i64, Vec<String>> = HashMap::new();
+    let Some(link) = repository.remote.link.as_ref().filter(|link| link.tenant.is_none()) else {
+        return Ok(users);
+    };
+    let (config, connection) = (context.config(), &link.connection);
+    let pinned = context.store.tracked::<PinnedAccount>(ACCOUNTS).await?;
+    for user in config.users.values() {
+        let Some(login) = user.vcs_accounts.get(&connection.name) else { continue };
+        let link = format!("{} {} {}", connection.site.url, user.name, login.to_lowercase());
+        let mut id = pinned.iter().find(|account| account.link == link).map(|account| account.id);
+        if id.is_none() {
+            id = forge.account_id(login).await?;
+            context
+                .store
+                .track(Vec::from_iter(id.map(|id| PinnedAccount { link, id }.saved(ACCOUNTS))))
+                .await?;
+        }
+        match id {
+            Some(id) => users.entry(id).or_default().push(user.name.clone()),
+            None => {
+                tracing::warn!(user = user.name, login, "the forge has no such account; check `vcs_accounts`")
+            }
+        }
+    }
+    Ok(users)
+}

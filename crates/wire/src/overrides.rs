@@ -1,0 +1,56 @@
+//! Overrides of what holds a run back.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The body of an override.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewOverride {
+    /// The codes to override, at least one.
+    pub codes: Vec<String>,
+    /// The reason, for the run's timeline and the audit log.
+    pub reason: String,
+}
+
+/// An obstacle of a run that can be overridden.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct RunOverride {
+    /// The obstacle's code, such as `frozen` or `policy-failed`.
+    pub code: String,
+    /// What an override does, as a sentence.
+    pub effect: String,
+    /// Why the caller cannot override it; `null` if they can.
+    pub refusal: Option<String>,
+    /// Whether it ships the run's unapplied commits.
+    pub ships: bool,
+    /// Whether it also confirms the plan, with its warnings.
+    pub confirms: bool,
+    /// The runs that it discards or cancels, oldest first.
+    pub discards: Vec<EarlierRun>,
+}
+
+/// A run that an override stops.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct EarlierRun {
+    /// The run's ID.
+    pub id: String,
+    /// The state's display name.
+    pub state_name: String,
+    /// The user who queued the run.
+    pub created_by: String,
+    /// The run's message.
+    pub message: String,
+}
+
+impl std::fmt::Display for EarlierRun {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} ({}, queued by {})", self.id, self.state_name, self.created_by)?;
+        self.message.lines().next().map_or(Ok(()), |line| write!(f, ": {line}"))
+    }
+}
