@@ -69,9 +69,11 @@ def test_authors_cannot_approve(daemon, repository):
     run, rule = rule_of(daemon, merge(repository, "large", "outsider", "merge"))
     assert rule == (1, ["cyd"])
     run.act("discard")
-    # The discarded commit is still part of the next plan.
+    # The discarded pull request is still part of the next plan. Bob can approve only the new one.
     run, rule = rule_of(daemon, merge(repository, "huge", "maintainer", "rebase"))
-    assert rule == (1, ["cyd"])
+    assert rule == (1, ["bob", "cyd"])
+    daemon.cli("run", "confirm", run.id, "--yes", token="bob")
+    assert "needs-approval" in run.codes()
     daemon.cli("run", "confirm", run.id, "--yes", token="cyd")
     run.expect("Applied")
 
@@ -80,7 +82,8 @@ def test_authors_cannot_approve(daemon, repository):
     assert "is not linked to a user" in daemon.cli("run", "show", run.id).stdout
     run.act("discard")
     run, rule = rule_of(daemon, repository.clone.reset().push({"envs/prod/main.tf": root("pushed")}))
-    assert rule == (2, ["bob", "cyd"])
+    # Ada's approval would count for the push, but not for her discarded pull request.
+    assert rule == (2, ["ada", "bob", "cyd"])
 
     daemon.cli("freeze", "start", "*", "--reason", "Incident 42")
     for token in ("bob", "cyd"):

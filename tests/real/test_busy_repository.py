@@ -73,12 +73,16 @@ def await_applies(daemon: Daemon, commit: str) -> None:
     """Waits for a commit that affects `app`, and checks every run of a push so far."""
     run_of(daemon, "app", commit)
 
+    def is_replaced(run: dict) -> bool:
+        """A newer push replaces a run whose apply has not started."""
+        if run["status"] not in ("discarded", "canceled"):
+            return False
+        events = f"runs/{run['id']}/run-events"
+        return "planning-at" not in run["status-timestamps"] or "superseded by" in str(daemon.api(events))
+
     def have_ended() -> bool:
         pushed = [run for name in DIAMOND for run in runs(daemon, name) if not run["plan-only"]]
-        # A newer push replaces a run that has not started.
-        pushed = [
-            run for run in pushed if run["status"] != "discarded" or "planning-at" in run["status-timestamps"]
-        ]
+        pushed = [run for run in pushed if not is_replaced(run)]
         assert not [run for run in pushed if run["status"] in ("errored", "canceled", "discarded")]
         return all(run["status"] in ("applied", "planned_and_finished") for run in pushed)
 

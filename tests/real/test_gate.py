@@ -43,9 +43,7 @@ class Site:
     def preview(self, **settings):
         """Returns what `config diff` prints for these settings."""
         self.declare(**settings)
-        candidate = self.daemon.config.with_name("candidate.hcl")
-        candidate.write_text(self.daemon.config_text())
-        return self.daemon.cli("config", "diff", candidate).stdout
+        return self.daemon.preview()
 
     def push(self, files=None, branch="main"):
         """Pushes the files, or one more resource, and returns the run."""

@@ -40,7 +40,7 @@ def test_pages_show_a_hold_and_the_ways_out(daemon, tmp_path):
     shipped = re.search('<ul[^>]* id="shipped">(.*?)</ul>', page(f"workspaces/prod/runs/{held.id}"))[1]
     assert (shipped.count("<li>"), commit[:7] in shipped, "<b>" in shipped) == (1, True, False), shipped
 
-    assert "Go first" in page(f"workspaces/prod/runs/{hotfix}")
-    page(f"workspaces/prod/runs/{hotfix}/force-execute", b"comment=")
+    assert "earlier-run-held" in page(f"workspaces/prod/runs/{hotfix}")
+    page(f"workspaces/prod/runs/{hotfix}/override", b"code=earlier-run-held&reason=hotfix")
     held.expect("Discarded")
     assert daemon.json("run", "show", hotfix)["state"] != "Pending"

@@ -8,17 +8,26 @@ from contextlib import closing
 
 import pytest
 
-from harness.console import Console, suggested
+from harness.console import Console, suggested, suggested_override
 from harness.daemon import Daemon, Run
-from harness.git import Clone
+from harness.git import Clone, local_repository
 from harness.gitea import Gitea, Repository
-from harness.tools import TOOLS
-from harness.util import execute, wait_for
-from harness.workflow import await_comment, await_status, connect, remote_state, run_of, runs, watch
+from harness.util import wait_for
+from harness.workflow import (
+    SCHEDULE,
+    await_comment,
+    await_status,
+    connect,
+    fire_schedules,
+    nth_run,
+    remote_state,
+    run_of,
+    runs,
+    watch,
+)
 
 PUSH = "push = true"
 REVIEWED = "push = true\nauto_apply_reviewed = true\npull_requests {}"
-SCHEDULE = 'schedule "rarely" {\ncron = "0 0 29 2 *"\nrun = "plan-and-apply"\n}\n'
 _names = (f"infra-{number}" for number in itertools.count(1))
 
 
@@ -49,30 +58,6 @@ def resources(daemon: Daemon, workspace: str) -> list[dict]:
     return [one for one in state["resources"] if one["mode"] == "managed"]
 
 
-def nth_run(daemon: Daemon, workspace: str, number: int) -> Run:
-    """Waits for a workspace's run, counted from 1."""
-    found = wait_for(f"run {number} of {workspace}", lambda: runs(daemon, workspace)[number - 1 :])
-    return Run(daemon, found[0]["id"])
-
-
-def await_reason(run: Run, code: str) -> None:
-    def codes():
-        return [reason["code"] for reason in run.show().get("wait_reasons", [])]
-
-    wait_for(f"{run.id} to wait for {code}", lambda: code in codes())
-
-
-def fire_schedules(daemon: Daemon, count: int) -> None:
-    """Makes all schedules due at once, by moving their last firing into the past."""
-    sqlite = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", daemon.data_dir / "signalbox.db")
-    schedules = "WHERE data LIKE '%0 0 29 2%'"
-    recorded = f"SELECT count(*) FROM tracked {schedules}"
-    wait_for("the schedules", lambda: int(execute(*sqlite, recorded).stdout) == count)
-    daemon.stop()
-    execute(*sqlite, f"UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z') {schedules}")
-    daemon.serve()
-
-
 @pytest.fixture
 def signalbox(daemon):
     return Console(daemon)
@@ -80,9 +65,7 @@ def signalbox(daemon):
 
 @pytest.fixture
 def clone(tmp_path):
-    """A clone of a repository without a forge."""
-    execute("git", "init", "--quiet", "--bare", "--initial-branch=main", tmp_path / "infra.git")
-    return Clone(tmp_path / "clone", str(tmp_path / "infra.git"))
+    return local_repository(tmp_path)
 
 
 @pytest.fixture(scope="module")
@@ -128,7 +111,7 @@ def test_a_revert_does_not_release_the_scheduled_run_of_a_rejected_commit(daemon
     run_of(daemon, "staging", bad).expect("Needs Confirmation").act("discard")
     fire_schedules(daemon, 1)
     scheduled = nth_run(daemon, "prod", 3)
-    await_reason(scheduled, "upstream-failed")
+    scheduled.waits_for("upstream-failed")
 
     reverted = push(daemon, clone, shared(resource("database", "1")))
     run_of(daemon, "prod", reverted).expect("No Changes")
@@ -145,7 +128,7 @@ def test_schedules_that_are_due_together_keep_their_order_behind_a_smoke_test(da
     daemon.start()
     fire_schedules(daemon, 2)
     prod = nth_run(daemon, "prod", 1)
-    await_reason(prod, "upstream-hook-failed")
+    prod.waits_for("upstream-hook-failed")
     assert re.search(r"prod +Pending \(held\)", signalbox("workspace", "list"))
 
     # A plan without changes runs no hook, so it proves nothing.
@@ -169,15 +152,15 @@ def test_a_hotfix_behind_a_held_run_is_told_how_to_go_first(daemon, signalbox, c
     start(daemon, "staging", "prod")
     (scratch / "outage").touch()
     held = run_of(daemon, "prod", push(daemon, clone, module(2), "Ship version 2"))
-    await_reason(held, "upstream-failed")
+    held.waits_for("upstream-failed")
     shown = signalbox("run", "show", held.id)
-    assert "Ship version 2" in shown.partition("A release ships these commits")[2]
+    assert "Ship version 2" in shown.partition("An override ships these commits")[2]
 
     # The hotfix has the code that failed in staging, so `auto_apply` does not cover it.
-    command = suggested(signalbox("run", "start", "prod"), "run force-execute")
+    command = suggested_override(signalbox("run", "start", "prod"), "Hotfix", "earlier-run-held")
     signalbox(*command)
-    hotfix = Run(daemon, command[-1])
-    await_reason(hotfix, "upstream-not-applied")
+    hotfix = Run(daemon, command[2])
+    hotfix.waits_for("upstream-not-applied")
     held.expect("Discarded")
 
     (scratch / "outage").unlink()
@@ -218,13 +201,13 @@ def test_a_failed_plan_is_red_unless_it_needs_the_merge_or_is_waived(daemon, sig
     wait_for("Gitea's conflict check", lambda: repository.api(f"pulls/{number}")["mergeable"])
     assert not repository.try_merge(number)
 
-    comment = await_comment(repository.comments, number, "signalbox run waive")
+    comment = await_comment(repository.comments, number, "plan-failed --reason")
     assert "provisional" not in comment.lower()
-    waive = suggested(comment, "run waive")
+    waive = suggested_override(comment, "The merge resolves it", "plan-failed")
     assert "not authorized" in daemon.cli(*waive, token="planner", status=1).stderr
     signalbox(*waive)
     await_status(repository, head, "success", "signalbox/db", "Waived: the plan failed")
-    assert "run waive" not in await_comment(repository.comments, number, "Waived")
+    assert "run override" not in await_comment(repository.comments, number, "Waived")
     run_of(daemon, "net", repository.merge(number)).expect("Needs Confirmation")
 
 
@@ -245,7 +228,7 @@ def test_a_pull_request_names_its_triggered_runs_and_their_destruction_waits(dae
     assert "`db` (run trigger)" in comment
     merged = repository.merge(number)
     triggered = run_of(daemon, "db", merged)
-    await_reason(triggered, "unreviewed-destruction")
+    triggered.waits_for("unreviewed-destruction")
     await_status(repository, merged, "pending", "signalbox/db (apply)", "1 to destroy")
     assert daemon.outputs("db") == {"database": "10.0"}
 
@@ -322,7 +305,7 @@ def chain(daemon, signalbox, scratch):
 
 def test_a_teardown_stops_at_a_failure_and_continues_after_a_retry(daemon, signalbox, chain, scratch):
     alone = daemon.run("net", "--destroy")
-    await_reason(alone, "dependents-have-resources")
+    alone.waits_for("dependents-have-resources")
     for output in (signalbox("run", "show", alone.id), alone.log()):
         assert "workspaces that depend on this one still have resources: app, db" in output
     alone.act("discard")

@@ -1,8 +1,10 @@
-"""One week of a team, on a real Gitea with branch protection.
+"""Two weeks of a team, on a real Gitea with branch protection.
 
-`net`, `db` and `app` exist in staging and in production. Each reads the state of those before it and is
-triggered by them, and production follows staging. Wherever Signalbox prints a command, the team runs that
-command. docs/guides/rollout-recovery.md shows the output.
+In the first, `net`, `db` and `app` exist in staging and in production. Each reads the state of those before
+it and is triggered by them, and production follows staging. docs/guides/rollout-recovery.md shows the output.
+In the second, two people work on discovered roots, under an approval rule and a weekend freeze.
+
+Wherever Signalbox prints a command, the team runs that command.
 """
 
 import json
@@ -14,17 +16,18 @@ from pathlib import Path
 
 import pytest
 
-from harness.console import Console, suggested
+from harness.console import Console, suggested, suggested_override
 from harness.daemon import Daemon, Run
 from harness.git import Clone
 from harness.gitea import Gitea, Repository
 from harness.guides import blocks
 from harness.tools import UNPACKED, Engine, filesystem_mirror
-from harness.util import wait_for, write_files
+from harness.util import hcl_attributes, wait_for, write_files
 from harness.workflow import (
     await_comment,
     await_status,
     connect,
+    nth_run,
     remote_state,
     run_of,
     runs,
@@ -228,6 +231,12 @@ class Team:
     def service(self, stage: str) -> str:
         return self.resource(f"{stage}-app", "service")["output"]["value"]
 
+    def print_forge(self) -> None:
+        """This is shown if the test fails."""
+        for number, (title, head) in enumerate(self.heads.items(), 1):
+            statuses = map(self.repository.statuses, (head, self.merges.get(title, head)))
+            print(title, *statuses, *self.repository.comments(number), sep="\n")
+
 
 @pytest.fixture
 def team(daemon, terraform, tmp_path):
@@ -259,10 +268,7 @@ def team(daemon, terraform, tmp_path):
         daemon.cli("vcs", "sync")
         team = Team(daemon, repository)
         yield team
-        # This is shown if the test fails.
-        for number, (title, head) in enumerate(team.heads.items(), 1):
-            statuses = map(repository.statuses, (head, team.merges.get(title, head)))
-            print(title, *statuses, *repository.comments(number), sep="\n")
+        team.print_forge()
 
 
 CREATE = "Create staging and production"
@@ -307,9 +313,9 @@ def ship_hotfixes(team: Team) -> None:
     signalbox = team.signalbox
     team.ship(HOTFIX, root("prod-app", "replicas = 4\n"), status=4)
     shown = signalbox("run", "show", "prod-app")
-    released = signalbox(*suggested(shown, "run release"))
+    released = signalbox(*suggested_override(shown, "Hotfix", "upstream-failed"))
     for output in (shown, released):
-        assert HOTFIX in output.partition("A release ships these commits")[2]
+        assert HOTFIX in output.partition("An override ships these commits")[2]
         assert MIGRATION not in output
     team.follow(HOTFIX)
     assert team.service("prod") == "app:1.0 x4 in prod-b on db.prod-b/1"
@@ -317,9 +323,9 @@ def ship_hotfixes(team: Team) -> None:
     # This run queues behind the held one. Its target keeps the migration out.
     address, leaked = "module.db.terraform_data.credentials", team.resource("prod-db", "credentials")
     started = signalbox("run", "start", "prod-db", "--target", address, "--replace", address)
-    command = suggested(started, "run force-execute")
+    command = suggested_override(started, "Rotate the credentials", "earlier-run-held")
     signalbox(*command)
-    rotation = Run(team.daemon, command[-1])
+    rotation = Run(team.daemon, command[2])
     wait_for("the plan", lambda: rotation.attributes()["actions"]["is-confirmable"])
     signalbox(*suggested(signalbox("run", "show", rotation.id), "run confirm"), "--yes")
     team.confirmations.append(("Replace the credentials", "prod-db"))
@@ -418,11 +424,11 @@ def check_green_statuses(team: Team) -> None:
 
 
 def check_guide(transcript: str) -> None:
-    """Every line of the guide's examples is real, apart from IDs, times, spacing and omissions."""
+    """Every line of the guide's examples is real, apart from IDs, times, spacing, quotes and omissions."""
 
     def normalized(text: str) -> str:
         text = re.sub(r"(run|chg)-\w{16}|\b[0-9a-f]{10,}(-[0-9a-f]+)?\b|\d+[sm] ago|just now", "*", text)
-        return " ".join(text.split())
+        return " ".join(re.sub("['\"]", "", text).split())
 
     real, examples = normalized(transcript), blocks("guides/rollout-recovery.md", "console")
     assert examples
@@ -458,3 +464,286 @@ def test_one_week_of_a_team(team, terraform, tmp_path):
     # No one could review these plans in a pull request.
     first_plans = [(CREATE, name) for name in WORKSPACES if not name.endswith("net")]
     assert team.confirmations == [*first_plans, ("Replace the credentials", "prod-db")]
+
+
+PEOPLE = ("ada", "bob")
+RULE = """
+team "ops" { members = ["ada", "bob"] }
+approval "production" {
+  workspaces     = ["prod-*"]
+  teams          = ["ops"]
+  override_teams = ["owners"]
+}
+"""
+
+
+def service(image: str) -> dict[str, str]:
+    """A shared module. Its destroy fails while the file `in_use` exists."""
+    text = f"""
+        variable "replicas" {{ default = 2 }}
+        variable "in_use" {{ default = "/nonexistent" }}
+        resource "terraform_data" "service" {{ input = "{image} x${{var.replicas}}" }}
+        resource "terraform_data" "volume" {{
+          input = var.in_use
+          provisioner "local-exec" {{
+            when    = destroy
+            command = "test ! -e ${{self.input}}"
+          }}
+        }}
+    """
+    return {"modules/service/main.tf": text}
+
+
+def database(schema: int, migration: str = "true") -> dict[str, str]:
+    text = f"""
+        variable "exists" {{ default = true }}
+        resource "terraform_data" "database" {{ count = var.exists ? 1 : 0 }}
+        resource "terraform_data" "migration" {{
+          triggers_replace = {schema}
+          provisioner "local-exec" {{ command = "{migration}" }}
+        }}
+    """
+    return {"modules/database/main.tf": text}
+
+
+def live(directory: str, module: str, **arguments: object) -> dict[str, str]:
+    attributes = hcl_attributes({"source": f"../../../modules/{module}"} | arguments)
+    return {f"live/{directory}/main.tf": f'module "main" {{\n{attributes}}}\n'}
+
+
+class Pair(Team):
+    """Ada is an owner, and Bob is not. `signalbox` only observes."""
+
+    def __init__(self, daemon: Daemon, repository: Repository, directory: Path) -> None:
+        super().__init__(daemon, repository)
+        self.ada, self.bob = (Console(daemon, name) for name in PEOPLE)
+        self.clones = {name: repository.invite(name, directory / name) for name in PEOPLE}
+        # The statuses of each pull request just before its merge, by its title.
+        self.statuses: dict[str, dict[str, tuple[str, str]]] = {}
+
+    def land(self, author: Console, title: str, files: dict[str, str], delete: str = "") -> str:
+        """Like `merge`, as this person. `delete` is a directory to remove."""
+        clone, branch = self.clones[author.user].reset(), f"topic-{len(self.heads) + 1}"
+        if delete:
+            clone.git("rm", "-r", delete)
+        self.heads[title] = clone.push(files, branch, title)
+        number = self.repository.open(branch, title, author.user)
+
+        def final_statuses() -> dict | None:
+            found = self.repository.statuses(self.heads[title])
+            passed = [name for name, (state, _) in found.items() if state == "success"]
+            summary = found["signalbox"][1] if "signalbox" in passed else ""
+            return found if summary.startswith(f"Planned {len(passed) - 1} workspace") else None
+
+        self.statuses[title] = wait_for("the plans", final_statuses)
+        self.merges[title] = self.repository.merge(number, "squash", author.user)
+        self.daemon.cli("vcs", "sync")
+        return self.merges[title]
+
+    def forecast(self, title: str, workspace: str) -> str:
+        """What the pull request's status said about a workspace."""
+        return self.statuses[title][f"signalbox/{workspace}"][1]
+
+    def waiting(self, title: str, workspace: str, code: str = "needs-approval") -> Run:
+        return run_of(self.daemon, workspace, self.merges[title]).waits_for(code)
+
+    def approve(self, person: Console, run: Run) -> str:
+        """Finds the plan in the person's list, and follows its remedy."""
+        assert run.id in person("run", "waiting")
+        return person(*suggested(person("run", "show", run.id), "run confirm"), "--yes")
+
+    def refuse_approval(self, author: Console, run: Run) -> None:
+        assert run.id not in author("run", "waiting")
+        assert "this is no approval" in author("run", "confirm", run.id, "--yes")
+        assert "needs-approval" in run.codes()
+
+    def color(self, title: str) -> str:
+        """The forge's summary of the merge commit's statuses."""
+        return self.repository.api(f"commits/{self.merges[title]}/status")["state"]
+
+
+@pytest.fixture
+def pair(daemon, tmp_path):
+    with closing(Gitea(tmp_path / "gitea", PEOPLE)) as gitea:
+        repository = Repository(gitea, "infra", tmp_path / "clone")
+        repository.clone.push({"README.md": "Infrastructure\n"})
+        repository.protect()
+        for name in PEOPLE:
+            daemon.user(name, vcs_accounts={"forge": name})
+        daemon.owners.append("ada")
+        daemon.extra_config = RULE
+        blocks = f'source "git" {{ url = "{repository.url}" }}\n'
+        blocks += "vcs {\npush = true\nauto_apply_reviewed = true\npull_requests {}\n}\n"
+        for stage, upstream in (("staging", []), ("prod", ["staging-*"])):
+            settings = {"discover": [f"live/{stage}/**"], "depends_on": upstream, "access": {"ops": "write"}}
+            daemon.workspace(stage, blocks=blocks, **settings)
+        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+        daemon.start()
+        daemon.cli("vcs", "sync")
+        pair = Pair(daemon, repository, tmp_path)
+        yield pair
+        pair.print_forge()
+
+
+LAUNCH = "Create the database and the app"
+IMAGE = "Release 1.1"
+CACHE = "Add a cache"
+NO_CACHE = "Remove the cache"
+CLEANUP = "Clean up unused resources"
+UNDO = "Revert the cleanup"
+EMERGENCY = "Add replicas during the incident"
+SCALE_DOWN = "Scale down after the incident"
+
+
+def launch(pair: Pair) -> None:
+    files = service("1.0") | database(1) | live("prod/app", "service")
+    pair.land(pair.ada, LAUNCH, files | live("staging/db", "database") | live("prod/db", "database"))
+    assert pair.forecast(LAUNCH, "prod-db").endswith("the apply will need approval")
+    assert "approval" not in pair.forecast(LAUNCH, "staging-db")
+    for name in ("prod-app", "prod-db"):
+        pair.await_status(LAUNCH, name, "pending", "Waiting for approval")
+    shown = pair.bob("change", "show", pair.merges[LAUNCH], "--follow", status=4)
+    pair.bob(*suggested(shown, "change confirm"), "--follow")
+
+    pair.land(pair.bob, IMAGE, service("1.1"))
+    run = pair.waiting(IMAGE, "prod-app")
+    pair.refuse_approval(pair.bob, run)
+    pair.approve(pair.ada, run)
+    run.ends("Applied")
+
+
+def add_a_root(pair: Pair, in_use: Path) -> None:
+    """Both people have changed the module that it calls."""
+    pair.land(pair.ada, CACHE, live("prod/cache", "service", in_use=in_use))
+    run = pair.waiting(CACHE, "prod-cache")
+    assert run.show()["approvals"]["authors"] == ["ada"]
+    pair.approve(pair.bob, run)
+    run.ends("Applied")
+
+
+def fix_a_colleagues_merge(pair: Pair) -> None:
+    run_of(pair.daemon, "staging-db", pair.land(pair.ada, MIGRATION, database(2, "exit 1"))).ends(
+        "Apply Errored"
+    )
+    held = pair.waiting(MIGRATION, "prod-db", "upstream-failed")
+    assert "Push a fix" in pair.bob("run", "show", held.id)
+
+    pair.land(pair.bob, FIX, database(2))
+    run = pair.waiting(FIX, "prod-db")
+    held.ends("Discarded")
+    assert run.show()["approvals"]["authors"] == ["ada", "bob"]
+    pair.approve(pair.ada, run)
+    assert "needs-approval" in run.codes()
+    pair.approve(pair.bob, run)
+    run.ends("Applied")
+
+
+def delete_a_root(pair: Pair, in_use: Path) -> None:
+    def next_destroy(earlier: int) -> Run:
+        return nth_run(pair.daemon, "prod-cache", earlier + 1).waits_for("needs-approval")
+
+    # The pull request's plan is one more run.
+    earlier = len(runs(pair.daemon, "prod-cache")) + 1
+    in_use.touch()
+    commit = pair.land(pair.ada, NO_CACHE, {}, delete="live/prod/cache")
+    assert "the apply will need approval" in pair.forecast(NO_CACHE, "prod-cache")
+    destroy = next_destroy(earlier)
+    assert destroy.id in pair.ada("change", "show", commit)
+    pair.await_status(NO_CACHE, "prod-cache", "pending", "Waiting for approval")
+    pair.refuse_approval(pair.ada, destroy)
+    pair.approve(pair.bob, destroy)
+    destroy.ends("Apply Errored")
+    pair.await_status(NO_CACHE, "prod-cache", "failure", "The apply failed")
+    assert pair.color(NO_CACHE) == "failure"
+
+    in_use.unlink()
+    pair.ada(*suggested(pair.ada("run", "show", destroy.id), "run retry"))
+    retry = next_destroy(earlier + 1)
+    pair.refuse_approval(pair.ada, retry)
+    assert "success" not in {one["status"] for one in pair.repository.status_history(commit)}
+    pair.approve(pair.bob, retry)
+    retry.ends("Applied")
+    wait_for("the commit to be green", lambda: pair.color(NO_CACHE) == "success")
+
+
+def revert_during_the_freeze(pair: Pair) -> Run:
+    """Returns the approved run that would have destroyed the database."""
+    pair.land(pair.bob, CLEANUP, live("prod/db", "database", exists=False))
+    assert pair.forecast(CLEANUP, "prod-db").endswith("the apply will need approval, and applies are frozen")
+    run = pair.waiting(CLEANUP, "prod-db")
+    pair.await_status(CLEANUP, "prod-db", "pending", "Waiting for approval")
+    pair.approve(pair.ada, run)
+    pair.await_status(CLEANUP, "prod-db", "pending", "Confirmed, frozen")
+    change = ("change", "show", pair.merges[CLEANUP])
+    for command in (("workspace", "list"), ("run", "list", "prod-db"), ("run", "show", run.id), change):
+        shown = pair.ada(*command)
+        assert "Confirmed, frozen" in shown
+        assert "Needs Confirmation" not in shown.partition("Timeline")[0]
+        assert not re.search("signalbox (run|change) confirm", shown)
+
+    undone = pair.land(pair.bob, UNDO, live("prod/db", "database"))
+    run_of(pair.daemon, "prod-db", undone).ends("No Changes")
+    return run.ends("Discarded")
+
+
+def fix_an_emergency(pair: Pair) -> None:
+    """Bob cannot be reached, so Ada goes ahead alone."""
+    pair.land(pair.ada, EMERGENCY, live("prod/app", "service", replicas=8))
+    run = pair.waiting(EMERGENCY, "prod-app")
+    command = suggested_override(pair.ada("run", "show", run.id), "Incident 42", "frozen", "needs-approval")
+    assert "owners" in pair.bob(*command, status=1)
+    assert {"frozen", "needs-approval"} <= set(run.codes())
+
+    assert EMERGENCY in pair.ada(*command).partition("An override ships these commits")[2]
+    run.ends("Applied")
+    assert pair.service("prod") == "1.1 x8"
+    for record in (("run", "show", run.id), ("audit",)):
+        assert "Incident 42" in pair.ada(*record)
+
+
+def weekend(pair: Pair) -> None:
+    started = pair.ada("freeze", "start", "prod-*", "--reason", "Weekend")
+    reverted = revert_during_the_freeze(pair)
+    fix_an_emergency(pair)
+
+    # The override covered one run.
+    pair.land(pair.bob, SCALE_DOWN, live("prod/app", "service", replicas=4))
+    run = pair.waiting(SCALE_DOWN, "prod-app")
+    pair.approve(pair.ada, run)
+    pair.await_status(SCALE_DOWN, "prod-app", "pending", "Confirmed, frozen")
+    assert pair.service("prod") == "1.1 x8"
+
+    ended = pair.ada(*suggested(started, "freeze end"))
+    assert re.findall(r"run-\w+", ended) == [run.id]
+    run.ends("Applied")
+    assert "applying-at" not in reverted.attributes()["status-timestamps"]
+    pair.await_status(SCALE_DOWN, "prod-app", "success", "Applied")
+
+
+@pytest.mark.slow
+def test_one_week_of_two_people(pair, terraform, scratch, tmp_path):
+    launch(pair)
+    original = pair.resource("prod-db", "database")
+    add_a_root(pair, scratch / "in-use")
+    fix_a_colleagues_merge(pair)
+    delete_a_root(pair, scratch / "in-use")
+    weekend(pair)
+    assert pair.resource("prod-db", "database") == original
+
+    checkout = Clone(tmp_path / "bare", pair.repository.clone.url).reset().directory
+    expected = {}
+    for directory in checkout.glob("live/*/*"):
+        terraform(directory, "init")
+        terraform(directory, "apply", "-auto-approve")
+        state = json.loads((directory / "terraform.tfstate").read_text())
+        expected[f"{directory.parent.name}-{directory.name}"] = contents(state)
+    listed = [one["name"] for one in pair.daemon.json("workspace", "list")["workspaces"]]
+    assert sorted(listed) == ["prod-app", "prod-db", "staging-db"]
+    assert {name: contents(pair.state(name)) for name in listed} == expected
+    assert contents(pair.state("prod-cache")) == ({}, {})
+
+    def colors() -> dict[str, str]:
+        return {title: pair.color(title) for title in pair.merges}
+
+    wait_for("the last statuses", lambda: "pending" not in colors().values())
+    assert {title for title, color in colors().items() if color != "success"} == {MIGRATION, CLEANUP}

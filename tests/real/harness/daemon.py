@@ -11,12 +11,14 @@ from .tools import Account
 from .util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_for, write_files
 
 AWAITING_USER = {"Needs Confirmation", "Policy Override", "Policy Checked", "Planned and Saved"}
+FINAL = {"applied", "planned_and_finished", "errored", "discarded", "canceled", "force_canceled"}
 
 
 class Daemon(Account):
-    """Declare workspaces and settings, then call `start`. Later changes take effect on `restart`."""
+    """Declare workspaces and settings, then call `start`. Changes take effect on `reload` or `restart`."""
 
     READY = "is ready"
+    RELOADED = "reloaded the config file"
 
     def __init__(self, directory, network_host=Loopback):
         """`network_host` is a `network.Host` to run on."""
@@ -35,6 +37,8 @@ class Daemon(Account):
         self.bucket = None
         self.server_blocks = ""
         self.extra_config = ""
+        self.owners = ["owner"]
+        self._users = {}
         self._workspaces = {}
         self._process = None
 
@@ -52,6 +56,11 @@ class Daemon(Account):
 
     def remove_workspace(self, name):
         del self._workspaces[name]
+
+    def user(self, name: str, **settings) -> None:
+        """Declares a user, whose token is its name."""
+        settings["token_sha256"] = hashlib.sha256(name.encode()).hexdigest()
+        self._users[name] = f'user "{name}" {{\n{hcl_attributes(settings)}}}\n'
 
     def start(self):
         """Writes the config file and starts the daemon."""
@@ -72,7 +81,8 @@ class Daemon(Account):
             f"server {{\n{hcl_attributes(self.server)}{bucket}{self.server_blocks}}}\n"
             'organization = "acme"\n'
             f'user "owner" {{ token_sha256 = "{hashlib.sha256(self.token.encode()).hexdigest()}" }}\n'
-            'team "owners" { members = ["owner"] }\n'
+            f"{''.join(self._users.values())}"
+            f'team "owners" {{ members = {json.dumps(self.owners)} }}\n'
             f"{''.join(self._workspaces.values())}{self.extra_config}\n"
         )
 
@@ -114,6 +124,20 @@ class Daemon(Account):
     def restart(self):
         self.stop()
         self.start()
+
+    def preview(self) -> str:
+        """What `config diff` prints for the declarations that have not taken effect."""
+        candidate = self.config.with_name("candidate.hcl")
+        candidate.write_text(self.config_text())
+        return self.cli("config", "diff", candidate, stderr=subprocess.STDOUT).stdout
+
+    def reload(self) -> None:
+        """Replaces the config file, and waits until the daemon has read it."""
+        reloads = self.log().count(self.RELOADED)
+        candidate = self.config.with_name("candidate.hcl")
+        candidate.write_text(self.config_text())
+        candidate.replace(self.config)
+        wait_for("the reload", lambda: self.log().count(self.RELOADED) > reloads)
 
     def log(self):
         return self.log_file.read_text() if self.log_file.exists() else ""
@@ -175,6 +199,29 @@ class Run:
 
     def attributes(self) -> dict:
         return self.daemon.api(f"runs/{self.id}")["data"]["attributes"]
+
+    def codes(self) -> list[str]:
+        """The codes of everything that the run waits for."""
+        return [reason["code"] for reason in self.attributes()["signalbox"].get("wait-reasons", [])]
+
+    def waits_for(self, code: str) -> "Run":
+        """Waits until the run has this code. Fails if it ends instead."""
+
+        def has_code():
+            assert self.status() not in FINAL, f"{self.id} ended without {code}:\n{self.text()}"
+            return code in self.codes()
+
+        wait_for(f"{self.id} to wait for {code}", has_code)
+        return self
+
+    def ends(self, *states: str) -> "Run":
+        """Waits for the run to end without a user, and checks that its state is one of these."""
+        wait_for(f"{self.id} to end", lambda: self.status() in FINAL)
+        assert self.show()["state"] in states, self.text()
+        return self
+
+    def text(self) -> str:
+        return self.daemon.cli("run", "show", self.id).stdout
 
     def finished(self) -> dict:
         """Waits for the run to end in any state, and returns `show()`."""

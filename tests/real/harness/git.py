@@ -10,14 +10,14 @@ from .util import execute, write_files
 
 
 class Clone:
-    def __init__(self, directory, url, object_format: str = "sha1"):
+    def __init__(self, directory, url, object_format: str = "sha1", user: str = "test"):
         self.directory = write_files(directory, {})
-        self.url = url
+        self.url, self.user = url, user
         self.git("init", "--quiet", "--initial-branch=main", f"--object-format={object_format}")
 
     def git(self, *arguments):
         env = {"PATH": os.environ["PATH"], "GIT_TERMINAL_PROMPT": "0"}
-        identity = ("-c", "user.name=Test", "-c", "user.email=test@example.com")
+        identity = ("-c", f"user.name={self.user.title()}", "-c", f"user.email={self.user}@example.com")
         return execute("git", *identity, *arguments, cwd=self.directory, env=env).stdout.strip()
 
     def commit(self, files, message="Change the configuration"):
@@ -38,6 +38,12 @@ class Clone:
         self.git("fetch", "--quiet", self.url, branch)
         self.git("reset", "--quiet", "--hard", "FETCH_HEAD")
         return self
+
+
+def local_repository(directory: Path) -> Clone:
+    """Creates a repository without a forge, and returns a clone."""
+    execute("git", "init", "--quiet", "--bare", "--initial-branch=main", directory / "infra.git")
+    return Clone(directory / "clone", str(directory / "infra.git"))
 
 
 def http_backend(

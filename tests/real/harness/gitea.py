@@ -42,14 +42,14 @@ TYPE = channel
 class Gitea:
     """`maintainer` owns `acme`. `signalbox` can write to its repositories, and `outsider` can read them."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, more_users=()):
         port = unused_port()
         self.url = f"http://127.0.0.1:{port}"
         write_files(directory, {"app.ini": SETTINGS.format(directory=directory, port=port)})
         gitea = (TOOLS / "gitea/bin/gitea", "--config", directory / "app.ini")
         env = {"PATH": os.environ["PATH"], "USER": os.environ["USER"], "HOME": str(directory)}
         execute(*gitea, "migrate", env=env)
-        for user in ("maintainer", "signalbox", "outsider"):
+        for user in ("maintainer", "signalbox", "outsider", *more_users):
             account = (f"--username={user}", f"--password={PASSWORD}", f"--email={user}@example.com")
             execute(*gitea, "admin", "user", "create", *account, "--must-change-password=false", env=env)
         with (directory / "log").open("w") as log:
@@ -97,6 +97,11 @@ class Repository:
     def api(self, path, *arguments, **options):
         return self.gitea.api(f"repos/acme/{self.name}/{path}", *arguments, **options)
 
+    def invite(self, user: str, directory) -> Clone:
+        """Lets a user write to the repository, and returns their clone."""
+        self.api(f"collaborators/{user}", {"permission": "write"}, "PUT")
+        return Clone(directory, self.gitea.clone_url(f"acme/{self.name}", user), user=user)
+
     def send_webhooks(
         self, url: str, secret: str, events: tuple[str, ...] = ("push", "pull_request")
     ) -> None:
@@ -115,14 +120,14 @@ class Repository:
             "number"
         ]
 
-    def merge(self, number, style="merge"):
+    def merge(self, number, style="merge", user="maintainer"):
         """Returns the resulting commit. Gitea refuses a merge while it checks for conflicts."""
-        wait_for("the merge", lambda: self.try_merge(number, style))
+        wait_for("the merge", lambda: self.try_merge(number, style, user))
         return self.api(f"pulls/{number}")["merge_commit_sha"]
 
-    def try_merge(self, number, style="merge"):
+    def try_merge(self, number, style="merge", user="maintainer"):
         body = {"Do": style, "delete_branch_after_merge": True}
-        return self._unless((405,), f"pulls/{number}/merge", body) is not False
+        return self._unless((405,), f"pulls/{number}/merge", body, user=user) is not False
 
     def _unless(self, statuses, *arguments, **options):
         try:

@@ -2,10 +2,13 @@
 
 import http.client
 
-from .daemon import Run
-from .util import hcl_attributes, wait_for
+from .daemon import Daemon, Run
+from .tools import TOOLS
+from .util import execute, hcl_attributes, wait_for
 
 MODULE = 'variable "size" {}\nresource "terraform_data" "server" { input = var.size }\n'
+# Only `fire_schedules` makes it due.
+SCHEDULE = 'schedule "rarely" {\ncron = "0 0 29 2 *"\nrun = "plan-and-apply"\n}\n'
 
 
 def root(size):
@@ -64,6 +67,23 @@ def run_of(daemon, workspace, sha):
         return found and Run(daemon, found[-1]["id"])
 
     return wait_for(f"a run of {sha} in {workspace}", find)
+
+
+def nth_run(daemon: Daemon, workspace: str, number: int) -> Run:
+    """Waits for a workspace's run, counted from 1."""
+    found = wait_for(f"run {number} of {workspace}", lambda: runs(daemon, workspace)[number - 1 :])
+    return Run(daemon, found[0]["id"])
+
+
+def fire_schedules(daemon: Daemon, count: int) -> None:
+    """Makes all schedules due at once, by moving their last firing into the past."""
+    sqlite = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", daemon.data_dir / "signalbox.db")
+    schedules = "WHERE data LIKE '%0 0 29 2%'"
+    recorded = f"SELECT count(*) FROM tracked {schedules}"
+    wait_for("the schedules", lambda: int(execute(*sqlite, recorded).stdout) == count)
+    daemon.stop()
+    execute(*sqlite, f"UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z') {schedules}")
+    daemon.serve()
 
 
 def await_status(forge, sha, state, context="signalbox", description=""):

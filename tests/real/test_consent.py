@@ -1,0 +1,316 @@
+"""What happens between the consent to a plan and its apply. See also test_team_week.py."""
+
+import re
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from harness.console import Console, suggested
+from harness.daemon import Daemon, Run
+from harness.git import Clone, local_repository
+from harness.gitea import Gitea, Repository
+from harness.util import write_files
+from harness.workflow import (
+    SCHEDULE,
+    await_status,
+    connect,
+    fire_schedules,
+    nth_run,
+    remote_state,
+    run_of,
+    runs,
+    watch,
+)
+
+PUSH = "push = true"
+VARIABLE = 'variable "size" {}\n'
+
+
+def server(size: str) -> str:
+    """A resource and an output with the value of this expression."""
+    return (
+        f'resource "terraform_data" "server" {{ input = {size} }}\n'
+        'output "size" { value = terraform_data.server.input }\n'
+    )
+
+
+@pytest.fixture
+def signalbox(daemon):
+    return Console(daemon)
+
+
+@pytest.fixture
+def clone(daemon, tmp_path):
+    """Only `vcs sync` and new runs poll its repository."""
+    daemon.server["vcs_poll_interval"] = "1h"
+    return local_repository(tmp_path)
+
+
+def start(daemon: Daemon) -> None:
+    daemon.start()
+    daemon.cli("vcs", "sync")
+
+
+def push(daemon: Daemon, clone: Clone, files: dict[str, str]) -> str:
+    commit = clone.push(files)
+    daemon.cli("vcs", "sync")
+    return commit
+
+
+def discover(daemon: Daemon, clone: Clone, label: str, pattern: str, **settings: object) -> None:
+    blocks = f'source "git" {{ url = "{clone.url}" }}\nvcs {{ {PUSH} }}\n'
+    daemon.workspace(label, blocks=blocks, discover=[pattern], auto_apply=True, **settings)
+
+
+def freeze(signalbox: Console, pattern: str = "*") -> list[str]:
+    """Starts a freeze, and returns the command that ends it."""
+    return suggested(signalbox("freeze", "start", pattern, "--reason", "Incident 42"), "freeze end")
+
+
+def named_runs(text: str) -> list[str]:
+    """The runs in the first column of a table."""
+    return re.findall(r"(?m)^run-\w+", text)
+
+
+def await_frozen(run: Run) -> Run:
+    """Waits until only a freeze keeps the plan from being applied."""
+    return run.wait_until("it was frozen", lambda: run.codes() == ["frozen"])
+
+
+@pytest.mark.parametrize("consent", ["confirmed", "approved", "automatic"])
+def test_a_revert_ends_a_frozen_plan(daemon, signalbox, clone, consent):
+    database = {"envs/app/database.tf": 'resource "terraform_data" "database" {}\n'}
+    clone.push({"envs/app/main.tf": server("1")} | database)
+    watch(daemon, "app", clone.url, PUSH, auto_apply=consent != "confirmed")
+    daemon.user("ada")
+    daemon.user("bob")
+    daemon.owners += ["ada", "bob"]
+    if consent == "approved":
+        daemon.extra_config = 'approval "deletions" {\nworkspaces = ["app"]\nactions = ["delete"]\n}\n'
+    start(daemon)
+    daemon.apply("app")
+    end = freeze(signalbox)
+    deletion = run_of(daemon, "app", push(daemon, clone, {"envs/app/database.tf": ""})).waits_for("frozen")
+    # The author of a direct push is unknown, so the rule needs two approvals.
+    for name in {"confirmed": ["ada"], "approved": ["ada", "bob"], "automatic": []}[consent]:
+        daemon.cli("run", "confirm", deletion.id, "--yes", token=name)
+    assert deletion.show()["label"] == "Confirmed, frozen"
+
+    revert = run_of(daemon, "app", push(daemon, clone, database))
+    deletion.ends("Canceled" if consent == "automatic" else "Discarded")
+    revert.ends("No Changes")
+    assert named_runs(signalbox(*end)) == []
+
+
+def test_discarding_a_change_stops_its_frozen_runs(daemon, signalbox, clone):
+    clone.push({"README.md": "Infrastructure\n"})
+    watch(daemon, "automatic", clone.url, PUSH, auto_apply=True)
+    watch(daemon, "manual", clone.url, PUSH)
+    start(daemon)
+    end = freeze(signalbox)
+    commit = push(daemon, clone, {f"envs/{name}/main.tf": server("1") for name in ("automatic", "manual")})
+    automatic = await_frozen(run_of(daemon, "automatic", commit))
+    manual = run_of(daemon, "manual", commit).expect("Needs Confirmation").confirm()
+    assert [run.show()["label"] for run in (automatic, manual)] == ["Confirmed, frozen"] * 2
+    assert {*named_runs(signalbox(*end, "--dry-run"))} == {automatic.id, manual.id}
+
+    signalbox("change", "discard", commit, "--yes")
+    assert named_runs(signalbox(*end)) == []
+    # A queued apply can only end as Canceled.
+    automatic.ends("Canceled")
+    manual.ends("Discarded")
+    assert [len(runs(daemon, name)) for name in ("automatic", "manual")] == [1, 1]
+
+
+def test_an_outage_never_puts_an_older_commit_over_a_newer_one(daemon, clone):
+    clone.push({"envs/app/main.tf": server("1")})
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    daemon.cli("workspace", "lock", "app")
+    away = Path(clone.url).rename(f"{clone.url}.away")
+    # Its poll fails, so this run fetches the branch when it starts.
+    first = daemon.run("app", "--auto-apply")
+    away.rename(clone.url)
+    older = run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")}))
+    newest = clone.push({"envs/app/main.tf": server("3")})
+    daemon.cli("workspace", "unlock", "app")
+    assert first.ends("Applied").show()["commit"]["sha"] == newest
+    daemon.cli("vcs", "sync")
+    older.ends("Discarded")
+    run_of(daemon, "app", newest).ends("No Changes")
+    assert daemon.outputs("app") == {"size": 3}
+
+
+def test_a_corrected_variable_needs_a_new_confirmation(daemon, signalbox):
+    files = {"main.tf": VARIABLE + server("var.size")}
+    daemon.workspace("app", files, variables={"size": "wrong"})
+    daemon.start()
+    end = freeze(signalbox)
+    run = daemon.run("app").expect("Needs Confirmation").confirm()
+    daemon.workspace("app", files, variables={"size": "right"})
+    daemon.reload()
+    run.waits_for("variables-changed")
+    assert named_runs(signalbox(*end)) == []
+    shown = signalbox("run", "show", run.id)
+    assert "Needs Confirmation" in shown
+    assert "the plan has the old value of size" in shown
+
+    signalbox(*suggested(shown, "run discard"))
+    signalbox(*suggested(shown, "run start"))
+    second = nth_run(daemon, "app", 2).expect("Needs Confirmation")
+    daemon.workspace("app", files, variables={"size": "later"})
+    daemon.reload()
+    # A confirmation that was given with the warning in view applies the plan as it is.
+    shown = signalbox("run", "show", second.waits_for("variables-changed").id)
+    assert "the old value of size" in signalbox(*suggested(shown, "run confirm"), "--yes")
+    second.ends("Applied")
+    assert daemon.outputs("app") == {"size": "right"}
+
+
+def test_a_corrected_variable_repeats_the_plan_of_a_push(daemon, signalbox, clone):
+    clone.push({"README.md": "Infrastructure\n"})
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True, variables={"size": "wrong"})
+    start(daemon)
+    end = freeze(signalbox)
+    commit = push(daemon, clone, {"envs/app/main.tf": VARIABLE + server("var.size")})
+    outdated = await_frozen(run_of(daemon, "app", commit))
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True, variables={"size": "right"})
+    daemon.reload()
+    assert "the plan has the old value of size" in outdated.ends("Canceled").text()
+    repeated = await_frozen(nth_run(daemon, "app", 2))
+    assert named_runs(signalbox(*end)) == [repeated.id]
+    repeated.ends("Applied")
+    assert daemon.outputs("app") == {"size": "right"}
+
+
+def test_a_schedule_does_not_apply_a_triggered_plan_that_a_user_discarded(daemon, signalbox):
+    daemon.workspace("net", {"main.tf": VARIABLE + server("var.size")}, remote_state_consumers=["app"])
+    files = {"main.tf": remote_state(daemon, "net") + server("local.net.size")}
+    daemon.workspace(
+        "app", files, SCHEDULE, run_triggers=["net"], auto_apply=True, auto_apply_run_trigger=False
+    )
+    daemon.start()
+    daemon.apply("net", "--var", "size=small")
+    nth_run(daemon, "app", 1).expect("Needs Confirmation").confirm().ends("Applied")
+    daemon.apply("net", "--var", "size=large")
+    rejected = nth_run(daemon, "app", 2).expect("Needs Confirmation").act("discard")
+
+    fire_schedules(daemon, 1)
+    scheduled = nth_run(daemon, "app", 3).waits_for("rejected-plan")
+    shown = signalbox("run", "show", scheduled.id)
+    assert f"a change that a user rejected in {rejected.id}" in shown
+    assert daemon.outputs("app") == {"size": "small"}
+    signalbox(*suggested(shown, "run confirm"), "--yes", "--follow")
+    assert daemon.outputs("app") == {"size": "large"}
+
+
+def test_a_pattern_orders_discovered_workspaces(daemon, signalbox, clone):
+    clone.push({"README.md": "Infrastructure\n"})
+    discover(daemon, clone, "staging", "live/staging/**")
+    discover(daemon, clone, "prod", "live/prod/**", depends_on=["stagign-*"])
+    daemon.config.write_text(daemon.config_text())
+    assert "stagign-*" in signalbox("config", "check", str(daemon.config), status=2)
+    discover(daemon, clone, "prod", "live/prod/**", depends_on=["staging-*"])
+    start(daemon)
+
+    files = {"live/staging/app/main.tf": server('file("missing")'), "live/prod/app/main.tf": server("1")}
+    commit = push(daemon, clone, files)
+    run_of(daemon, "staging-app", commit).ends("Plan Errored")
+    held = run_of(daemon, "prod-app", commit).waits_for("upstream-failed")
+    assert "upstream workspace staging-app" in held.text()
+    assert held.status() == "pending"
+
+
+def test_an_unmatched_pattern_holds_a_run_until_it_is_overridden(daemon, signalbox, clone):
+    clone.push({"README.md": "Infrastructure\n"})
+    discover(daemon, clone, "staging", "live/staging/**")
+    discover(daemon, clone, "prod", "live/prod/**", depends_on=["staging-*"])
+    start(daemon)
+    held = run_of(daemon, "prod-app", push(daemon, clone, {"live/prod/app/main.tf": server("1")}))
+    assert "matches staging-* in depends_on" in held.waits_for("config-conflict").text()
+
+    signalbox("run", "override", held.id, "config-conflict", "--reason", "No staging yet", "--yes")
+    held.waits_for("first-plan")
+
+
+def test_a_root_that_moves_into_a_frozen_directory_is_frozen(daemon, signalbox, clone):
+    files = {"main.tf": server("1"), "data.tf": 'resource "terraform_data" "data" {}\n'}
+    clone.push(
+        {f"live/dev/db/{name}": text for name, text in files.items()} | {"live/prod/app/main.tf": server("2")}
+    )
+    discover(daemon, clone, "live", "live/**")
+    start(daemon)
+    daemon.run("live-dev-db").waits_for("first-plan").confirm().ends("Applied")
+    end = freeze(signalbox, "live-prod-*")
+    clone.git("mv", "live/dev/db", "live/prod/db")
+    run_of(daemon, "live-dev-db", push(daemon, clone, {})).ends("No Changes")
+
+    run = await_frozen(run_of(daemon, "live-dev-db", push(daemon, clone, {"live/prod/db/data.tf": ""})))
+    assert run.show()["plan"]["destructions"] == 1
+    assert named_runs(signalbox(*end)) == [run.id]
+    run.ends("Applied")
+
+
+def test_removing_a_rule_applies_only_what_others_approved(daemon, signalbox):
+    daemon.user("ada")
+    daemon.user("bob")
+    team = 'team "ops" { members = ["ada", "bob", "owner"] }\n'
+    daemon.extra_config = team + 'approval "prod" {\nworkspaces = ["*"]\ncount = 2\n}\n'
+    for name in ("alone", "approved"):
+        daemon.workspace(name, {"main.tf": server("1")}, access={"ops": "write"})
+    daemon.start()
+    alone, approved = (daemon.run(name).waits_for("needs-approval") for name in ("alone", "approved"))
+    alone.confirm()
+    daemon.cli("run", "confirm", approved.id, "--yes", token="bob")
+
+    daemon.extra_config = team
+    preview = daemon.preview()
+    assert (approved.id in preview, alone.id in preview) == (True, False), preview
+    daemon.reload()
+    approved.ends("Applied")
+    shown = signalbox("run", "show", alone.waits_for("confirmation-lapsed").id)
+    assert "the rule prod no longer applies" in shown
+    signalbox(*suggested(shown, "run confirm"), "--yes", "--follow")
+    alone.ends("Applied")
+
+
+def test_bulk_confirmation_leaves_out_the_first_plans_after_init(daemon, signalbox, tmp_path):
+    root = write_files(tmp_path / "infra", {f"{name}/main.tf": server("1") for name in ("app", "db")})
+    options = ("--output", daemon.config, "--data-dir", daemon.data_dir, "--listen", daemon.host)
+    assert daemon.json("init", root, *options)["workspaces"] == ["app", "db"]
+    daemon.serve()
+    daemon.token = ""
+    daemon.token = daemon.json("login-config")["token"]
+
+    shown = signalbox("run", "start", "*", "--follow", status=4)
+    assert "also needs --include WORKSPACE" in shown
+    confirm = suggested(shown, "change confirm")
+    assert "add --include app" in signalbox(*confirm, status=1)
+    assert "add --include db" in signalbox(*confirm, "--include", "app", "--follow")
+    states = {run["workspace"]: run["state"] for run in daemon.json("run", "list")["runs"]}
+    assert states == {"app": "Applied", "db": "Needs Confirmation"}
+
+
+def test_two_reviewed_merges_in_a_freeze_stay_reviewed(daemon, signalbox, tmp_path):
+    with closing(Gitea(tmp_path / "gitea")) as gitea:
+        repository = Repository(gitea, "infra", tmp_path / "clone")
+        repository.clone.push({"envs/app/main.tf": server("1")})
+        watch(daemon, "app", repository.url, "push = true\nauto_apply_reviewed = true\npull_requests {}")
+        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+        start(daemon)
+        daemon.apply("app")
+        end = freeze(signalbox)
+
+        merged = []
+        for name in ("first", "second"):
+            files = {f"envs/app/{name}.tf": f'output "{name}" {{ value = true }}\n'}
+            head = repository.clone.reset().push(files, name)
+            number = repository.open(name)
+            await_status(repository, head, "success", "signalbox/app", "applies are frozen")
+            commit = repository.merge(number)
+            merged.append(await_frozen(run_of(daemon, "app", commit)))
+        merged[0].ends("Canceled")
+        assert named_runs(signalbox(*end)) == [merged[1].id]
+        await_status(repository, commit, "success", "signalbox/app (apply)", "matches the reviewed plan")
+        assert daemon.outputs("app") == {"size": 1, "first": True, "second": True}
