@@ -103,6 +103,26 @@ def test_a_revert_ends_a_frozen_plan(daemon, signalbox, clone, consent):
     assert named_runs(signalbox(*end)) == []
 
 
+@pytest.mark.parametrize("destroy", ["of the commit", "of a user"])
+def test_restoring_a_root_ends_its_frozen_destroy_even_without_a_poll(daemon, signalbox, clone, destroy):
+    clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
+    discover(daemon, clone, "live", "live/**")
+    start(daemon)
+    daemon.run("live-db").waits_for("first-plan").confirm().ends("Applied")
+    end = freeze(signalbox)
+    clone.git("rm", "-r", "live/db")
+    push(daemon, clone, {})
+    run = nth_run(daemon, "live-db", 2).waits_for("frozen")
+    if destroy == "of a user":
+        run.act("discard")
+        run = daemon.run("live-db", "--destroy").waits_for("frozen")
+    assert run.confirm().show()["label"] == "Confirmed, frozen"
+
+    clone.push({"live/db/main.tf": server("1")})
+    signalbox(*end)
+    run.ends("Discarded")
+
+
 def test_discarding_a_change_stops_its_frozen_runs(daemon, signalbox, clone):
     clone.push({"README.md": "Infrastructure\n"})
     watch(daemon, "automatic", clone.url, PUSH, auto_apply=True)

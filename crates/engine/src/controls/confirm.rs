@@ -179,6 +179,7 @@ impl Engine {
                 };
                 update.notes.push(note(NoteKind::Approval, action, comment.as_deref()));
                 update.approvals.push(confirm);
+                update.approvals.extend(controls.holding(&after).next().map(|_| Change::Frozen));
             }
             match self.context.store.change_approvals(&run, update.approvals, update.notes).await {
                 Err(RecordError::StateChanged(_)) => {}

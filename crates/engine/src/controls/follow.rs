@@ -6,7 +6,7 @@ use std::time::Duration;
 use lifecycle::approvals::{Approvals, Change};
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Consent, Event};
-use store::{Actor, RecordError, Run, RunUpdate};
+use store::{Actor, RecordError, Run, RunUpdate, Workspace};
 
 use super::authors::{self, Code};
 use super::current::rules_of;
@@ -35,7 +35,7 @@ impl Context {
             return Ok(false);
         }
         let readiness = self.readiness_of(run, &workspace).await?;
-        let changes = self.changes_of_record(run, &readiness).await?;
+        let changes = self.changes_of_record(run, &workspace, &readiness).await?;
         let starts = run.state.waits_for_person()
             && readiness.is_confirmed
             && readiness.blockers.is_empty()
@@ -54,7 +54,12 @@ impl Context {
         }
     }
 
-    async fn changes_of_record(&self, run: &Run, readiness: &Readiness) -> Result<Vec<Change>, store::Error> {
+    async fn changes_of_record(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        readiness: &Readiness,
+    ) -> Result<Vec<Change>, store::Error> {
         let (approvals, rules) = (run.approvals(), &readiness.controls.requirements);
         if !rules.is_empty() && !knows_authors(approvals) && self.is_lookup_due(run) {
             // Earlier releases did not record the revision that a plan follows.
@@ -74,7 +79,13 @@ impl Context {
         }
         if readiness.blockers.contains(&Blocker::Fetch) {
             // A revert may be newer than the last poll. An outage of the forge must not stop every apply, so a failure is ignored.
-            if let Some((repository, _)) = self.registry().await?.watch_of(run.workspace) {
+            let registry = self.registry().await?;
+            let key = registry
+                .workspaces
+                .get(&workspace.id)
+                .cloned()
+                .or_else(|| self.repository_of_deleted(workspace));
+            if let Some(repository) = key.and_then(|key| registry.repositories.get(&key)) {
                 let _ = repository.live.fetches.complete(FETCH_TIME_LIMIT).await;
             }
             changes.push(Change::Fetched);

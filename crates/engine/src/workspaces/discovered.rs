@@ -61,6 +61,13 @@ impl Context {
             .and_then(|run| run.configuration_version))
     }
 
+    /// The key of the repository from which the workspace's root was deleted.
+    pub(crate) fn repository_of_deleted(&self, workspace: &Workspace) -> Option<String> {
+        let config = self.config();
+        let Some(Source::Git(git)) = &config.retired.get(&workspace.name)?.source else { return None };
+        Some(Remote::of_config(&config, git, None).key())
+    }
+
     /// Makes a user's destroy of a deleted root part of the commit that deleted it, in place of the one that did not succeed.
     pub(crate) async fn join_deletion(
         &self,
@@ -68,12 +75,10 @@ impl Context {
         submission: &mut Submission<'_>,
         request: &mut RunRequest,
     ) -> Result<(), store::Error> {
-        let (config, options) = (self.config(), &request.options);
+        let options = &request.options;
         let is_whole =
             !request.plan_only && options.plan.target_addrs.is_empty() && options.exclude_addrs.is_empty();
-        let source = config.retired.get(&workspace.name).and_then(|block| block.source.as_ref());
-        let (Some(Source::Git(git)), true) = (source, is_whole) else { return Ok(()) };
-        let key = Remote::of_config(&config, git, None).key();
+        let Some(key) = self.repository_of_deleted(workspace).filter(|_| is_whole) else { return Ok(()) };
         let pushes = self.store.tracked::<Pushed>(&key).await?.into_iter();
         let Some(last) = pushes.filter(|push| push.workspace == workspace.id).max_by_key(|push| push.at)
         else {

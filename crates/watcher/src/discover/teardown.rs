@@ -8,7 +8,7 @@ use engine::{Refusal, RunRequest, Submission, WatcherPort};
 use lifecycle::RunCause;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{OrganizationId, RunId};
-use store::{RunOptions, StateStorage, Tracked as _, TrackedWrite, Workspace};
+use store::{Run, RunOptions, StateStorage, Tracked as _, TrackedWrite, Workspace};
 use vcs::Position;
 
 use crate::records::SOURCE;
@@ -45,11 +45,13 @@ pub(super) async fn prepare(
     let queue = context.store().queue(workspace.id).await?;
     let runs = context.store().runs_with(&Vec::from_iter(queue.iter().map(|entry| entry.run))).await?;
     let why = if is_deleted { "its directory was deleted" } else { "its directory was restored" };
+    // A user's destroy, such as a retry, rests on the deletion too if it was queued after that.
+    let is_outdated = |run: &Run| {
+        let follows_deletion = is_restored && workspace.removed_at.is_some_and(|at| run.created_at >= at);
+        run.facts.destroy == is_restored && (run.created_by == DAEMON || follows_deletion)
+    };
     for entry in queue.iter().rev().filter(|entry| !entry.bypasses_queue) {
-        if runs
-            .get(&entry.run)
-            .is_some_and(|run| run.created_by == DAEMON && run.facts.destroy == is_restored)
-        {
+        if runs.get(&entry.run).is_some_and(is_outdated) {
             context.withdraw(entry, why).await?;
         }
     }
