@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::consent::Decision;
-use crate::{Consent, RunCause, State, TaskStage, TaskStages};
+use crate::queue::is_in_apply_phase;
+use crate::{Consent, RunCause, State, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize)]
@@ -146,12 +147,7 @@ impl Facts {
 
     /// Whether a run in this state is outside of its workspace's queue: it waits for no other run, and none waits for it.
     pub const fn bypasses_queue(self, state: State) -> bool {
-        self.plan_only || (self.save_plan && !Self::is_confirmed(state))
-    }
-
-    /// Whether the plan has been approved and the run has not finished.
-    const fn is_confirmed(state: State) -> bool {
-        matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
+        self.plan_only || (self.save_plan && !is_in_apply_phase(state))
     }
 
     /// The facts for a transition now: a run whose auto-apply is withheld takes the path of one without consent.

@@ -115,8 +115,8 @@ fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
 
 /// Whether the transition is a user's confirmation of the plan.
 pub(crate) fn is_confirmation(to: State, rule: Rule) -> bool {
-    let is_on_its_way = matches!(to, State::Applying(Work::Queued) | State::Tasks(TaskStage::PreApply));
-    is_on_its_way && matches!(rule, Rule::PlanConfirmed | Rule::CheckedDecided | Rule::SavedPlanConfirmed)
+    to.is_apply_queued()
+        && matches!(rule, Rule::PlanConfirmed | Rule::CheckedDecided | Rule::SavedPlanConfirmed)
 }
 
 /// Returns the `status-timestamps` keys that a transition sets (docs/reference/api.md, "Run attributes"). A cancel

@@ -2,6 +2,7 @@
 
 pub(crate) mod act;
 mod admission;
+mod causing_push;
 mod changed_variables;
 pub(crate) mod compared_variables;
 mod consent;

@@ -16,6 +16,7 @@ use vcs::{Movement, Position};
 
 use crate::context::Context;
 use crate::repositories::{Repository, Watch};
+use crate::runs::causing_push;
 use crate::runs::queue::Submission;
 use crate::{Refusal, RunRequest};
 
@@ -67,6 +68,8 @@ pub(crate) async fn queue_current(
             draft.pin(repository, watch, fetched.err()).await?;
         }
     }
+    let report = Box::pin(causing_push::report(context, workspace, draft.asked.id, &draft.request.options));
+    draft.asked.progress.extend(report.await?);
     draft.report_as_repeat().await?;
     context.queue_with(workspace, draft.settings, draft.asked, &draft.request).await
 }

@@ -1,12 +1,11 @@
 //! Runs that follow from another workspace: those of run triggers, and the replacements of outdated plans.
 
-use automation::{Followed, Pushed};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::Initiator;
 use lifecycle::{Consent, RunCause, State, inputs};
 use store::{
     Actor, Digest, JournalEntry, Object, ObjectFilter, Operation, Origin, PageRequest, Repeated, Run,
-    RunFilter, RunOptions, RunTrigger, Tracked as _, TrackedWrite, TriggeredBy, Workspace,
+    RunFilter, RunOptions, RunTrigger, TriggeredBy, Workspace,
 };
 
 use engine::Submission;
@@ -140,58 +139,8 @@ async fn queue(
     if !context.has_settings(target).await? || has_waiting_run(context, by, target).await? {
         return Ok(());
     }
-    let progress = Vec::from_iter(report(context, by, target, id).await?);
     // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
-    let submission = Submission { progress, ..Submission::by_daemon(id, RunCause::Trigger) };
-    context.queue_current(target, submission, request).await.map(drop)
-}
-
-/// The record by which a triggered run is reported on the push that led to it, if one did.
-async fn report(
-    context: &WatcherPort,
-    by: &Run,
-    target: &Workspace,
-    run: RunId,
-) -> Result<Option<TrackedWrite>, store::Error> {
-    let mut origin = by.clone();
-    while let Some(earlier) = origin.options.triggered_by {
-        let Some(earlier) = context.store().runs_with(&[earlier.run]).await?.remove(&earlier.run) else {
-            return Ok(None);
-        };
-        origin = earlier;
-    }
-    let (Some(commit), Some(revision)) = (&origin.options.commit, origin.revision()) else { return Ok(None) };
-    let (key, registry) = (&commit.repository, context.registry().await?);
-    let is_reported = registry.repositories.get(key).is_some_and(|repository| repository.forge.is_some())
-        && (origin.is_push()
-            || context.store().tracked_named::<Pushed>(key, &origin.id.to_string()).await?.is_some());
-    let pushed = Pushed {
-        workspace: target.id,
-        name: target.name.clone(),
-        tip: vcs::Tip { name: commit.reference.clone(), sha: revision.sha.clone() },
-        previous: revision.previous.clone(),
-        at: context.now(),
-        followed: Followed::queued(run),
-        is_repeat: false,
-        is_triggered: true,
-    };
-    let is_reported = is_reported && !has_later_push(context, target, &revision.sha).await?;
-    Ok(is_reported.then(|| pushed.saved(key)))
-}
-
-/// Whether the commit changed the workspace, and a later push has too. The commit's status is then about its own run, because a
-/// triggered run has the later code.
-async fn has_later_push(
-    context: &WatcherPort,
-    workspace: &Workspace,
-    sha: &str,
-) -> Result<bool, store::Error> {
-    let operations = Some(vec![Operation::PlanAndApply]);
-    let filter = RunFilter { workspace: Some(workspace.id), operations, ..RunFilter::default() };
-    let newest = context.store().newest_runs(&filter, PageRequest::first(100)).await?.items;
-    let mut pushed =
-        newest.iter().filter(|run| run.is_push()).filter_map(Run::revision).map(|revision| &revision.sha);
-    Ok(pushed.next().is_some_and(|last| last != sha) && pushed.any(|earlier| earlier == sha))
+    context.queue_current(target, Submission::by_daemon(id, RunCause::Trigger), request).await.map(drop)
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.

@@ -44,6 +44,7 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
         (if in_git == 0 { 6 } else { 2 }, Round::Apply),
         (3 * in_git, Round::Git),
         (2, Round::Upkeep),
+        (2 + 2 * (is_on(Switch::FewSlots) + is_on(Switch::Drift)), Round::Overlap),
         (5 * usize::from(workspaces.contains(&App)) * is_on(Switch::Order), Round::Rollout),
         (12 * is_on(Switch::Discovery), Round::Layout),
         (

@@ -6,9 +6,9 @@ use super::dice::Dice;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::{self, *};
 use crate::actions::Operation::{self, *};
-use crate::actions::{Edit, Edits, Target};
+use crate::actions::{Edit, Edits, Layout, Target};
 use crate::settings::Workspace::{self, *};
-use crate::settings::{Kind, Mode};
+use crate::settings::{DISCOVERED, Kind, Mode};
 use crate::simulation::forge::{Author, Outage};
 use crate::simulation::machine::Fault;
 use crate::simulation::outside::Command;
@@ -48,6 +48,8 @@ pub enum Round {
     Layout,
     /// A change of the code, and the approvals and freezes that decide when it is applied.
     Approval,
+    /// Unfinished runs, on which several features and faults act in a row.
+    Overlap,
 }
 
 pub struct Rounds {
@@ -67,6 +69,7 @@ impl Rounds {
             Round::Rollout => self.rollout_round(),
             Round::Layout => self.layout_round(),
             Round::Approval => self.approval_round(workspace),
+            Round::Overlap => self.overlap_round(workspace),
         }
     }
 
@@ -178,6 +181,40 @@ impl Rounds {
         self.one_of(0.2, &[Review]);
         self.one_of(0.5, &[User(workspace, Confirm), User(workspace, Discard), ConfirmReviewed]);
         self.user(0.3, &[CheckDrift]);
+    }
+
+    fn overlap_round(&mut self, workspace: Workspace) {
+        if self.on.contains(&Switch::Drift) && self.actions.is_empty() {
+            self.change_code(workspace);
+            self.actions.extend([User(workspace, Confirm), Ticks(3)]);
+        }
+        self.one_of(
+            0.9,
+            &[
+                Slow(workspace, Command::Plan),
+                Slow(workspace, Command::Plan),
+                Slow(workspace, Command::Apply),
+            ],
+        );
+        for _ in 0..self.dice.between(2, 3) {
+            let other = self.dice.pick(self.workspaces);
+            match self.dice.between(1, 4) {
+                1 if self.on.contains(&Switch::Drift) => self.actions.push(User(workspace, CheckDrift)),
+                2 if self.on.contains(&Switch::Schedules) => self.actions.push(ScheduleAll(Kind::Normal)),
+                3 if self.on.contains(&Switch::Discovery) => {
+                    self.git(1.0, &DISCOVERED.map(|one| PushLayout(Layout::Write(one))))
+                }
+                _ => self.change_code(other),
+            }
+        }
+        self.maybe(0.6, Self::git_fault);
+        self.maybe(0.4, |this| this.edit(workspace));
+        self.maybe(0.6, Self::machine_fault);
+        self.one_of(0.5, &[Restart(Target::Daemon)]);
+        self.maybe(0.3, Self::git_fault);
+        self.one_of(0.7, &[Heal]);
+        self.one_of(0.8, &[Resume]);
+        self.user(0.6, &[Confirm, Confirm, Discard]);
     }
 
     /// Changes the workspace's configuration, and starts a run in the usual way.

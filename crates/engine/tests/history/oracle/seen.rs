@@ -83,6 +83,7 @@ impl Oracle {
             (Switch::Triggers, has_parents && settings.link == Link::Triggers),
             (Switch::Schedules, facts.cause == RunCause::Schedule),
             (Switch::Discovery, !is_explicit),
+            (Switch::Drift, facts.cause == RunCause::DriftCheck),
         ];
         // A drift check plans what the last successful run has applied.
         if facts.cause == RunCause::DriftCheck {

@@ -11,6 +11,7 @@ use crate::settings::{Link, Mode, Setup};
 use crate::simulation::controls::Person::{self, *};
 use crate::simulation::controls::Rule;
 use crate::simulation::forge::Author::Member;
+use crate::simulation::forge::Outage;
 use crate::simulation::repository::File::{A, B};
 use crate::world::World;
 
@@ -183,4 +184,13 @@ fn two_reviewed_merges_during_a_freeze_stay_reviewed() {
             .after(&[Ticks(3)])
             .expect_applies(1);
     }
+}
+
+#[test]
+fn repeat_that_gets_a_newer_commit_does_not_report_on_the_older_one() {
+    net(Mode::Auto, &[])
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, A)]))])
+        .perform(&[Forge(Outage::LostWebhooks), Git(Revert), RotateSecret])
+        .after(&[Heal, Control(EndFreezes)])
+        .recover_and_verify();
 }
