@@ -83,8 +83,8 @@ def with_cloud_block(name: str) -> str:
     return f"terraform {{\n{cloud}\n}}\n{MAIN}"
 
 
-def configuration(name: str, path: str = "main.tf") -> bytes:
-    content = with_cloud_block(name).encode()
+def configuration(name: str, path: str = "main.tf", text: str = "") -> bytes:
+    content = (text or with_cloud_block(name)).encode()
     entry, buffer = tarfile.TarInfo(path), io.BytesIO()
     entry.size = len(content)
     with tarfile.open(fileobj=buffer, mode="w:gz") as archive:
@@ -581,3 +581,12 @@ def test_guide(daemon, hcp, applied, tmp_path):
     for name in ("app", "network"):
         [run] = listed(daemon, name, "runs")
         Run(daemon, run["id"]).expect("No Changes")
+
+
+def test_a_backend_block_is_reported_before_the_move(daemon, hcp):
+    for name, directory in (("app", "live"), ("other", "")):
+        related = {"current-configuration-version": f"cv-{name}"}
+        hcp.workspace(name, related=related, working_directory=directory)
+        hcp.blobs[f"cv-{name}"] = configuration(name, "./live/main.tf", 'terraform {\nbackend "s3" {}\n}')
+    found = holds(run_import(daemon, hcp))
+    assert {key: held for key, held in found.items() if "backend" in key} == {"workspaces/app/backend": ["app"]}

@@ -15,7 +15,7 @@ use crate::options::{Mode, Options, Progress, matches_any, run_phase};
 use crate::pairing::Pairing;
 use crate::report::{Finding, Kind, Report, Status, WorkspaceReport};
 use crate::snapshot::{List, Object, Snapshot, is_owner};
-use crate::{assess, environment, marker, unsupported};
+use crate::{assess, backend, environment, marker, unsupported};
 
 /// Previews or performs an import. Calling it again continues where it stopped.
 ///
@@ -61,6 +61,12 @@ impl Import<'_> {
         let policies = self.destination.call(Method::GET, &policies, None).await?;
         findings.extend(assess::findings(&pairing, self.options.mode));
         findings.extend(unsupported::findings(&pairing, elements(&policies)));
+        // With local execution, the source never sees the configuration.
+        let remote =
+            Vec::from_iter(pairing.pending.iter().filter(|one| one.text("execution-mode") != "local"));
+        let steps = remote.iter().map(|original| backend::finding(self.source, original));
+        findings
+            .extend(run_phase(self.progress, "Reading configurations", steps).await?.into_iter().flatten());
         for finding in &mut findings {
             if finding.kind != Kind::Error && matches_any(&self.options.ignore, &finding.id) {
                 finding.holds.clear();

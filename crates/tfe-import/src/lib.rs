@@ -14,6 +14,7 @@
 
 mod api;
 mod assess;
+mod backend;
 mod copy;
 mod cutover;
 mod declared;
