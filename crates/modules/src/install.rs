@@ -181,6 +181,9 @@ impl<'r> Installer<'r> {
         if let Some(reason) = package.refusal {
             return Err(Bypass::Unsupported(reason));
         }
+        if package.may_read_repository() {
+            return Err(Bypass::unsupported("it may read its own git repository"));
+        }
         let failed = Bypass::failed("write the module");
         let modules_dir = match &mut self.modules_dir {
             Some(existing) => existing,

@@ -84,6 +84,30 @@ impl Package {
         })
     }
 
+    /// Whether its code or scripts may read the `.git` directory, which only the engine's own download has.
+    pub(crate) fn may_read_repository(&self) -> bool {
+        const USES: [&str; 8] = [
+            "/.git/",
+            "/.git\"",
+            "\".git/",
+            "\"git\"",
+            "git -C ",
+            "git describe",
+            "git log",
+            "git rev-parse",
+        ];
+        let mut top = "";
+        self.items().any(|(item, content)| {
+            if item.depth == 0 {
+                top = &item.name;
+            }
+            let is_code =
+                [".tf", ".tofu", ".tf.json", ".sh", ".py"].iter().any(|end| item.name.ends_with(end));
+            let is_used = !top.starts_with('.') && !["examples", "test", "tests"].contains(&top);
+            is_code && is_used && USES.iter().any(|text| String::from_utf8_lossy(content).contains(text))
+        })
+    }
+
     pub(crate) fn encode(&self) -> io::Result<Vec<u8>> {
         let body = [serde_json::to_vec(self)?.as_slice(), b"\n", &self.contents].concat();
         Ok([Sha256::digest(&body).as_slice(), &body].concat())

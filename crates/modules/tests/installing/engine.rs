@@ -126,3 +126,14 @@ fn terraform_installs_what_the_cache_leaves_to_it() {
     bare.terraform(&["get"]);
     assert_same_modules(&cached, &bare);
 }
+
+#[test]
+fn module_that_reads_its_repository_is_left_to_the_engine() {
+    let fixture = Fixture::new();
+    fixture
+        .server
+        .shell("r", r#"echo 'output "head" { value = file("${path.module}/.git/HEAD") }' > head.tf"#);
+    fixture.server.release("r", "one");
+    let log = fixture.calling("r").install();
+    assert!(log.contains("it may read its own git repository"), "{log}");
+}
