@@ -275,3 +275,20 @@ def test_the_destroy_of_a_deleted_unit_names_its_remaining_dependent(daemon, fil
     push(daemon, clone, {})
     warning = "still have resources: live-app"
     wait_for("the warning", lambda: warning in daemon.cli("run", "show", "live-network", status=None).stdout)
+
+
+def test_a_linked_unit_beside_a_link_out_of_the_repository(daemon, terraform, scratch, tmp_path):
+    state = f'backend = "local"\nconfig = {{ path = "{scratch}/${{path_relative_to_include()}}.tfstate" }}'
+    files = {
+        "live/root.hcl": f"remote_state {{\n{state}\n}}\n",
+        "shared/app/terragrunt.hcl": INCLUDE + 'terraform { source = "../../modules//app" }\n',
+        "modules/app/main.tf": 'terraform {\nbackend "local" {}\n}\nresource "terraform_data" "x" {}\n',
+    }
+    path = checkout(tmp_path, files)
+    (path / "live/linked").symlink_to("../shared/app")
+    (path / "modules/notes").symlink_to("/etc/passwd")
+    daemon.workspace("app", path, working_directory="live/linked", terragrunt=True)
+    daemon.start()
+    daemon.apply("app")
+    assert [file.name for file in scratch.glob("*.tfstate")] == ["linked.tfstate"]
+    terragrunt(terraform, path, "plan", "--working-dir", "live/linked", "-detailed-exitcode")

@@ -54,7 +54,10 @@ pub fn fetch(request: &FetchRequest, log: &mut dyn Write) -> Result<FetchReport,
     let stack = unit::stack_of(&taken.work, &root).filter(|_| invocation.terragrunt);
     // The directory of a generated unit does not exist yet.
     let existing = root.ancestors().find(|path| stack.is_none() || taken.entries.get(path).is_some());
-    is_directory(&taken, existing.unwrap_or(Path::new("")))?;
+    // Unlike Terraform, Terragrunt resolves `..` without following links, so its unit can be in a linked directory.
+    if !(invocation.terragrunt && unit::is_unit(&taken.work.join(&root))) {
+        is_directory(&taken, existing.unwrap_or(Path::new("")))?;
+    }
 
     let workdir = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
     if invocation.terragrunt {
@@ -189,9 +192,9 @@ fn fetch_source(
             let mut taking =
                 UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
             export(&source, &fetched, top, &mut taking, scratch, log)?;
-            if !request.invocation.skip_submodules {
-                Submodules { scratch, context: taking, log, count: 0 }.fetch(&source, &fetched, top, 1)?;
-            }
+            let is_off = request.invocation.skip_submodules;
+            Submodules { scratch, context: taking, log, count: 0, is_off }
+                .fetch(&source, &fetched, top, 1)?;
             commit = Some(fetched.commit);
             tree.withhold_escaping_links()?;
             placeholders::finish(tree, log)?

@@ -74,9 +74,10 @@ pub use remote::git_access;
 pub use report::{Commit, DetectedStorage, Digest, FetchReport, GitRef, Unit};
 pub use request::{FORMAT, FetchRequest, Invocation, Limits, Mirrored, Reuse, Source, TerraformWorkspace};
 pub use root_module::{Survey, detect_state_storage, survey, uses_remote_workspace};
-pub use unit::{inspect_unit, read_unit, stack_of, state_inputs};
+pub use unit::{inspect_unit, read_unit, stack_of, state_inputs, uses_repository_name};
 pub use unpack::{unpack, validate_archive};
 pub use variables::Declaration;
+pub use withheld::withheld_links;
 
 /// The prefix of the log line that reports a failed fetch.
 pub const ERROR_PREFIX: &str = "Cannot fetch the configuration: ";

@@ -50,7 +50,7 @@ pub(crate) fn withhold_empty_submodules(tree: &mut Tree) -> Result<(), Error> {
     for (gitmodules, entry) in editor.iter().filter(|(path, _)| path.ends_with(".gitmodules")) {
         let Node::File { .. } = entry.node else { continue };
         let above = gitmodules.parent().unwrap_or(Path::new(""));
-        let mappings = mappings_in(&work.join(gitmodules)).into_iter().filter(|mapping| !mapping.is_skipped);
+        let mappings = mappings_in(&work.join(gitmodules)).into_iter();
         empty.extend(mappings.map(|mapping| above.join(mapping.path).components().collect::<PathBuf>()));
     }
     if empty.is_empty() {

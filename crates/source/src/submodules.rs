@@ -34,6 +34,8 @@ pub(crate) struct Submodules<'a> {
     pub(crate) context: UnpackContext<'a>,
     pub(crate) log: &'a mut dyn Write,
     pub(crate) count: usize,
+    /// Whether the workspace's settings turn submodules off.
+    pub(crate) is_off: bool,
 }
 
 /// A submodule's entry in `.gitmodules`.
@@ -42,7 +44,7 @@ pub(crate) struct Mapping {
     pub(crate) path: String,
     url: String,
     /// Whether the entry has `update = none`.
-    pub(crate) is_skipped: bool,
+    is_skipped: bool,
 }
 
 impl Submodules<'_> {
@@ -65,10 +67,6 @@ impl Submodules<'_> {
                 continue;
             }
             let mapping = mappings.iter().find(|mapping| link.path.as_os_str() == mapping.path.as_str());
-            if mapping.is_some_and(|mapping| mapping.is_skipped) {
-                let _ = writeln!(self.log, "Submodule {} is skipped (update = none).", display_path(&place));
-                continue;
-            }
             match self.fetch_commit(source, mapping, link.object, &place, depth) {
                 Ok((inner, there)) => {
                     self.context.tree.directory(&place)?;
@@ -92,6 +90,16 @@ impl Submodules<'_> {
     ) -> Result<(GitSource<'s>, FetchedCommit), Error> {
         let refused = |reason: String| Error::Submodule { path: place.to_owned(), reason };
         let mapping = mapping.ok_or_else(|| refused("`.gitmodules` has no URL for it".to_owned()))?;
+        if self.is_off || mapping.is_skipped {
+            let setting = if self.is_off {
+                "the workspace has `ingress-submodules` off"
+            } else {
+                "`.gitmodules` has `update = none` for it"
+            };
+            return Err(refused(format!(
+                "{setting}; change that, or list it in `.terraformignore` if it is not needed"
+            )));
+        }
         self.count += 1;
         if depth > MAX_DEPTH || self.count > MAX_SUBMODULES {
             return Err(refused(format!(

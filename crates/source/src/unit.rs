@@ -105,16 +105,23 @@ fn check_repository_root(source: &Source, taken: &FetchedTree, root: &Path) -> R
             continue;
         }
         let text = fs::read_to_string(taken.work.join(path)).unwrap_or_default();
-        let uses =
-            |call| text.lines().any(|line| line.contains(call) && !line.trim_start().starts_with(['#', '/']));
-        if is_subdirectory && uses("_repo_root(") {
+        if is_subdirectory && uses(&text, "_repo_root(") {
             return Err(Error::PartialRepository(path.clone()));
         }
-        if is_inherited && uses("basename(get_repo_root())") {
+        if is_inherited && uses_repository_name(&text) {
             return Err(Error::RepositoryName(path.clone()));
         }
     }
     Ok(())
+}
+
+/// Whether a Terragrunt file depends on the name of the clone's directory, for which runs are refused.
+pub fn uses_repository_name(text: &str) -> bool {
+    uses(text, "basename(get_repo_root())")
+}
+
+fn uses(text: &str, call: &str) -> bool {
+    text.lines().any(|line| line.contains(call) && !line.trim_start().starts_with(['#', '/']))
 }
 
 /// Completes the report of a unit with the root module that Terragrunt has generated in `root`.

@@ -4,6 +4,7 @@
 //! that leads through itself cannot be read. Its target names the cause, which therefore survives storage.
 
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use checkout::Node;
 
@@ -60,4 +61,26 @@ impl Withheld {
         let description = target.file_name()?.to_str()?.strip_prefix(PREFIX)?;
         Self::ALL.into_iter().find(|why| why.description() == description && why.target(path) == *target)
     }
+}
+
+/// The links that stand in for content below a directory, each with its target.
+///
+/// # Errors
+/// If a directory cannot be listed.
+pub fn withheld_links(directory: &Path) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+    let (mut found, mut pending) = (Vec::new(), vec![directory.to_owned()]);
+    while let Some(directory) = pending.pop() {
+        for entry in fs::read_dir(directory)? {
+            let entry = entry?;
+            let (path, kind) = (entry.path(), entry.file_type()?);
+            if kind.is_dir() {
+                pending.push(path);
+            } else if kind.is_symlink() {
+                let target = fs::read_link(&path)?;
+                let is_withheld = Withheld::of(&path, &Node::Link { target: target.clone() }).is_some();
+                found.extend(is_withheld.then_some((path, target)));
+            }
+        }
+    }
+    Ok(found)
 }

@@ -42,6 +42,11 @@ pub(super) fn steps(
     write_private(&inspect_request, &request)?;
     let request = PrepareRequest {
         work: if stages.relocated { place.main_directory() } else { place.directory().to_owned() },
+        unit: stages
+            .options
+            .unit
+            .as_ref()
+            .and_then(|unit| Some(unit.strip_prefix(place.directory()).ok()?.into())),
         scratch: run_dir.temporary().join("terragrunt"),
         result,
         engine_version: engine.version.map(|version| format!("{} v{version}", engine.engine.title())),

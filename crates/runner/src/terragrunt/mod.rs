@@ -22,6 +22,7 @@ mod role;
 mod role_step;
 mod session;
 mod version;
+mod withheld;
 mod wrapper;
 
 pub(crate) use commands::{NO_HOOKS, NO_ROLE};

@@ -18,6 +18,7 @@ use super::rendered::Rendered;
 use super::role::{CREDENTIALS, Role};
 use super::session::{Calls, PrepareRequest, Prepared, Session};
 use super::version::check_version;
+use super::withheld::Hidden;
 use crate::run_files::write_private;
 
 const CURRENT_COMMAND: &str = "get_terraform_command()";
@@ -38,13 +39,18 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         check_version(Path::new("terragrunt")).map_err(Error::Version)?;
     }
     let (work, here) = (request.work.canonicalize()?, env::current_dir()?);
-    let (cache, directory) = (here.join(CACHE), here.strip_prefix(&work).map_err(|_| Error::Outside)?);
+    let (cache, physical) = (here.join(CACHE), here.strip_prefix(&work).map_err(|_| Error::Outside)?);
+    let directory = request.unit.as_deref().unwrap_or(physical);
     let mut session = Session::start(request)?;
+    // Terragrunt finds parent folders from this path, which may contain links.
+    session
+        .environment
+        .insert("PWD".to_owned(), work.join(directory).components().as_path().display().to_string());
     let unit = source::read_unit(&work, directory, Overrides::Possible).unwrap_or_default();
     warn_about_state(&session, &work, directory);
-    generate_stacks(&session, &work, directory)?;
+    let hidden = prepare_sources(&session, &work, directory)?;
     let is_predicted = unit.rendered.is_some();
-    let rendered = match unit.rendered {
+    let rendered = match unit.rendered.clone() {
         Some(predicted) => Rendered(predicted),
         None => Rendered(
             session.render().map_err(|error| unit.refused.first().cloned().map_or(error, Error::Refused))?,
@@ -78,6 +84,7 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         }
     }
     let root = &plan.directory;
+    hidden.restore(&work, &unit, root)?;
     if root.join(".terraform/environment").exists() {
         return Err(unsupported(
             "selecting a Terraform workspace in a hook",
@@ -129,8 +136,9 @@ fn warn_about_state(session: &Session, work: &Path, directory: &Path) {
     }
 }
 
-/// Generates the stacks of the unit and of its direct and indirect dependencies.
-fn generate_stacks(session: &Session, work: &Path, directory: &Path) -> Result<(), Error> {
+/// Generates the stacks of the unit and of its direct and indirect dependencies, and makes their sources fit for copying.
+fn prepare_sources(session: &Session, work: &Path, directory: &Path) -> Result<Hidden, Error> {
+    let mut hidden = Hidden::default();
     let (mut pending, mut seen) = (vec![directory.to_owned()], BTreeSet::new());
     while let Some(unit) = pending.pop() {
         if let Some(stack) = source::stack_of(work, &unit) {
@@ -140,10 +148,11 @@ fn generate_stacks(session: &Session, work: &Path, directory: &Path) -> Result<(
         if found.is_none() && unit == directory {
             return Err(Error::NotGenerated);
         }
+        found.iter().try_for_each(|unit| hidden.add(work, unit))?;
         let dependencies = found.into_iter().flat_map(|unit| unit.dependencies);
         pending.extend(dependencies.filter(|other| seen.insert(other.clone())).map(Into::into));
     }
-    Ok(())
+    Ok(hidden)
 }
 
 /// A unit may choose its role by the command, which `render` cannot be given.

@@ -45,6 +45,9 @@ const ENABLED: [&str; 5] =
 pub(crate) struct PrepareRequest {
     /// The configuration, as the step sees it.
     pub(crate) work: PathBuf,
+    /// The unit's directory in it, with any links.
+    #[serde(default)]
+    pub(crate) unit: Option<PathBuf>,
     /// A directory for the recorder.
     pub(crate) scratch: PathBuf,
     /// Where to write [`Prepared`].

@@ -403,6 +403,8 @@ fn rejects_incomplete_checkout() {
     let words = refused(&place.directory()).to_string();
     assert!(words.contains("modules/x/y "), "{words}");
     place.write("modules/x/.gitmodules", "[submodule \"y\"]\n\tpath = y\n\turl = ../y\n\tupdate = none\n");
+    assert!(refused(&place.directory()).to_string().contains("modules/x/y "));
+    place.write(".terraformignore", "modules/x/y/\n");
     fetch_ok(&place.directory());
 
     let place = Fixture::with_main();

@@ -92,6 +92,19 @@ fn content_that_may_be_used_is_refused() {
 }
 
 #[test]
+fn submodule_that_is_turned_off_is_not_an_empty_module() {
+    let place = with_problems();
+    let [mut request, _] = requests(&place, "module \"x\" { source = \"../vendor/x\" }");
+    request.invocation.skip_submodules = true;
+    assert!(refused(&request).to_string().contains("`ingress-submodules` off"));
+
+    place.write(".gitmodules", "[submodule \"x\"]\npath = vendor/x\nurl = ../x\nupdate = none\n");
+    let [git, directory] = requests(&place, "module \"y\" { source = \"../vendor/x\" }");
+    assert!(refused(&git).to_string().contains("`update = none`"));
+    assert!(refused(&directory).to_string().contains("vendor/x"));
+}
+
+#[test]
 fn recorded_configuration_is_checked_again() {
     let place = with_problems();
     place.write("other/main.tf", MAIN);
