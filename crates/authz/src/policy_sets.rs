@@ -19,6 +19,12 @@ impl Authorizer {
         self.config.policy_sets_of(&workspace.name).filter(move |_| is_file)
     }
 
+    /// Identifies all policy sets that apply to the workspace.
+    pub fn policy_set_keys(&self, workspace: &Workspace) -> Vec<String> {
+        let of_api = self.policy_sets_of_api(workspace).into_iter().map(|id| id.to_string());
+        self.policy_sets_of(workspace).map(|set| set.name.clone()).chain(of_api).collect()
+    }
+
     /// Returns the API-managed policy sets that apply to the workspace, sorted by name.
     pub fn policy_sets_of_api(&self, workspace: &Workspace) -> Vec<PolicySetId> {
         let (own, project) = (workspace.id.to_string(), workspace.project.to_string());

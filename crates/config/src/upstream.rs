@@ -31,7 +31,7 @@ impl<'a> Candidates<'a> {
     fn resolve(&self, config: &Config, own: &str, entries: &'a [String]) -> Vec<String> {
         let is_peer = |entry: &String, other: &str| {
             config.names_of(own).any(|name| text::matches_wildcard(entry, name))
-                && config.workspaces.get(other).is_some_and(|other| other.upstream_entries.contains(entry))
+                && config.block_of(other).is_some_and(|other| other.upstream_entries.contains(entry))
         };
         let of = |entry: &'a String| {
             (!is_pattern(entry))
@@ -57,10 +57,21 @@ impl Config {
         self.workspaces.get(workspace).map_or(&[], |one| &one.unmatched_depends_on)
     }
 
+    /// The workspaces whose `depends_on` has an entry that only this workspace matches.
+    pub fn sole_dependents<'c>(&'c self, name: &'c str) -> impl Iterator<Item = &'c WorkspaceConfig> {
+        self.workspaces.values().filter(move |one| {
+            let is_only_match = |entry: &String| {
+                let mut matching = one.depends_on.iter().filter(|other| text::matches_wildcard(entry, other));
+                matching.next().is_some_and(|first| first == name) && matching.next().is_none()
+            };
+            one.upstream_entries.depends_on.iter().any(is_only_match)
+        })
+    }
+
     /// Sets each workspace's `depends_on`, `run_triggers` and `unmatched_depends_on`. A workspace that only pull
     /// requests have matches no pattern, so that a pull request cannot hold or release an apply.
     pub(crate) fn link(&mut self) {
-        if self.workspaces.values().all(|one| one.upstream_entries.is_empty()) {
+        if self.workspaces.values().chain(self.retired.values()).all(|one| one.upstream_entries.is_empty()) {
             return;
         }
         let present = self.workspaces.values().filter(|one| !one.is_proposed());
@@ -75,6 +86,14 @@ impl Config {
                 unmatched,
             )
         }));
+        // Roots that were deleted together are still destroyed in order.
+        let Candidates(mut all) = candidates;
+        all.extend(self.retired.keys().flat_map(|own| self.names_of(own).map(|name| (name, own.as_str()))));
+        let all = Candidates(all);
+        let of_retired =
+            self.retired.values().map(|one| all.resolve(self, &one.name, &one.upstream_entries.depends_on));
+        let of_retired = Vec::from_iter(of_retired);
+        self.retired.values_mut().zip(of_retired).for_each(|(one, upstream)| one.depends_on = upstream);
         for (one, linked) in self.workspaces.values_mut().zip(linked) {
             (one.depends_on, one.run_triggers, one.unmatched_depends_on) = linked;
         }

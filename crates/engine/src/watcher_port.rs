@@ -189,8 +189,9 @@ impl WatcherPort {
     pub fn controls_after_merge<'a>(
         &'a self,
         runs: &'a [RunId],
+        roots: &'a automation::discovery::Proposals,
     ) -> Reply<'a, HashMap<RunId, automation::Forecast>> {
-        Box::pin(self.context.controls_after_merge(runs))
+        Box::pin(self.context.controls_after_merge(runs, roots))
     }
 
     /// Whether these settings select the source that has these fingerprints.

@@ -82,7 +82,7 @@ pub enum Change {
     Unapproved,
     /// Records that a freeze holds the plan.
     Frozen,
-    /// Records that the repository was read after the freeze, or could not be.
+    /// Records that the repository was read after the freeze, or that a user has overridden that.
     Fetched,
     /// Replaces the authors.
     Authors(Contributions),

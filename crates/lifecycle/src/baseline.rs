@@ -38,6 +38,9 @@ pub struct Basis {
     pub is_external: bool,
     /// The run's creator both allowed a new state and confirmed the run in advance.
     pub accepts_new_state: bool,
+    /// Whether a repository has chosen the directory and the files, and not the config file.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_discovered: bool,
     /// The revision that had succeeded last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub follows: Option<String>,
@@ -47,6 +50,9 @@ pub struct Basis {
     /// A run that a user has discarded or canceled, and whose plan had one of this plan's changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rejected_in: Option<RunId>,
+    /// The policy sets that were to check the plan. Earlier releases did not record them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub policy_sets: Option<Vec<String>>,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
 }
@@ -178,6 +184,17 @@ impl Baseline {
         }
     }
 
+    /// Like [`Self::accept`], for a plan without changes. No one has confirmed it, so it accepts no source or state that only a
+    /// repository has chosen.
+    pub fn accept_empty(&mut self, basis: Option<&Basis>) {
+        let is_changed = |hazard| matches!(hazard, Hazard::SourceChanged | Hazard::LocationChanged);
+        if !(basis.is_some_and(|basis| basis.is_discovered && !basis.accepts_new_state)
+            && self.hazards(basis).any(is_changed))
+        {
+            self.accept(basis);
+        }
+    }
+
     /// Fills in unknown fields from a plan that has or creates resources, so that later changes are detected.
     pub fn initialize(&mut self, basis: &Basis) {
         self.fingerprints = self.fingerprints.or(&basis.fingerprints);
@@ -288,6 +305,18 @@ mod tests {
         baseline.initialize(&changed);
         assert_eq!(baseline.changes(Hazard::SourceChanged, &changed), ["ref was main and is now dev"]);
         assert_eq!(baseline.hazard(Some(&Basis { respelled: vec!["a".into()], ..changed })), None);
+    }
+
+    #[test]
+    fn empty_plan_accepts_no_change_that_only_a_repository_has_made() {
+        let (mut baseline, moved) = (Baseline::default(), basis("db", "s3", Some("a"), 5, true));
+        let unseen = |basis| Basis { is_discovered: true, ..basis };
+        baseline.accept_empty(Some(&unseen(basis("app", "s3", Some("a"), 5, true))));
+        assert!(baseline.has_accepted_plan);
+        baseline.accept_empty(Some(&unseen(moved.clone())));
+        assert_eq!(baseline.hazard(Some(&moved)), Some(Hazard::SourceChanged));
+        baseline.accept_empty(Some(&moved));
+        assert_eq!(baseline.hazard(Some(&moved)), None);
     }
 
     #[test]

@@ -81,7 +81,7 @@ macro_rules! catalog {
 catalog! {
     /// The kinds of [`Blocker`](crate::readiness::Blocker).
     BlockerKind {
-        Conflict: "config-conflict", Operator, "the config file has a conflict in this workspace",
+        Conflict: "config-conflict", Operator, "the config file has a conflict, or names a missing workspace",
             "Correct the config file; `signalbox config diff` shows the conflict.";
         UpstreamUnfinished: "upstream-unfinished", Daemon, "an upstream workspace has an unfinished run",
             "Finish the upstream run, or skip it with `signalbox run override {run} upstream-unfinished --reason TEXT`.";

@@ -195,7 +195,7 @@ impl PullRequests<'_> {
         let planned = Vec::from_iter(
             record.plans.values().filter(|_| is_open).filter_map(|entry| entry.progress.run()),
         );
-        let forecasts = self.context.controls_after_merge(&planned).await?;
+        let forecasts = self.context.controls_after_merge(&planned, &record.roots).await?;
         for entry in record.plans.values_mut() {
             entry.forecast =
                 entry.progress.run().and_then(|run| forecasts.get(&run).copied()).unwrap_or_default();

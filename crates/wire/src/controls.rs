@@ -45,6 +45,9 @@ pub struct RunApprovals {
     /// Why the plan can never get its approvals, if too few people may approve.
     #[serde(default)]
     pub deadlock: Option<String>,
+    /// A newer commit that changes the workspace, such as a revert.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newer_commit: Option<String>,
 }
 
 /// The state of one approval rule.

@@ -98,6 +98,7 @@ fn document(user: &User, run: &Run, workspace: &Workspace, readiness: &Readiness
     document.authors = authors.into_iter().cloned().collect();
     let may_confirm = is_confirmable(run) && user.access(workspace).allows(Action::Apply);
     document.awaits_caller = Some(may_confirm && readiness.awaits(&user.name));
+    document.newer_commit.clone_from(&readiness.newer_commit);
     document.deadlock =
         readiness.approvals.iter().find(|tally| tally.is_impossible()).map(ToString::to_string);
     for tally in readiness.approvals.iter().cloned() {

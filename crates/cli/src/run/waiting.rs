@@ -28,5 +28,9 @@ pub(super) async fn list(Context { client, output }: &Context) -> Result<(), Fai
             format!("{id} cannot get its approvals: {cause}. `signalbox run show {id}` has the remedy");
         text += &format!("\n{}\n", terminal::line(&line));
     }
+    for (id, commit) in runs.iter().filter_map(|run| Some((&run.run, run.newer_commit.as_ref()?))) {
+        let line = format!("{id} is outdated: the newer commit {commit:.10} changes its workspace");
+        text += &format!("\n{}\n", terminal::line(&line));
+    }
     output.print(&text)
 }

@@ -5,7 +5,7 @@ use config::OWNERS;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::id::RunId;
-use lifecycle::readiness::Readiness;
+use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Consent, Event, step};
 use store::{Comment, NoteKind, Object, RecordError, Run, RunUpdate, Workspace};
 
@@ -24,6 +24,11 @@ pub struct Overridden {
 }
 
 impl Overridden {
+    /// Whether the freeze has ended, and the plan still waits for the repository to be read.
+    fn skips_fetch(self, readiness: &Readiness) -> bool {
+        self.freezes && readiness.blockers.contains(&Blocker::Fetch)
+    }
+
     /// The names of the freezes, and of the rules.
     fn names(self, readiness: &Readiness) -> (Vec<String>, Vec<String>) {
         let freezes = readiness.controls.freezes.iter().filter(|_| self.freezes);
@@ -84,7 +89,8 @@ impl Engine {
         }
         let (authorizer, owners, (freezes, rules)) =
             (self.authorizer(), [OWNERS.to_owned()], overridden.names(readiness));
-        if overridden.freezes && freezes.is_empty() {
+        let skips_fetch = overridden.skips_fetch(readiness);
+        if overridden.freezes && freezes.is_empty() && !skips_fetch {
             return Err(Refusal::Conflict(format!(
                 "no freeze covers {}; confirm without an override",
                 workspace.name
@@ -104,6 +110,9 @@ impl Engine {
             ("rule", name, config.approvals.get(name).map_or(&[][..], |rule| &rule.override_teams))
         });
         let is_member = |teams| matches!(caller, Principal::User(user) if authorizer.is_in_any(user, teams));
+        if skips_fetch && !is_member(&owners[..]) {
+            return Err(Refusal::Conflict("only an owner may skip the check of the repository".to_owned()));
+        }
         let Some((kind, name, teams)) = of_freezes.chain(of_rules).find(|(.., teams)| !is_member(teams))
         else {
             return Ok(());
@@ -135,8 +144,12 @@ impl Engine {
                 let named = [("freeze", &freezes), ("rule", &rules)]
                     .into_iter()
                     .filter(|(_, names)| !names.is_empty());
-                let named =
+                let mut named =
                     Vec::from_iter(named.map(|(kind, names)| format!("the {kind} {}", names.join(", "))));
+                if overridden.skips_fetch(&readiness) {
+                    named.push("the check of the repository after a freeze".to_owned());
+                    update.approvals.push(Change::Fetched);
+                }
                 update.notes.push(note(
                     NoteKind::Override,
                     &format!("Overrode {}", named.join(" and ")),
@@ -159,8 +172,9 @@ impl Engine {
                 .after(&[&update.approvals[..], std::slice::from_ref(&confirm)].concat())
                 .unwrap_or_default();
             let controls = &readiness.controls;
-            let is_held =
-                controls.unmet(&after).next().is_some() || controls.holding(&after).next().is_some();
+            let is_held = controls.unmet(&after).next().is_some()
+                || controls.holding(&after).next().is_some()
+                || readiness.blockers.contains(&Blocker::Fetch);
             if run.state.waits_for_person() && !is_held {
                 match self
                     .record_action(caller, &run, &workspace, Event::Confirm, comment.clone(), update)

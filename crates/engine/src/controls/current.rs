@@ -1,6 +1,7 @@
 //! Finds the rules and freezes that bind a run now.
 
 use automation::Forecast;
+use automation::discovery::Proposals;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::PoisonError;
 
@@ -67,10 +68,12 @@ impl Context {
         Ok(controls)
     }
 
-    /// Whether a rule matches the plan of a pull request, and whether a freeze covers its workspace.
+    /// Whether a rule matches the plan of a pull request, and whether a freeze covers its workspace, also in the place that
+    /// `roots` moves it to.
     pub(crate) async fn controls_after_merge(
         &self,
         runs: &[RunId],
+        roots: &Proposals,
     ) -> Result<HashMap<RunId, Forecast>, store::Error> {
         let (config, mut found) = (self.config(), HashMap::new());
         if config.approvals.is_empty() && self.current_freezes().is_empty() {
@@ -83,9 +86,26 @@ impl Context {
             let Some((plan, workspace)) = run.plan.as_ref().zip(workspaces.get(&run.workspace)) else {
                 continue;
             };
-            let mut forecast =
-                Forecast { needs_approval: false, is_frozen: !self.freezes_of(workspace).is_empty() };
-            for rule in rules_of(&config, workspace) {
+            let new_name = || {
+                let label = &config.workspaces.get(&workspace.name)?.discovery.as_ref()?.label;
+                Some(
+                    config
+                        .discover
+                        .get(label)?
+                        .selector
+                        .name_for(&roots.workspaces.get(&workspace.name)?.root()?.id),
+                )
+            };
+            let new_name = new_name();
+            let is_frozen = !self.freezes_of(workspace).is_empty()
+                || self
+                    .current_freezes()
+                    .iter()
+                    .any(|freeze| new_name.iter().any(|name| freeze.covers(name)));
+            let mut forecast = Forecast { needs_approval: false, is_frozen };
+            let of_place =
+                config.approvals.values().filter(|rule| new_name.iter().any(|name| rule.covers(name)));
+            for rule in Vec::from_iter(rules_of(&config, workspace).chain(of_place)) {
                 forecast.needs_approval |= self.has_change(plan, &rule.filter).await?;
             }
             found.insert(run.id, forecast);

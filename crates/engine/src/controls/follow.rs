@@ -78,17 +78,21 @@ impl Context {
             changes.push(Change::Frozen);
         }
         if readiness.blockers.contains(&Blocker::Fetch) {
-            // A revert may be newer than the last poll. An outage of the forge must not stop every apply, so a failure is ignored.
+            // A revert may be newer than the last poll. After a failure, the watcher retries by itself.
             let registry = self.registry().await?;
             let key = registry
                 .workspaces
                 .get(&workspace.id)
                 .cloned()
                 .or_else(|| self.repository_of_deleted(workspace));
-            if let Some(repository) = key.and_then(|key| registry.repositories.get(&key)) {
-                let _ = repository.live.fetches.complete(FETCH_TIME_LIMIT).await;
-            }
-            changes.push(Change::Fetched);
+            let is_read =
+                match key.and_then(|key| registry.repositories.get(&key)).map(|one| &one.live.fetches) {
+                    Some(fetches) => {
+                        fetches.error().is_none() && fetches.complete(FETCH_TIME_LIMIT).await.is_ok()
+                    }
+                    None => true,
+                };
+            changes.extend(is_read.then_some(Change::Fetched));
         }
         Ok(changes)
     }

@@ -91,7 +91,11 @@ impl Builder<'_> {
                     || !one.run_triggers.is_empty()
             })
             .collect();
-        let stored = if automated.is_empty() { Vec::new() } else { self.context.store.workspaces().await? };
+        let stored = if automated.is_empty() && config.retired.is_empty() {
+            Vec::new()
+        } else {
+            self.context.store.workspaces().await?
+        };
         let of_file =
             stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_none());
         let ids: HashMap<_, _> = of_file.map(|one| (one.name.as_str(), one.id)).collect();
@@ -147,6 +151,15 @@ impl Builder<'_> {
                 discovery: workspace.discovery.clone(),
             };
             self.add_watch(Remote::of_config(config, git, Some(workspace)), watch);
+        }
+        let removed =
+            stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_some());
+        let removed: HashMap<_, _> = removed.map(|one| (one.name.as_str(), one.id)).collect();
+        for (name, block) in &config.retired {
+            let id_of =
+                |name: &String| ids.get(name.as_str()).or_else(|| removed.get(name.as_str())).copied();
+            let upstream = block.depends_on.iter().filter_map(id_of);
+            self.edges.extend(upstream.filter_map(|upstream| Some((id_of(name)?, upstream))));
         }
         self.add_derived(config);
         for set in config.policy_sets.values() {

@@ -413,6 +413,11 @@ impl Context {
                 .filter(|by| !may_apply(by))
                 .collect(),
             changed_variables: batch.changed_variables.get(&run.id).cloned().unwrap_or_default(),
+            new_policy_set: plan.basis.as_ref().and_then(|basis| basis.policy_sets.as_ref()).and_then(
+                |then| {
+                    self.authorizer().policy_set_keys(workspace).into_iter().find(|set| !then.contains(set))
+                },
+            ),
             upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),
         }
     }

@@ -41,6 +41,7 @@ pub(super) async fn of_plan(
         state: identity(meta, has_resources),
         is_external: matches!(target, Some(Target::Backend(_))),
         accepts_new_state: run.options.allow_new_state && run.facts.consent == Consent::Creator,
+        is_discovered: is_discovered(context, run).await?,
         follows: baseline.rollout.doubts.proven().map(str::to_owned),
         ..selection.basis(&baseline.fingerprints)
     };
@@ -52,6 +53,15 @@ pub(super) async fn of_plan(
         basis.fingerprints.location = Some(digest);
     }
     Ok(Basis { hazard: baseline.hazard(Some(&basis)), ..basis })
+}
+
+async fn is_discovered(context: &Context, run: &Run) -> Result<bool, store::Error> {
+    let config = context.config();
+    if config.discover.is_empty() {
+        return Ok(false);
+    }
+    let workspace = context.store.workspace(run.workspace).await?;
+    Ok(config.block_of(&workspace.name).is_some_and(|block| block.discovery.is_some()))
 }
 
 fn location(target: Target) -> (String, Values) {

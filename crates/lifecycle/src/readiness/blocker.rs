@@ -109,6 +109,10 @@ impl Blocker {
                 "Correct `depends_on`, or add the workspace. To go ahead without it, use `signalbox run override {run} {} --reason TEXT`.",
                 description.code
             ),
+            Self::Fetch => format!(
+                "Wait until the repository can be fetched; `signalbox vcs sync` shows why it cannot. An owner can go ahead with `signalbox run override {run} {} --reason TEXT`.",
+                description.code
+            ),
             _ => description.remedy(run, workspace),
         }
     }
@@ -128,9 +132,9 @@ impl Blocker {
             Self::FrozenRun(_) => BlockerKind::EarlierDecision,
             Self::Run { .. } => BlockerKind::EarlierRun,
             Self::Lock(_) => BlockerKind::Lock,
-            Self::Freeze(_) => BlockerKind::Freeze,
+            Self::Freeze(_) | Self::Fetch => BlockerKind::Freeze,
             Self::Space(_) => BlockerKind::Space,
-            Self::RecordingPush | Self::Fetch => BlockerKind::RecordingPush,
+            Self::RecordingPush => BlockerKind::RecordingPush,
             Self::Launcher(_) | Self::Agent { .. } => BlockerKind::Agent,
             Self::Slot(_) => BlockerKind::Slot,
         }

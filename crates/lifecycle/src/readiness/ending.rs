@@ -22,6 +22,8 @@ pub enum Ending {
     Outdated,
     #[error("the freeze has ended, and the plan is over a day old; it must be repeated")]
     Stale,
+    #[error("the policy set {0} now applies, and has not checked the plan; it must be repeated")]
+    Unchecked(String),
     #[error("its consent has lapsed, because {cause}")]
     Lapsed { cause: String, is_repeatable: bool },
     #[error("the workspace was removed from the configuration")]
@@ -43,6 +45,7 @@ impl Ending {
     pub fn cause_to_repeat(&self) -> Option<String> {
         match self {
             Self::Stale => Some("its plan has waited for a freeze for over a day".to_owned()),
+            Self::Unchecked(set) => Some(format!("the policy set {set} now applies")),
             Self::Lapsed { cause, is_repeatable: true } => Some(cause.clone()),
             _ => None,
         }
@@ -70,6 +73,10 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
     }
     if is_waiting && run.controls.is_stale(&run.approvals, run.plan_age) {
         return Some(Ending::Stale);
+    }
+    if let Some(set) = run.plan.as_ref().and_then(|plan| plan.new_policy_set.as_ref()).filter(|_| is_waiting)
+    {
+        return Some(Ending::Unchecked(set.clone()));
     }
     if let Standing::Lapsed { by, cause } = standing {
         // A newer push has had a run of its own.

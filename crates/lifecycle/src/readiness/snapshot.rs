@@ -194,6 +194,8 @@ pub struct PlanSnapshot {
     pub former_approvers: Vec<String>,
     /// The variables that it has used, and that now have other values.
     pub changed_variables: Vec<String>,
+    /// A policy set that applies now, and did not when the plan ended.
+    pub new_policy_set: Option<String>,
     /// Set if the run named no configuration, and uses the workspace's latest upload.
     pub upload: Option<Upload>,
 }

@@ -33,10 +33,12 @@ pub(super) fn of(run: &RunSnapshot, plan: &PlanSnapshot, reasons: &[Reason]) -> 
     let Decision::Withheld(withheld) = consent.decide(reasons) else { return Standing::Automatic };
     let lapsed = |cause: &Reason| Standing::Lapsed { by: None, cause: cause.to_string() };
     // A queued apply cannot go back to waiting for approvals.
-    if let Some(unmet) = reasons.iter().find(|reason| matches!(reason, Reason::Unapproved(_)))
+    if let Some(Reason::Unapproved(tally)) =
+        reasons.iter().find(|reason| matches!(reason, Reason::Unapproved(_)))
         && state.is_apply_queued()
     {
-        return lapsed(unmet);
+        let cause = format!("the plan lacks approvals under the rule {}", tally.rule);
+        return Standing::Lapsed { by: None, cause };
     }
     // A user who starts a run expects to decide on it.
     let given = run

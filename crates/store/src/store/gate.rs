@@ -173,7 +173,10 @@ pub(super) async fn update_baseline(
         baseline.initialize(basis);
     }
     if is_accepted(run, rule) && !baseline.outdated_runs.contains(&run.id) {
-        baseline.accept(run.basis());
+        match rule {
+            Rule::PlanEmpty => baseline.accept_empty(run.basis()),
+            _ => baseline.accept(run.basis()),
+        }
         sql::workspaces::clear_restored(db, run.workspace).await?;
     } else if effect.is_some() {
         baseline.record_partial(run.id, run.basis());

@@ -196,6 +196,17 @@ impl Rounds {
                 Slow(workspace, Command::Apply),
             ],
         );
+        if self.on.contains(&Switch::FewSlots) {
+            // A slow plan takes the daemon's only slot, and another waits for it.
+            let other = self.dice.pick(self.workspaces);
+            self.one_of(0.5, &[Config(other, Edit::Pool)]);
+            self.actions.extend([
+                Slow(other, Command::Plan),
+                User(other, Queue(Kind::PlanOnly)),
+                User(other, Queue(Kind::PlanOnly)),
+            ]);
+        }
+        self.maybe(0.3, |this| Git(Open(Author::Member, 0, this.edits())));
         for _ in 0..self.dice.between(2, 3) {
             let other = self.dice.pick(self.workspaces);
             match self.dice.between(1, 4) {

@@ -101,7 +101,7 @@ impl Oracle {
                 .options
                 .message
                 .split_once(" was deleted in ")
-                .map(|(_, hash)| Commit::parse(hash)),
+                .map(|(_, hash)| Commit::parse(&hash[..10])),
             creator: Person::ALL.into_iter().find(|person| person.name() == run.created_by),
             queued_at: run.created_at,
             state: State::Pending,

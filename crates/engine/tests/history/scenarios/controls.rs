@@ -194,3 +194,15 @@ fn repeat_that_gets_a_newer_commit_does_not_report_on_the_older_one() {
         .after(&[Heal, Control(EndFreezes)])
         .recover_and_verify();
 }
+
+#[test]
+fn frozen_plan_waits_until_the_repository_can_be_read() {
+    net(Mode::Auto, &[])
+        .after(&[Git(Push(&[(Net, A)]))])
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, B)]))])
+        .perform(&[Forge(Outage::GitDown), Git(Revert), Control(EndFreezes), Ticks(3)])
+        .perform(&[Control(Approve(Bob, Route::OverrideFreeze)), Ticks(3)])
+        .after(&[Heal])
+        .expect_applies(1)
+        .recover_and_verify();
+}
