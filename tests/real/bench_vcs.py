@@ -232,6 +232,39 @@ def measure_discovery(directory: Path, count: int, rounds: int) -> bool:
     return added <= 0.5
 
 
+def measure_stack(directory: Path, count: int, rounds: int) -> float:
+    """Times a commit that changes only a README, beside a stack of `count` units."""
+    state = 'remote_state {\nbackend = "s3"\nconfig = { bucket = "b", key = path_relative_to_include() }\n}'
+    unit = 'unit "u{0}" {{\nsource = "../units/app"\npath = "u{0}"\nvalues = {{ size = {0} }}\n}}\n'
+    files = {
+        "root.hcl": state,
+        "units/app/terragrunt.hcl": 'include { path = find_in_parent_folders("root.hcl") }\ninputs = values',
+        "units/app/main.tf": root("small"),
+        "live/terragrunt.stack.hcl": "".join(map(unit.format, range(count))),
+    }
+    with closing(GitHub(directory / "forge")) as forge:
+        forge.clone.push(files)
+        daemon, times = Daemon(directory / "daemon"), []
+        watch(daemon, "live", forge.clone_url, discover=["live/**"], working_directory=None)
+        connect(daemon, forge.connection(poll_interval="1h"))
+        daemon.start()
+        daemon.cli("vcs", "sync")
+        for number in range(rounds):
+            forge.clone.push({"README.md": str(number)})
+            start = time.monotonic()
+            daemon.cli("vcs", "sync")
+            times.append(time.monotonic() - start)
+        daemon.stop()
+    report(f"README commit beside {count} units (median)", f"{median(times):.2f} s")
+    return median(times)
+
+
+def stack_cost_is_linear(sizes: list[int], rounds: int) -> bool:
+    print("A Terragrunt stack")
+    times = {count: measure_stack(Path.home() / f"stack-{count}", count, rounds) for count in sizes}
+    return not sizes or times[max(sizes)] / times[min(sizes)] <= max(sizes) / min(sizes) * TOLERANCE
+
+
 def grows_linearly(small: list[Result], large: list[Result], factor: float) -> bool:
     ratios = {
         name: after.costs[name] / cost
@@ -249,8 +282,10 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--workspaces", type=int, nargs="*", default=[300, 3000])
     parser.add_argument("--roots", type=int, nargs="*", default=[150, 1500], help="sizes for discovery")
+    parser.add_argument("--units", type=int, nargs="*", default=[200, 2000], help="sizes of a stack")
     arguments, results = parser.parse_args(), {}
     is_quick = [measure_discovery(Path.home() / f"roots-{n}", n, arguments.rounds) for n in arguments.roots]
+    is_quick.append(stack_cost_is_linear(arguments.units, arguments.rounds))
     if not arguments.workspaces:
         raise SystemExit(0 if all(is_quick) else 1)
     fewest, most = min(arguments.workspaces), max(arguments.workspaces)

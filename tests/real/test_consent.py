@@ -334,3 +334,59 @@ def test_two_reviewed_merges_in_a_freeze_stay_reviewed(daemon, signalbox, tmp_pa
         assert named_runs(signalbox(*end)) == [merged[1].id]
         await_status(repository, commit, "success", "signalbox/app (apply)", "matches the reviewed plan")
         assert daemon.outputs("app") == {"size": 1, "first": True, "second": True}
+
+
+def test_a_new_policy_set_checks_a_frozen_plan(daemon, signalbox, clone, tmp_path):
+    clone.push({"README.md": "Infrastructure\n"})
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    end = freeze(signalbox)
+    frozen = await_frozen(run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("1")})))
+    files = {
+        "sentinel.hcl": 'policy "no" {\nsource = "./no.sentinel"\nenforcement_level = "hard-mandatory"\n}',
+        "no.sentinel": "main = false",
+    }
+    daemon.extra_config = f'policy_set "rules" {{ path = "{write_files(tmp_path / "rules", files)}" }}'
+    daemon.restart()
+    frozen.ends("Canceled")
+    assert named_runs(signalbox(*end)) == []
+    assert "rules/no" in signalbox("run", "show", nth_run(daemon, "app", 2).ends("Plan Errored").id)
+
+
+def test_an_owner_can_skip_the_fetch_after_a_freeze(daemon, signalbox, clone):
+    clone.push({"README.md": "Infrastructure\n"})
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    end = freeze(signalbox)
+    run = await_frozen(run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("1")})))
+    Path(clone.url).rename(f"{clone.url}.away")
+    signalbox(*end)
+    assert daemon.cli("vcs", "sync", status=None).returncode != 0
+    assert "Wait until the repository can be fetched" in signalbox("run", "show", await_frozen(run).id)
+    signalbox("run", "override", run.id, "frozen", "--reason", "Outage", "--yes")
+    run.ends("Applied")
+
+
+def test_a_later_push_does_not_ship_a_rejected_destruction(daemon, signalbox, clone):
+    clone.push({"envs/app/main.tf": server("1"), "envs/app/db.tf": 'resource "terraform_data" "db" {}\n'})
+    watch(daemon, "app", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    daemon.apply("app")
+    end = freeze(signalbox)
+    await_frozen(run_of(daemon, "app", push(daemon, clone, {"envs/app/db.tf": ""}))).act("discard")
+    signalbox(*end)
+    run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")})).waits_for("rejected-plan")
+
+
+def test_roots_that_are_deleted_together_are_destroyed_in_order(daemon, clone):
+    clone.push({f"{stage}/{name}/main.tf": server("1") for stage in ("staging", "prod") for name in "ab"})
+    discover(daemon, clone, "staging", "staging/**")
+    discover(daemon, clone, "prod", "prod/**", depends_on=["staging-*"])
+    start(daemon)
+    for name in ("staging-a", "prod-a"):
+        daemon.run(name).waits_for("first-plan").confirm().ends("Applied")
+    clone.git("rm", "-r", "staging/a", "prod/a")
+    push(daemon, clone, {})
+    upstream = nth_run(daemon, "staging-a", 2).waits_for("downstream-unfinished")
+    nth_run(daemon, "prod-a", 2).expect("Needs Confirmation").confirm().ends("Applied")
+    upstream.expect("Needs Confirmation")

@@ -189,3 +189,48 @@ def test_a_weaker_plan_assumes_roles_with_its_own_credentials(daemon, repository
         run_of(daemon, "prod-app", head).expect("Plan Errored")
         keys = {str(request.headers).split("Credential=")[1].split("/")[0] for request in sts.requests}
         assert keys == {"reader"}
+
+
+def test_a_workspace_keeps_its_inputs(daemon, repository, scratch):
+    backend = f'terraform {{\nbackend "local" {{\npath = "{scratch}/a"\nworkspace_dir = "{scratch}/w"\n}}\n}}\n'
+    code = 'variable "size" { default = 0 }\nresource "terraform_data" "x" { input = var.size }\n'
+    push = repository.clone.push
+    push({"live/app/main.tf": backend + code, "live/app/terraform.tfvars": "size = 1"})
+    required = backend.replace('/a"', '/b"') + code.replace("{ default = 0 }", "{}")
+    push({"live/db/main.tf": required, "live/vars/db.tfvars": "size = 1"})
+    start(daemon, repository, auto_apply=True)
+    for name in ("prod-app", "prod-db"):
+        await_confirmation(daemon.run(name)).confirm().expect("Applied")
+
+    await_confirmation(run_of(daemon, "prod-app-staging", push({"live/app/staging.tfvars": "size = 1"})))
+    run_of(daemon, "prod-app", push({"live/app/staging.tfvars": "size = 2", "live/app/x.tf": ""})).expect(
+        "No Changes"
+    )
+
+    # An empty plan does not accept the renamed file.
+    repository.clone.git("mv", "live/vars", "live/config")
+    run_of(daemon, "prod-db", push({})).expect("No Changes")
+    run = await_confirmation(run_of(daemon, "prod-db", push({"live/config/db.tfvars": "size = 2"})))
+    assert "var_files was" in daemon.cli("run", "show", run.id).stdout
+    run.confirm().expect("Applied")
+
+    repository.clone.git("rm", "live/config/db.tfvars")
+    run_of(daemon, "prod-db", push({})).expect("Plan Errored")
+    run_of(daemon, "prod-db", push({"live/config/db.tfvars": "size = 3"})).expect("Applied")
+
+
+def test_an_edited_move_without_a_state_location_needs_a_decision(daemon, repository, scratch):
+    repository.clone.push({"live/acme/main.tf": resource(scratch / "acme")})
+    start(daemon, repository)
+    await_confirmation(daemon.run("prod-acme")).confirm().expect("Applied")
+
+    files = {"live/zenith/main.tf": resource(scratch / "zenith")}
+    head, number = propose(repository, "swap", files, "mv", "live/acme", "live/zenith")
+    comment = await_comment(repository.comments, number, "If it has moved")
+    assert "run start prod-acme --destroy" in comment
+    await_status(repository, head, "success")
+    repository.merge(number)
+    wait_for("the removal", lambda: names(daemon) == [])
+    await_confirmation(daemon.run("prod-acme", "--destroy")).confirm().expect("Applied")
+    wait_for("the new workspace", lambda: names(daemon) == ["prod-zenith"])
+    assert not any(scratch.iterdir())

@@ -29,7 +29,7 @@ pub struct FileChange {
 /// The relation between the directories that a commit removed and those that it added.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Moves {
-    /// The new directory of each one whose configuration files all went there, and nowhere else.
+    /// The new directory of each one whose files all went there unchanged, and nowhere else.
     pub certain: BTreeMap<String, String>,
     /// For each other one, the new directories that have most of its files.
     pub possible: BTreeMap<String, BTreeSet<String>>,
@@ -41,6 +41,16 @@ impl Moves {
         let old = stacks(changes.iter().filter_map(|change| change.old.as_ref()));
         let new = stacks(changes.iter().filter_map(|change| change.new.as_ref()));
         let mut moves = Self::by_files(changes, &(removed | &(&old - &new)), &(added | &(&new - &old)));
+        let contents = [|change: &FileChange| change.old.clone(), |change: &FileChange| change.new.clone()]
+            .map(|side| contents(changes.iter().filter_map(side)));
+        // Another copy of the same template would look like an edited move.
+        let mut edited = BTreeSet::from_iter(
+            moves
+                .certain
+                .iter()
+                .filter(|(old, new)| contents[0].get(*old) != contents[1].get(*new))
+                .map(|(old, _)| old.clone()),
+        );
         // A generated unit has no files, and follows its stack.
         for stack in &old {
             let Some(target) = moves.certain.get(*stack).cloned() else { continue };
@@ -51,18 +61,24 @@ impl Moves {
                     .map(|rest| format!("{target}{rest}"));
                 if let Some(moved) = moved.filter(|moved| added.contains(moved.as_str())) {
                     moves.certain.entry((*unit).to_owned()).or_insert(moved);
+                    edited.extend(edited.contains(*stack).then(|| (*unit).to_owned()));
                 }
             }
         }
         moves.certain.retain(|old, new| removed.contains(old.as_str()) && added.contains(new.as_str()));
         moves.possible.retain(|old, _| removed.contains(old.as_str()) && !moves.certain.contains_key(old));
-        let open = added - &moves.certain.values().map(String::as_str).collect();
+        let mut namesakes: HashMap<&str, Vec<&str>> = HashMap::new();
+        for other in added - &moves.certain.values().map(String::as_str).collect() {
+            namesakes.entry(last_name(other)).or_default().push(other);
+        }
         for unit in removed.iter().filter(|unit| !moves.certain.contains_key(**unit)) {
-            for other in open.iter().filter(|other| {
-                generated_name(unit).is_some() && generated_name(unit) == generated_name(other)
-            }) {
+            let others = namesakes.get(last_name(unit)).into_iter().flatten();
+            for other in others.filter(|other| is_generated(unit) || is_generated(other)) {
                 moves.possible.entry((*unit).to_owned()).or_default().insert((*other).to_owned());
             }
+        }
+        for (old, new) in moves.certain.extract_if(.., |old, _| edited.contains(old)) {
+            moves.possible.insert(old, [new].into());
         }
         moves
     }
@@ -130,9 +146,21 @@ fn stacks<'f>(files: impl Iterator<Item = &'f FileVersion>) -> BTreeSet<&'f str>
         .collect()
 }
 
-/// The last part of the path of a unit that a stack generates.
-fn generated_name(directory: &str) -> Option<&str> {
-    directory.rsplit('/').next().filter(|_| directory.contains(".terragrunt-stack/"))
+/// The names and contents of the files in each directory, without documentation.
+fn contents(files: impl Iterator<Item = FileVersion>) -> HashMap<String, BTreeSet<(String, String)>> {
+    let mut all: HashMap<_, BTreeSet<_>> = HashMap::new();
+    for FileVersion { path, object } in files.filter(|file| !file.path.ends_with(".md")) {
+        all.entry(parent(&path).to_owned()).or_default().insert((last_name(&path).to_owned(), object));
+    }
+    all
+}
+
+fn last_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+fn is_generated(directory: &str) -> bool {
+    directory.contains(".terragrunt-stack/")
 }
 
 /// The only candidate, or else the one whose path ends most like `directory`.
@@ -177,10 +205,12 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_or_a_partial_move_is_not_certain() {
+    fn a_copy_or_an_edited_move_is_not_certain() {
         for lines in [
             &["a/main.tf:1 b/main.tf:1", "- c/main.tf:1"][..],
             &["a/x.tf:1 b/x.tf:1", "a/y.tf:2 b/y.tf:3", "a/z.tf:4 -"],
+            &["a/main.tf:1 b/main.tf:2"],
+            &["a/main.tf:1 b/main.tf:1", "a/terraform.tfvars:2 -", "- b/terraform.tfvars:3"],
         ] {
             let found = moves(lines);
             assert!(found.certain.is_empty() && found.possible["a"].contains("b"), "{found:?}");

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use module_reader::{MODULE_DIRECTORY, PathKind, PathUse, is_configuration_file};
-use terragrunt::{Entry, Files, Overrides, Unit};
+use terragrunt::{Entry, Files, Overrides, Stack, Unit};
 
 use crate::listing::{Listing, text_of};
 use crate::module_calls::ModuleCalls;
@@ -21,6 +21,8 @@ pub struct Tree {
     modules: HashMap<String, Module>,
     links: BTreeMap<String, String>,
     listing: Listing,
+    /// Each is expanded once, however many units it has.
+    stacks: Mutex<HashMap<(String, Overrides), Arc<Stack>>>,
 }
 
 /// A directory with configuration files.
@@ -140,8 +142,20 @@ impl Tree {
 
     /// The Terragrunt unit that is in a directory, or that a stack generates there.
     pub fn unit(&self, directory: &str, overrides: Overrides) -> Option<Unit> {
-        let directory = self.resolve("", directory).path.filter(|_| self.listing.has_units())?;
-        terragrunt::read_unit(self, &directory, overrides)
+        // Terragrunt keeps the links in the directory's path.
+        let names = directory.split('/').filter(|name| !matches!(*name, "" | "."));
+        let directory = self.listing.has_units().then(|| Vec::from_iter(names).join("/"))?;
+        terragrunt::read_committed_unit(self, &directory, overrides).or_else(|| {
+            terragrunt::stacks_above(self, &directory)
+                .find_map(|stack| self.stack(stack, overrides).units.get(&directory).cloned())
+        })
+    }
+
+    /// What the stack in a directory generates. The listing and its texts must be complete.
+    pub fn stack(&self, directory: &str, overrides: Overrides) -> Arc<Stack> {
+        let mut stacks = self.stacks.lock().unwrap_or_else(PoisonError::into_inner);
+        let read = || Arc::new(terragrunt::read_stack(self, directory, overrides));
+        stacks.entry((directory.to_owned(), overrides)).or_insert_with(read).clone()
     }
 
     fn add_to_module(&mut self, path: &str) {

@@ -70,6 +70,8 @@ pub(crate) struct Scope {
     pub(crate) workspace: Option<Rc<Node>>,
     /// The workspace's name in diagnostics, if it shares text with others through `for_each` or defaults.
     pub(crate) instance: Option<String>,
+    /// Whether `each` is invented, to check a block with `discover`. No map can be expected to have its keys.
+    pub(crate) is_example: bool,
 }
 
 /// The state for loading one configuration.

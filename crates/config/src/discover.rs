@@ -1,6 +1,6 @@
 //! `workspace` blocks with `discover`, and the root modules that they find.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -36,10 +36,13 @@ pub struct Root {
     pub var_files: Vec<String>,
     /// Backend files, relative to the directory.
     pub backend_config_files: Vec<String>,
+    /// Those of these files that the commit lacks. Runs omit them until they return.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing_files: Vec<String>,
+    /// Whether the directory has variable files that Terraform loads by itself.
+    pub has_automatic_files: bool,
     /// The Terraform workspace.
     pub terraform_workspace: Option<String>,
-    /// Whether `atlantis.yaml` declares these settings. Otherwise they follow from file names.
-    pub is_declared: bool,
     /// Whether it is a Terragrunt unit.
     pub terragrunt: bool,
     /// The engine that a lock file or a pin names.
@@ -67,17 +70,58 @@ impl Root {
     }
 }
 
+/// The roots that workspaces have, which the search of a commit must not reinterpret.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Known {
+    /// Those of the branch.
+    pub live: BTreeMap<RootId, Root>,
+    /// Those of removed workspaces, which a commit may restore.
+    pub former: BTreeMap<RootId, Root>,
+}
+
+impl<'a> FromIterator<&'a Discovered> for Known {
+    /// Of two workspaces with one root, the later one counts.
+    fn from_iter<I: IntoIterator<Item = &'a Discovered>>(all: I) -> Self {
+        let mut known = Self::default();
+        for Discovered { root, presence, .. } in all {
+            let roots = match presence {
+                Presence::Present => &mut known.live,
+                Presence::Deleted | Presence::Held(_) | Presence::Left => &mut known.former,
+                Presence::Proposed => continue,
+            };
+            roots.insert(root.id.clone(), root.clone());
+        }
+        known.former.retain(|id, _| !known.live.contains_key(id));
+        known
+    }
+}
+
 /// The result of discovery in one commit.
 #[derive(Debug, Default)]
 pub struct Scan {
+    /// What the commit was searched with.
+    pub known: Known,
     /// All root modules and units, sorted by identity.
     pub roots: Vec<Root>,
     /// Every directory with configuration files or a unit.
     pub directories: BTreeSet<String>,
-    /// The directories with a file that cannot be parsed. For a stack, this covers everything below.
+    /// The directories with a file that cannot be parsed.
     pub unreadable: BTreeSet<String>,
-    /// The settings that have no effect, with their directories.
+    /// The directories below which a stack may generate units that could not be listed.
+    pub unlisted: BTreeSet<String>,
+    /// The directories that exceed a limit or cannot be searched, with the reason.
+    pub refused: Vec<(String, String)>,
+    /// The settings and directories that have no effect, with the reason.
     pub ignored: Vec<(String, String)>,
+}
+
+impl Scan {
+    /// The roots of one directory.
+    pub fn roots_in(&self, directory: &str) -> &[Root] {
+        let start = self.roots.partition_point(|root| root.id.directory.as_str() < directory);
+        let rest = &self.roots[start..];
+        &rest[..rest.partition_point(|root| root.id.directory == directory)]
+    }
 }
 
 /// Whether a discovered workspace is in its repository.
@@ -92,7 +136,7 @@ pub enum Presence {
     Deleted,
     /// Like `Deleted`, but it may have moved to one of these directories, which get no workspace while it has resources.
     Held(BTreeSet<String>),
-    /// The block no longer covers it, or its directory is no longer a root module.
+    /// The block no longer covers it, or it is gone but its resources are not to be destroyed.
     Left,
 }
 

@@ -212,7 +212,7 @@ fn complete(
         (&mut options.backend_config_files, &root.backend_config_files),
     ] {
         if own.is_empty() {
-            own.clone_from(found);
+            own.extend(found.iter().filter(|file| !root.missing_files.contains(file)).cloned());
         }
     }
     options.terraform_workspace =
@@ -237,7 +237,11 @@ fn complete(
         (workspace.auto_apply, workspace.run_on_changed_outputs, workspace.drift_detection) =
             (false, false, None);
         workspace.auto_apply_run_trigger = None;
-        (workspace.schedules, workspace.upstream_entries.run_triggers) = (Vec::new(), Vec::new());
+        workspace.schedules.clear();
+        let triggers = std::mem::take(&mut workspace.upstream_entries.run_triggers);
+        if one.presence != Presence::Proposed {
+            workspace.upstream_entries.depends_on.extend(triggers);
+        }
     }
     workspace.discovery = Some(Discovery {
         label: block.selector.label.clone(),

@@ -98,7 +98,7 @@ mod values;
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
 pub use controls::{ApprovalConfig, ChangeAction, ChangeFilter, FreezeConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
-pub use discover::{Discovered, Presence, Root, RootId, Scan, Selector};
+pub use discover::{Discovered, Known, Presence, Root, RootId, Scan, Selector};
 pub use expand::{Derived, Expanded, has_same_source};
 pub use git::local_repository;
 pub use host::{Host, SystemHost};

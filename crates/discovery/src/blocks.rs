@@ -8,21 +8,31 @@ use vcs::PathPatterns;
 use versions::Engine;
 
 use crate::names::name_of;
+use crate::notes::Notes;
 use crate::paths::{file_name, is_stage};
 use crate::workspace::{State, Workspace};
 
-/// Fewer workspaces are clearer as explicit blocks.
-const MIN_MEMBERS: usize = 3;
-/// The same for directories at the top, whose names would gain a prefix.
+/// Fewer directories at the top are clearer as explicit blocks, because their names would gain a prefix.
 const MIN_AT_TOP: usize = 10;
 /// A longer directory name, such as a host's, is abbreviated in a label.
 const MAX_SEGMENT: usize = 24;
 
+/// The note for a directory that no block with `discover` covers.
+pub(crate) fn uncovered(reason: &str) -> String {
+    format!("new root modules here will get no workspace, because {reason}")
+}
+
 /// Marks and renames the workspaces that a block generates. `own_name` is the label for the top directory.
-pub(crate) fn choose(workspaces: &mut [Workspace], own_name: &str) -> Vec<Selector> {
-    let mut groups: BTreeMap<PathBuf, Vec<usize>> = BTreeMap::new();
-    (0..workspaces.len())
-        .for_each(|index| groups.entry(group_of(&workspaces[index].directory)).or_default().push(index));
+pub(crate) fn choose(workspaces: &mut [Workspace], own_name: &str, notes: &mut Notes) -> Vec<Selector> {
+    let mut groups: BTreeMap<_, Vec<usize>> =
+        workspaces.iter().map(|one| (group_of(&one.directory), Vec::new())).collect();
+    for (index, Workspace { directory, .. }) in workspaces.iter().enumerate() {
+        // A pattern covers its own directory too.
+        let group = if groups.contains_key(directory) { directory.clone() } else { group_of(directory) };
+        groups.entry(group).or_default().push(index);
+    }
+    groups.retain(|_, members| !members.is_empty());
+    let labels = Vec::from_iter(groups.keys().map(|directory| label_of(directory, own_name)));
     let (mut selectors, mut renamed) = (Vec::<Selector>::new(), HashMap::new());
     let mut taken: BTreeSet<String> =
         workspaces.iter().map(|workspace| workspace.name.to_lowercase()).collect();
@@ -31,11 +41,25 @@ pub(crate) fn choose(workspaces: &mut [Workspace], own_name: &str) -> Vec<Select
         let nested = groups.keys().filter(|other| *other != directory && other.starts_with(directory));
         let patterns =
             [pattern(directory)].into_iter().chain(nested.map(|other| format!("!{}", pattern(other))));
-        let Ok(patterns) = PathPatterns::new(patterns.collect()) else { continue };
+        let Ok(patterns) = PathPatterns::new(patterns.collect()) else {
+            notes.check(directory, uncovered("it has too many groups of directories"));
+            continue;
+        };
         let selector = Selector { label: label_of(directory, own_name), patterns };
         let is_all_tofu = members.iter().all(|&index| workspaces[index].engine == Some(Engine::Tofu));
         // An explicit block takes its whole directory.
-        let fits = |own: &&[usize]| own.iter().all(|&index| is_expressible(&workspaces[index], is_all_tofu));
+        let is_reserved = |one: &Workspace| {
+            let name = selector.name_for(&id_of(one));
+            labels
+                .iter()
+                .any(|other| other.len() > selector.label.len() && name.starts_with(&format!("{other}-")))
+        };
+        let is_generated = |one: &Workspace| is_expressible(one, is_all_tofu) && !is_reserved(one);
+        let fits = |own: &&[usize]| own.iter().all(|&index| is_generated(&workspaces[index]));
+        for one in members.iter().map(|&index| &workspaces[index]).filter(|one| one.is_in_submodule) {
+            notes
+                .check(&one.directory, "`discover` does not search submodules, so it has a block of its own");
+        }
         let by_directory = members.chunk_by(|&a, &b| workspaces[a].directory == workspaces[b].directory);
         let members: Vec<usize> = by_directory.filter(fits).flatten().copied().collect();
         let names: Vec<_> =
@@ -44,13 +68,19 @@ pub(crate) fn choose(workspaces: &mut [Workspace], own_name: &str) -> Vec<Select
         for &index in &members {
             remaining.remove(&workspaces[index].name.to_lowercase());
         }
-        let starts_with = |a: &str, b: &str| format!("{a}-").starts_with(&format!("{b}-"));
-        if members.len() < if directory.as_os_str().is_empty() { MIN_AT_TOP } else { MIN_MEMBERS }
-            || selectors.iter().any(|other| {
-                starts_with(&other.label, &selector.label) || starts_with(&selector.label, &other.label)
-            })
+        let reason = if members.is_empty() {
+            Some("each of its directories needs a block of its own")
+        } else if directory.as_os_str().is_empty() && members.len() < MIN_AT_TOP {
+            Some("`discover` would add a prefix to the names of so few directories")
+        } else if selectors.iter().any(|other| other.label.eq_ignore_ascii_case(&selector.label))
             || !names.iter().all(|name| remaining.insert(name.to_lowercase()))
         {
+            Some("`discover` would give two workspaces the same name")
+        } else {
+            None
+        };
+        if let Some(reason) = reason {
+            notes.check(directory, uncovered(reason));
             continue;
         }
         for (index, name) in members.into_iter().zip(names) {
@@ -100,6 +130,7 @@ fn is_expressible(workspace: &Workspace, block_has_engine: bool) -> bool {
     let is_named =
         workspace.has_fixed_name || workspace.order.as_ref().is_some_and(|order| order.name.is_some());
     !is_named
+        && !workspace.is_in_submodule
         && matches!(workspace.state, State::Unknown | State::Backend(_))
         && workspace.ignored_settings().is_empty()
         && workspace.branch.is_none()

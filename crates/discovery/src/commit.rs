@@ -4,53 +4,56 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use config::{Root, RootId, Scan};
+use config::{Known, Root, RootId, Scan};
+use vcs::PathPatterns;
 
 use crate::atlantis::InvalidAtlantis;
 use crate::blocks::id_of;
 use crate::file_kind::FileKind;
-use crate::find::{Found, find};
-use crate::location::Location;
+use crate::find::{Found, Live, find};
+use crate::kept::{self, Candidate};
+use crate::location::{self, Location};
 use crate::notes::Notes;
-use crate::paths::parent;
+use crate::paths::{normal, parent};
 use crate::tree::Tree;
+use crate::units::Units;
 use crate::workspace::Workspace;
-use crate::{dependencies, pins};
+use crate::{atmos, dependencies, pins};
 
 /// Whether [`scan`] may need the text of a file, apart from configuration files and what Terragrunt reads.
 pub fn reads_text_of(path: &str) -> bool {
     let extension = path.trim_end_matches(".json").rsplit_once('.').map_or("", |(_, extension)| extension);
     ["tfvars", "tfbackend", "hcl", "conf", "config", "backend", "tm"].contains(&extension)
-        || ["atlantis.yaml", "atlantis.yml"].iter().chain(&pins::FILES).any(|name| path.ends_with(name))
+        || ["atlantis.yaml", "atlantis.yml"]
+            .iter()
+            .chain(&atmos::FILES)
+            .chain(&pins::FILES)
+            .any(|name| path.ends_with(name))
 }
 
-/// Finds what [`discover`](crate::discover) would find in a checkout. The tree must list every file, and have the texts that
-/// [`reads_text_of`] selects. Atlantis projects for other branches than `branch` are omitted.
+/// Finds the `known` roots again, and the new ones that [`discover`](crate::discover) would find in a checkout. The tree must list
+/// every file, and have the texts that [`reads_text_of`] selects. Atlantis projects for other branches than `branch` are omitted.
 ///
 /// # Errors
 /// If its `atlantis.yaml` is invalid.
-pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str) -> Result<Scan, InvalidAtlantis> {
-    let (tree, mut notes) = (Tree::of_commit(commit), Notes::default());
-    let Found { mut workspaces, modules, units, atlantis, .. } = find(&tree, false, &mut notes)?;
-    let is_for_branch =
-        |pattern: &String| regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(branch));
-    workspaces.retain(|workspace| workspace.branch.as_ref().is_none_or(is_for_branch));
-    let unplanned: Vec<_> =
-        workspaces.extract_if(.., |one| one.order.is_none() && atlantis.ignores(&one.directory)).collect();
-    let ids = identities(&workspaces);
-    // Names only link the dependencies here.
-    for (index, workspace) in workspaces.iter_mut().enumerate().filter(|(_, one)| !one.has_fixed_name) {
-        workspace.name = format!("\u{1}{index}");
+pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str, known: Known) -> Result<Scan, InvalidAtlantis> {
+    let (mut notes, mut scan) = (Notes::default(), Scan::default());
+    let tree = Tree::of_commit(commit, &mut scan.refused);
+    let found = find(&tree, false, &Live::of(&known), &mut notes)?;
+    let (ids, mut workspaces): (Vec<_>, Vec<_>) =
+        choose(&found, &tree, branch, &known, &mut scan.ignored).map(|one| (one.id, one.workspace)).unzip();
+    let Found { modules, units, .. } = &found;
+    for (index, workspace) in workspaces.iter_mut().enumerate() {
+        if !workspace.options.terragrunt {
+            workspace.backend = location::backend_of(workspace, &tree, modules);
+        }
+        // Names only link the dependencies here.
+        if !workspace.has_fixed_name {
+            workspace.name = format!("\u{1}{index}");
+        }
     }
-    dependencies::derive(&mut workspaces, &tree, &modules, &units, &mut notes);
+    dependencies::derive(&mut workspaces, &tree, modules, units, &mut notes);
     let by_name: HashMap<_, _> = workspaces.iter().map(|workspace| &workspace.name).zip(&ids).collect();
-    let text = |path: &Path| path.to_string_lossy().into_owned();
-
-    let mut scan = Scan::default();
-    let omitted = |one: &Workspace| {
-        (text(&one.directory), "it gets no workspace, because Atlantis would not plan it".to_owned())
-    };
-    scan.ignored.extend(unplanned.iter().map(omitted));
     for (workspace, id) in workspaces.iter().zip(&ids) {
         let ignored = Vec::from_iter(
             workspace.ignored_settings().into_iter().filter(|_| workspace.order.is_some()).map(str::to_owned),
@@ -62,50 +65,105 @@ pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str) -> Result<Scan, Inv
             );
             scan.ignored.push((id.directory.clone(), problem));
         }
-        let options = &workspace.options;
-        // The destroy plan of a deleted unit names those that still need it.
-        let named = units.found.get(&workspace.directory).into_iter().flat_map(|unit| &unit.dependencies);
-        let missing = named.filter(|path| !units.found.contains_key(*path));
-        scan.roots.push(Root {
-            id: id.clone(),
-            var_files: options.var_files.clone(),
-            backend_config_files: options.backend_config_files.clone(),
-            terraform_workspace: options.terraform_workspace.clone(),
-            is_declared: workspace.order.is_some(),
-            terragrunt: options.terragrunt,
-            engine: workspace.engine,
-            version: workspace.version.clone(),
-            trigger_paths: workspace.trigger_paths.clone(),
-            after: workspace
-                .depends_on
-                .iter()
-                .filter_map(|name| Some((*by_name.get(name)?).clone()))
-                .chain(missing.map(|path| RootId { directory: text(path), ..RootId::default() }))
-                .collect(),
-            location: Location::digest(workspace).filter(|_| options.backend_config.is_empty()),
-        });
+        let upstream = workspace.depends_on.iter().filter_map(|name| Some((*by_name.get(name)?).clone()));
+        scan.roots.push(root(id, workspace, upstream, &tree, units));
     }
     scan.roots.sort_by(|a, b| a.id.cmp(&b.id));
     scan.roots.dedup_by(|a, b| a.id == b.id);
-    scan.ignored
-        .extend(notes.not_translated.iter().map(|note| (text(&note.path), note.text.replace('\u{1}', "#"))));
-    scan.directories = modules
-        .0
-        .keys()
-        .map(|path| text(path))
-        .chain(tree.all(FileKind::Terragrunt).map(|file| text(parent(file))))
-        .collect();
-    let broken = modules.0.iter().filter(|(_, module)| !module.broken.is_empty()).map(|(path, _)| text(path));
-    let stacks = units.unreadable_stacks.iter().map(|path| text(&path.join(".terragrunt-stack")));
-    scan.unreadable = broken.chain(stacks).collect();
-    Ok(scan)
+    let remarks = notes.not_translated.iter().chain(&notes.doubts);
+    scan.ignored.extend(remarks.map(|note| (text(&note.path), note.text.replace('\u{1}', "#"))));
+    scan.refused.extend(units.unreadable_stacks.iter().map(|(path, problem)| (text(path), problem.clone())));
+    let with_units = tree.all(FileKind::Terragrunt).map(|file| text(parent(file)));
+    scan.directories = modules.0.keys().map(|path| text(path)).chain(with_units).collect();
+    let broken = modules.0.iter().filter(|(_, module)| !module.broken.is_empty());
+    scan.unreadable = broken.map(|(path, _)| text(path)).collect();
+    scan.unlisted = units.unlisted.iter().map(|path| text(path)).collect();
+    Ok(Scan { known, ..scan })
+}
+
+fn text(path: &Path) -> String {
+    path.to_string_lossy().into_owned()
+}
+
+/// The known roots that the commit still has, and the new ones.
+fn choose(
+    Found { workspaces, atlantis, .. }: &Found,
+    tree: &Tree,
+    branch: &str,
+    known: &Known,
+    ignored: &mut Vec<(String, String)>,
+) -> impl Iterator<Item = Candidate> + use<> {
+    let is_for_branch =
+        |pattern: &String| regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(branch));
+    let mut all = Vec::new();
+    for suggested in workspaces.chunk_by(|one, other| one.directory == other.directory) {
+        let is_unplanned = |one: &Workspace| one.order.is_none() && atlantis.ignores(&one.directory);
+        let (admitted, others): (Vec<_>, Vec<_>) = suggested
+            .iter()
+            .partition(|one| one.branch.as_ref().is_none_or(is_for_branch) && !is_unplanned(one));
+        let mut candidates = Vec::new();
+        for (group, is_admitted) in [(admitted, true), (others, false)] {
+            let candidate =
+                |(id, one): (_, &Workspace)| Candidate { id, workspace: one.clone(), is_admitted };
+            candidates.extend(identities(&group).into_iter().zip(group).map(candidate));
+        }
+        let (directory, mut unused) = (text(&suggested[0].directory), Vec::new());
+        let chosen = kept::merge(&candidates, known, tree, &mut unused);
+        if chosen.is_empty() && suggested.iter().any(is_unplanned) {
+            ignored.push((directory, "it gets no workspace, because Atlantis would not plan it".to_owned()));
+        } else if !unused.is_empty() {
+            unused.sort();
+            unused.dedup();
+            let unused = ::text::listed(&unused, "and");
+            let problem = format!(
+                "a workspace keeps its files, so none uses {unused:.200}; to change them, give the directory a block of its own"
+            );
+            ignored.push((directory, problem));
+        }
+        all.extend(chosen);
+    }
+    all.into_iter()
+}
+
+fn root(
+    id: &RootId,
+    workspace: &Workspace,
+    upstream: impl Iterator<Item = RootId>,
+    tree: &Tree,
+    units: &Units,
+) -> Root {
+    let Workspace { directory, options, .. } = workspace;
+    // The destroy plan of a deleted unit names those that still need it.
+    let named = units.found.get(directory).into_iter().flat_map(|unit| &unit.dependencies);
+    let deleted = named.filter(|path| !units.found.contains_key(*path));
+    let mut missing_files = options.files();
+    // A file that `atlantis.yaml` still names is required.
+    missing_files.retain(|file| !workspace.required_files.contains(file) && !tree.has(&directory.join(file)));
+    let missing = missing_files.iter().filter_map(|file| normal(&directory.join(file)));
+    let missing = missing.map(|path| PathPatterns::escape(&text(&path)));
+    Root {
+        id: id.clone(),
+        var_files: options.var_files.clone(),
+        backend_config_files: options.backend_config_files.clone(),
+        has_automatic_files: !tree.automatic_files(directory).is_empty(),
+        terraform_workspace: options.terraform_workspace.clone(),
+        terragrunt: options.terragrunt,
+        engine: workspace.engine,
+        version: workspace.version.clone(),
+        trigger_paths: workspace.trigger_paths.iter().cloned().chain(missing).collect(),
+        missing_files,
+        after: upstream
+            .chain(deleted.map(|path| RootId { directory: text(path), ..RootId::default() }))
+            .collect(),
+        location: Location::digest(workspace).filter(|_| options.backend_config.is_empty()),
+    }
 }
 
 /// Atlantis projects that share a directory and a Terraform workspace are told apart by their names.
-fn identities(workspaces: &[Workspace]) -> Vec<RootId> {
+fn identities(workspaces: &[&Workspace]) -> Vec<RootId> {
     let mut counts: HashMap<RootId, usize> = HashMap::new();
     workspaces.iter().for_each(|workspace| *counts.entry(id_of(workspace)).or_default() += 1);
-    let identify = |workspace: &Workspace| match (
+    let identify = |workspace: &&Workspace| match (
         id_of(workspace),
         workspace.order.as_ref().and_then(|order| order.name.clone()),
     ) {

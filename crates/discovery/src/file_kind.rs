@@ -21,6 +21,7 @@ pub(crate) enum FileKind {
     TerragruntStack,
     Terramate,
     Atlantis,
+    Atmos,
     /// A file for `-var-file`.
     Variables,
     /// A file for `-backend-config`.
@@ -46,6 +47,7 @@ impl FileKind {
         };
         match extension {
             "yaml" | "yml" if stem == "atlantis" => Some(Self::Atlantis),
+            "yaml" | "yml" if stem == "atmos" => Some(Self::Atmos),
             "hcl" if stem == "terragrunt" => Some(Self::Terragrunt),
             "hcl" if stem == "terragrunt.stack" => Some(Self::TerragruntStack),
             "hcl" if stem.ends_with(".tm") => Some(Self::Terramate),

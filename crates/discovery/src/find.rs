@@ -1,13 +1,14 @@
 //! Finds the root modules, Terragrunt units and Atlantis projects of a tree.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use config::Known;
 use lifecycle::CommandOptions;
 
 use crate::atlantis::{Atlantis, InvalidAtlantis};
 use crate::module::Modules;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::paths::normal;
 use crate::settings_files::SettingsFiles;
 use crate::tree::Tree;
@@ -24,12 +25,35 @@ pub(crate) struct Found {
     pub(crate) inputs: BTreeSet<PathBuf>,
 }
 
-pub(crate) fn find(tree: &Tree, ignore_atlantis: bool, notes: &mut Notes) -> Result<Found, InvalidAtlantis> {
+/// The directories that have workspaces. No heuristic leaves them out.
+#[derive(Default)]
+pub(crate) struct Live<'a> {
+    roots: BTreeSet<&'a Path>,
+    units: BTreeSet<&'a Path>,
+}
+
+impl<'a> Live<'a> {
+    pub(crate) fn of(known: &'a Known) -> Self {
+        let mut live = Self::default();
+        for root in known.live.values() {
+            if root.terragrunt { &mut live.units } else { &mut live.roots }
+                .insert(Path::new(&root.id.directory));
+        }
+        live
+    }
+}
+
+pub(crate) fn find(
+    tree: &Tree,
+    ignore_atlantis: bool,
+    live: &Live<'_>,
+    notes: &mut Notes,
+) -> Result<Found, InvalidAtlantis> {
     let modules = Modules::read(tree);
-    let units = Units::read(tree, &modules, notes);
+    let units = Units::read(tree, &modules, &live.units, notes);
     let mut atlantis =
         if ignore_atlantis { Atlantis::default() } else { Atlantis::read(tree, &modules, &units, notes)? };
-    let mut workspaces = collect(tree, &modules, &units, &mut atlantis, notes);
+    let mut workspaces = collect(tree, &modules, &units, &mut atlantis, live, notes);
 
     let mut inputs = BTreeSet::new();
     for workspace in &mut workspaces {
@@ -43,7 +67,19 @@ pub(crate) fn find(tree: &Tree, ignore_atlantis: bool, notes: &mut Notes) -> Res
             required.extend(unit.required_version.clone());
         }
         pins::apply(workspace, tree, code, &Vec::from_iter(required), notes);
-        cloud::report_private_modules(workspace, &modules.reachable(code), notes);
+        let reachable = modules.reachable(code);
+        cloud::report_private_modules(workspace, &reachable, notes);
+        // Terragrunt can generate or copy more files.
+        let missing = reachable
+            .iter()
+            .filter(|_| !workspace.options.terragrunt)
+            .flat_map(|module| &module.missing_calls);
+        for path in missing {
+            notes.check(
+                &directory,
+                remark!("its module {path:.200} is not in the repository, so its runs fail"),
+            );
+        }
         if workspace.order.is_none() && atlantis.ignores(&directory) {
             workspace.is_manual = true;
             notes.check(
@@ -63,9 +99,11 @@ fn collect(
     modules: &Modules,
     units: &Units,
     atlantis: &mut Atlantis,
+    live: &Live<'_>,
     notes: &mut Notes,
 ) -> Vec<Workspace> {
-    let roots = roots::find(tree, modules, units, &atlantis.projects.keys().cloned().collect(), notes);
+    let roots =
+        roots::find(tree, modules, units, &atlantis.projects.keys().cloned().collect(), &live.roots, notes);
     let files = SettingsFiles::new(tree, modules, units, &roots);
     let mut workspaces = Vec::new();
     for (path, module) in &modules.0 {

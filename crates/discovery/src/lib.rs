@@ -11,10 +11,12 @@
 //! - What the repository declares overrides what its file names suggest.
 //! - An assumed state location, and a setting without an equivalent, each get a [`Note`].
 //! - `depends_on` has no cycle.
+//! - For the daemon, file names and other heuristics only add roots. One that has a workspace keeps its settings.
 //!
 //! Only an unreadable `atlantis.yaml` is an error. Other unreadable files become notes.
 
 mod atlantis;
+mod atmos;
 mod blocks;
 mod cloud;
 mod commit;
@@ -23,6 +25,7 @@ mod environments;
 mod file_kind;
 mod find;
 mod git;
+mod kept;
 mod location;
 mod module;
 mod names;
@@ -39,6 +42,7 @@ mod terramate;
 mod tree;
 mod units;
 mod workspace;
+mod yaml;
 
 pub use atlantis::InvalidAtlantis;
 pub use commit::{reads_text_of, scan};

@@ -130,6 +130,15 @@ impl Locations {
     }
 }
 
+/// The backend of a plain workspace, with the arguments of its options.
+pub(crate) fn backend_of(workspace: &Workspace, tree: &Tree, modules: &Modules) -> Option<Backend> {
+    let Workspace { directory, options, .. } = workspace;
+    let mut backend = modules.get(directory)?.backend.clone()?;
+    backend.arguments.extend(tree.merged(directory, &options.backend_config_files));
+    backend.arguments.extend(options.backend_config.clone());
+    Some(backend)
+}
+
 /// Completes a plain workspace's backend and state, and reports what remains unknown.
 pub(crate) fn resolve(
     workspace: &mut Workspace,
@@ -138,12 +147,8 @@ pub(crate) fn resolve(
     survey: &Survey,
     notes: &mut Notes,
 ) {
+    workspace.backend = backend_of(workspace, tree, modules);
     let Workspace { directory, options, state, backend, .. } = workspace;
-    *backend = modules.get(directory).and_then(|module| module.backend.clone());
-    if let Some(backend) = backend {
-        backend.arguments.extend(tree.merged(directory, &options.backend_config_files));
-        backend.arguments.extend(options.backend_config.clone());
-    }
     let is_external = |backend: &&Backend| match backend.kind.as_str() {
         "local" => backend.text("path").is_some_and(|path| path.starts_with('/')),
         _ => !backend.is_cloud(),

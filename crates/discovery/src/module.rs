@@ -22,6 +22,8 @@ pub(crate) struct Module {
     pub(crate) structured: BTreeSet<String>,
     /// The directories of local child modules.
     pub(crate) calls: BTreeSet<PathBuf>,
+    /// The local sources that are missing, or outside the repository.
+    pub(crate) missing_calls: BTreeSet<String>,
     pub(crate) remote_sources: BTreeSet<String>,
     pub(crate) uses_workspace_name: bool,
     /// Files that could not be read, with the reason.
@@ -58,7 +60,11 @@ impl Module {
         self.backend = file.backend.clone().or(self.backend.take());
         for source in file.calls.iter().filter_map(|call| call.source.as_ref()) {
             match source {
-                ModuleSource::Local(path) => self.calls.extend(tree.resolve(&directory.join(path))),
+                ModuleSource::Local(path) => match tree.resolve(&directory.join(path)) {
+                    Some(called) => self.calls.extend([called]),
+                    None if tree.is_in_repository(&directory.join(path)) => {}
+                    None => self.missing_calls.extend([path.clone()]),
+                },
                 ModuleSource::Remote(address) => self.remote_sources.extend([address.clone()]),
                 ModuleSource::Computed => {}
             }
@@ -97,10 +103,15 @@ impl Modules {
 
     /// The module in a directory, then those that it calls directly or indirectly.
     pub(crate) fn reachable(&self, directory: &Path) -> Vec<&Module> {
+        self.directories_reached(directory).into_iter().filter_map(|path| self.get(path)).collect()
+    }
+
+    /// The directories of [`Self::reachable`].
+    pub(crate) fn directories_reached(&self, directory: &Path) -> Vec<&Path> {
         let (mut found, mut seen, mut next) = (Vec::new(), BTreeSet::new(), vec![directory]);
         while let Some(path) = next.pop() {
-            if let Some(module) = self.get(path).filter(|_| seen.insert(path)) {
-                found.push(module);
+            if let Some((path, module)) = self.0.get_key_value(path).filter(|_| seen.insert(path)) {
+                found.push(path.as_path());
                 next.extend(module.calls.iter().map(PathBuf::as_path));
             }
         }

@@ -51,11 +51,17 @@ pub struct Notes {
     pub to_check: BTreeSet<Note>,
     /// Settings of other tools that the config file does not reproduce.
     pub not_translated: BTreeSet<Note>,
+    /// The directories that may be root modules or not, which the daemon reports.
+    pub(crate) doubts: BTreeSet<Note>,
 }
 
 impl Notes {
     pub(crate) fn leave_out(&mut self, path: &Path, text: impl Into<Remark>) {
         self.left_out.insert(text.into().at(path));
+    }
+
+    pub(crate) fn doubt(&mut self, path: &Path, text: impl Into<Remark>) {
+        self.doubts.insert(text.into().at(path));
     }
 
     pub(crate) fn check(&mut self, path: &Path, text: impl Into<Remark>) {

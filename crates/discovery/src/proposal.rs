@@ -1,13 +1,14 @@
 //! Combines the discovered modules, units and Atlantis projects into a proposal.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use config::{Config, Selector};
 use versions::{Constraint, Engine, Version};
 
 use crate::atlantis::InvalidAtlantis;
-use crate::find::{Found, find};
+use crate::file_kind::FileKind;
+use crate::find::{Found, Live, find};
 use crate::git::{self, Forge, Repository};
 use crate::names::{self, Existing, name_of};
 use crate::notes::{Notes, remark};
@@ -66,6 +67,8 @@ pub struct Proposal {
     has_existing_names: bool,
     /// The variable and backend files that runs need.
     inputs: BTreeSet<PathBuf>,
+    /// The configuration files of each module that runs need.
+    code: BTreeMap<PathBuf, Vec<PathBuf>>,
 }
 
 /// Proposes workspaces for the directory `base`, a canonical path.
@@ -76,7 +79,17 @@ pub fn discover(base: &Path, options: Options<'_>) -> Result<Proposal, InvalidAt
     let mut notes = Notes::default();
     let tree = Tree::scan(base, &mut notes);
     let Found { mut workspaces, modules, units, atlantis, inputs } =
-        find(&tree, options.ignore_atlantis, &mut notes)?;
+        find(&tree, options.ignore_atlantis, &Live::default(), &mut notes)?;
+    for workspace in &mut workspaces {
+        let mut below = workspace.directory.ancestors().filter(|path| *path != Path::new(""));
+        workspace.is_in_submodule = below.any(|path| base.join(path).join(".git").exists());
+    }
+    let called =
+        workspaces.iter().flat_map(|one| modules.directories_reached(units.configuration_of(&one.directory)));
+    let code = called.collect::<BTreeSet<_>>().into_iter().map(|directory| {
+        (directory.to_owned(), tree.directly_in(directory, FileKind::Configuration).map(Into::into).collect())
+    });
+    let code = code.collect();
     assume_unit_engines(&mut workspaces, options.has_tofu, &mut notes);
 
     let own_name = name_of(file_name(base), "main");
@@ -95,6 +108,7 @@ pub fn discover(base: &Path, options: Options<'_>) -> Result<Proposal, InvalidAt
         selectors: Vec::new(),
         has_existing_names: options.existing.is_some_and(|config| !config.workspaces.is_empty()),
         inputs,
+        code,
     })
 }
 
@@ -142,7 +156,16 @@ impl Proposal {
     pub fn set_source(&mut self, source: Source) {
         let (notes, here) = (&mut self.notes, Path::new(""));
         if let Some(repository) = source.repository() {
-            for path in git::untracked(&self.base).iter().filter(|path| self.inputs.contains(*path)) {
+            let untracked = BTreeSet::from_iter(git::untracked(&self.base));
+            for (directory, files) in &self.code {
+                if files.iter().all(|file| untracked.contains(file)) {
+                    notes.check(
+                        directory,
+                        "this module is not in git, so the runs that need it fail; commit it",
+                    );
+                }
+            }
+            for path in untracked.intersection(&self.inputs) {
                 let text = "not in git, so runs cannot read it; commit it, or move its values to the workspace's settings";
                 notes.check(path, text);
             }
@@ -181,12 +204,14 @@ impl Proposal {
         for workspace in &mut self.workspaces {
             choose_branch(workspace, source.repository(), notes);
         }
-        // The daemon searches whole repositories, and would give existing workspaces other names.
-        if matches!(source, Source::Workflow(..))
-            && self.base == self.repository_root
-            && !self.has_existing_names
-        {
-            self.selectors = blocks::choose(&mut self.workspaces, &self.organization);
+        if let Source::Workflow(..) = source {
+            if self.base != self.repository_root {
+                notes.check(here, blocks::uncovered("`discover` is proposed only for a whole repository"));
+            } else if self.has_existing_names {
+                notes.check(here, blocks::uncovered("`discover` would rename the existing workspaces"));
+            } else {
+                self.selectors = blocks::choose(&mut self.workspaces, &self.organization, notes);
+            }
         }
         self.source = source;
     }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use source::Survey;
 
+use crate::atmos::Atmos;
 use crate::file_kind::FileKind;
 use crate::module::{Module, Modules};
 use crate::notes::{Notes, remark};
@@ -17,36 +18,50 @@ use crate::units::Units;
 const LIBRARIES: &str =
     "module modules example examples sample samples template templates snippets fixtures testdata";
 
-/// The plain root modules. Those in `declared` are roots whatever they contain.
+/// The plain root modules. Those in `declared` and `live` are roots whatever they contain.
 pub(crate) fn find(
     tree: &Tree,
     modules: &Modules,
     units: &Units,
     declared: &BTreeSet<PathBuf>,
+    live: &BTreeSet<&Path>,
     notes: &mut Notes,
 ) -> BTreeMap<PathBuf, Survey> {
     let sources = modules.0.values().flat_map(|module| &module.remote_sources);
     let context = Context {
         tree,
         units,
+        atmos: Atmos::read(tree, notes),
         called: modules.0.values().flat_map(|module| &module.calls).map(PathBuf::as_path).collect(),
         published: sources.filter_map(|source| subdirectory(source)).map(Path::new).collect(),
         uses_backends: !units.found.is_empty() || modules.0.values().any(|module| module.backend.is_some()),
     };
     let mut roots = BTreeMap::new();
     for (path, module) in &modules.0 {
-        if tree.directly_in(path, FileKind::Terragrunt).next().is_some() {
+        let (is_live, has_unit_file) =
+            (live.contains(path.as_path()), tree.directly_in(path, FileKind::Terragrunt).next().is_some());
+        if has_unit_file && (!is_live || units.found.contains_key(path)) {
             continue;
         }
         let Some(survey) = tree.storage.survey(&tree.base.join(path), module.backend.as_ref()) else {
             notes.leave_out(path, "its backend cannot be read; check it with `terraform validate`");
             continue;
         };
-        if let Some(reason) =
-            context.exclusion_reason(path, module, &survey).filter(|_| !declared.contains(path))
-        {
-            notes.leave_out(path, reason);
-            continue;
+        match context.exclusion_reason(path, module, &survey).filter(|_| !declared.contains(path)) {
+            None => {}
+            Some(reason) if is_live => {
+                let text = format!(
+                    "it keeps its workspace, but a new one would be left out ({reason}); to remove the workspace, exclude the directory in `discover`"
+                );
+                notes.doubt(path, text);
+            }
+            Some(reason) => {
+                notes.leave_out(path, reason);
+                if reason.starts_with("probably") {
+                    notes.doubt(path, format!("it gets no workspace, because it is {reason}"));
+                }
+                continue;
+            }
         }
         for (file, reason) in &module.broken {
             notes.check(file, remark!("cannot be read, so its settings are unknown: {reason}"));
@@ -59,6 +74,7 @@ pub(crate) fn find(
 struct Context<'a> {
     tree: &'a Tree,
     units: &'a Units,
+    atmos: Atmos,
     called: BTreeSet<&'a Path>,
     published: BTreeSet<&'a Path>,
     /// Whether anything in the repository has a backend.
@@ -82,6 +98,8 @@ impl Context<'_> {
 
         if self.units.sources.contains(path) {
             Some("the source of a Terragrunt unit")
+        } else if self.atmos.has_component(path) {
+            Some("an Atmos component, whose state and variables come from its stacks")
         } else if has_state {
             None
         } else if is_shared && (!has_resources || module.backend.is_none() && !is_run_here) {

@@ -15,7 +15,8 @@ use crate::notes::Notes;
 use crate::paths::{file_name, parent};
 use crate::storage::Storage;
 
-const MAX_DEPTH: usize = 16;
+const MAX_DEPTH: usize = 64;
+const INVALID: &str = "its path contains a control character or a backslash";
 const SKIPPED: [&str; 2] = ["node_modules", "vendor"];
 
 /// An index of the relevant files. All paths are relative to `base`.
@@ -26,6 +27,8 @@ pub(crate) struct Tree {
     pub(crate) files: BTreeMap<PathBuf, FileKind>,
     /// Files that a symbolic link in another directory points to.
     pub(crate) linked: BTreeSet<PathBuf>,
+    /// The symbolic links to directories, which are not searched.
+    pub(crate) directory_links: Vec<PathBuf>,
     /// The result of [`Self::pin_files`] for each directory. Most are shared by many workspaces.
     pins: RefCell<HashMap<PathBuf, Vec<&'static str>>>,
     parsed: RefCell<BTreeMap<PathBuf, Rc<Values>>>,
@@ -38,16 +41,27 @@ impl Tree {
         tree
     }
 
-    /// Indexes a commit by the same rules. Its tree must list all files.
-    pub(crate) fn of_commit(commit: &Arc<change_impact::Tree>) -> Self {
+    /// Indexes a commit by the same rules. Its tree must list all files. `refused` receives the directories with code that
+    /// cannot be indexed.
+    pub(crate) fn of_commit(commit: &Arc<change_impact::Tree>, refused: &mut Vec<(String, String)>) -> Self {
         let mut tree = Self { base: "/".into(), storage: Storage::Commit(commit.clone()), ..Self::default() };
         let is_visited = |path: &&str| {
-            !is_invalid(path)
-                && path.matches('/').count() <= MAX_DEPTH
-                && !path.split('/').any(|name| name.starts_with('.') || SKIPPED.contains(&name))
+            if path.split('/').any(|name| name.starts_with('.') || SKIPPED.contains(&name)) {
+                return false;
+            }
+            let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
+            let Some(problem) = problem_of(directory) else { return !is_invalid(path) };
+            if change_impact::is_configuration_file(path) || change_impact::is_unit_file(path) {
+                refused.push((directory.to_owned(), problem));
+                refused.dedup();
+            }
+            false
         };
         let mut found = Vec::new();
         for path in commit.files_below("").into_iter().filter(is_visited) {
+            if commit.is_link(path) && tree.has_directory(path.as_ref()) {
+                tree.directory_links.push(path.into());
+            }
             let Some(kind) = FileKind::of(path.as_ref(), || tree.parse(path.as_ref())) else { continue };
             if !commit.is_link(path) || tree.add_link(path.as_ref()) {
                 found.push((path.into(), kind));
@@ -65,8 +79,8 @@ impl Tree {
     }
 
     fn collect(&mut self, below: &Path, notes: &mut Notes) {
-        if below.components().count() > MAX_DEPTH {
-            return notes.leave_out(below, format!("more than {MAX_DEPTH} directories deep"));
+        if let Some(problem) = problem_of(&below.to_string_lossy()) {
+            return notes.leave_out(below, problem);
         }
         let entries = match fs::read_dir(self.base.join(below)) {
             Ok(entries) => entries,
@@ -77,11 +91,13 @@ impl Tree {
             let Some(name) = name.to_str().filter(|name| !name.starts_with('.')) else { continue };
             let path = below.join(name);
             if is_invalid(name) {
-                notes.leave_out(&path, "its name contains a control character or a backslash");
+                notes.leave_out(&path, INVALID);
             } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 if !SKIPPED.contains(&name) {
                     self.collect(&path, notes);
                 }
+            } else if entry.file_type().is_ok_and(|kind| kind.is_symlink()) && self.has_directory(&path) {
+                self.directory_links.push(path);
             } else if let Some(kind) = FileKind::of(&path, || self.parse(&path)).filter(|_| self.has(&path)) {
                 if entry.file_type().is_ok_and(|kind| kind.is_symlink()) {
                     self.add_link(&path);
@@ -94,6 +110,13 @@ impl Tree {
     /// Follows symbolic links; `None` if the target is missing or outside the tree.
     pub(crate) fn resolve(&self, path: &Path) -> Option<PathBuf> {
         Some(self.storage.canonical(&self.base.join(path))?.strip_prefix(&self.base).ok()?.into())
+    }
+
+    /// Whether a path exists in the repository, which may be more than the searched directory.
+    pub(crate) fn is_in_repository(&self, path: &Path) -> bool {
+        self.storage
+            .canonical(&self.base.join(path))
+            .is_some_and(|path| path.starts_with(self.repository_root()))
     }
 
     pub(crate) fn has(&self, file: &Path) -> bool {
@@ -176,6 +199,14 @@ impl Tree {
         let document = hcl_reader::parse(&text, text.len());
         document.map(|document| hcl_eval::constants(&document.body)).unwrap_or_default()
     }
+}
+
+/// Why a directory is not searched.
+fn problem_of(directory: &str) -> Option<String> {
+    if directory.split('/').count() > MAX_DEPTH {
+        return Some(format!("it is more than {MAX_DEPTH} directories deep"));
+    }
+    is_invalid(directory).then(|| INVALID.to_owned())
 }
 
 fn is_invalid(name: &str) -> bool {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use terragrunt::{Backend, Entry, Input, Overrides, ReadKind, Source, Subject};
+use terragrunt::{Backend, Entry, Files as _, Input, Overrides, ReadKind, Source, Subject};
 use versions::Engine;
 
 use crate::file_kind::FileKind;
@@ -35,51 +35,61 @@ pub(crate) struct Units {
     pub(crate) libraries: BTreeSet<PathBuf>,
     /// The files that units read.
     pub(crate) read: BTreeSet<PathBuf>,
-    /// The stacks whose units may be incomplete.
-    pub(crate) unreadable_stacks: BTreeSet<PathBuf>,
+    /// The directories below which a stack may generate more units.
+    pub(crate) unlisted: BTreeSet<PathBuf>,
+    /// The stacks of which nothing is known, with the reason.
+    pub(crate) unreadable_stacks: Vec<(PathBuf, String)>,
 }
 
 impl Units {
-    pub(crate) fn read(tree: &Tree, modules: &Modules, notes: &mut Notes) -> Self {
+    /// The units in `live` are found as long as they exist.
+    pub(crate) fn read(tree: &Tree, modules: &Modules, live: &BTreeSet<&Path>, notes: &mut Notes) -> Self {
         let top = tree.repository_root();
         let local = |path: &str| PathBuf::from(relative(&tree.base, &top.join(path)));
         let in_repository = |directory: &Path| relative(top, &tree.base.join(directory));
         let (files, mut units) = (Checkout(&tree.storage, top), Self::default());
         let takes_values = |file: &Path| {
-            tree.read(file).is_ok_and(|text| text.contains("values."))
+            tree.read(file).is_ok_and(|text| terragrunt::needs_values(&text))
                 && !tree.has(&file.with_file_name("terragrunt.values.hcl"))
         };
-        let stacks = tree
-            .all(FileKind::TerragruntStack)
-            .map(|file| (file, terragrunt::read_stack(&files, &in_repository(parent(file)))));
+        let stacks = tree.all(FileKind::TerragruntStack).map(|file| {
+            (file, terragrunt::read_stack(&files, &in_repository(parent(file)), Overrides::None))
+        });
         let stacks: Vec<_> = stacks.collect();
         let templates: BTreeSet<_> =
             stacks.iter().flat_map(|(_, stack)| &stack.templates).map(|path| local(path)).collect();
-        let is_template =
-            |file: &Path| templates.contains(parent(file)) || !stacks.is_empty() && takes_values(file);
-        let mut directories: BTreeSet<PathBuf> =
-            tree.all(FileKind::Terragrunt).map(|file| parent(file).into()).collect();
-        for (file, stack) in &stacks {
-            if is_template(file) {
+        let has_stacks = !stacks.is_empty();
+        let is_template = |file: &Path| templates.contains(parent(file)) || has_stacks && takes_values(file);
+        let mut all = BTreeMap::new();
+        for (file, stack) in stacks {
+            units.unlisted.extend(stack.unlisted.iter().map(|path| local(path)));
+            let generated = Vec::from_iter(stack.units.into_iter().map(|(path, unit)| (local(&path), unit)));
+            if is_template(file) && generated.iter().all(|(path, _)| !live.contains(path.as_path())) {
                 notes.leave_out(file, "a template for a Terragrunt stack");
                 continue;
             }
-            directories.extend(stack.units.iter().map(|path| local(path)));
             for problem in &stack.unresolved {
                 notes.untranslated(
                     file,
                     remark!("{problem}; add a workspace for each generated unit that is missing"),
                 );
-                units.unreadable_stacks.insert(parent(file).into());
             }
+            if generated.is_empty() && units.unlisted.contains(parent(file)) {
+                let problem =
+                    stack.unresolved.first().map(|problem| (parent(file).into(), problem.to_string()));
+                units.unreadable_stacks.extend(problem);
+            }
+            all.extend(generated);
         }
-        let read = |directory| {
-            Some((directory, terragrunt::read_unit(&files, &in_repository(directory), Overrides::None)?))
-        };
-        let all: BTreeMap<&Path, _> = directories.iter().map(PathBuf::as_path).filter_map(read).collect();
+        for directory in BTreeSet::from_iter(tree.all(FileKind::Terragrunt).map(parent)) {
+            let unit = terragrunt::read_committed_unit(&files, &in_repository(directory), Overrides::None);
+            all.extend(unit.map(|unit| (directory.to_owned(), unit)));
+        }
         let included: BTreeSet<_> = all.values().flat_map(|unit| &unit.includes).collect();
-
-        for (&directory, unit) in &all {
+        // Each evaluation of a generated unit expands its stack, so one stands for all with its template.
+        let mut examined = BTreeSet::new();
+        for (directory, unit) in &all {
+            let directory = directory.as_path();
             let configuration = match &unit.source {
                 Source::Local { module, .. } => tree.resolve(&local(module)).unwrap_or_else(|| local(module)),
                 _ => directory.into(),
@@ -105,30 +115,43 @@ impl Units {
             // Its last child may have been deleted.
             let expects_children = || {
                 unit.includes.is_empty()
-                    && tree.read(&file).is_ok_and(|text| text.contains("path_relative_to_include("))
+                    && tree.read(&file).is_ok_and(|text| terragrunt::calls(&text, "path_relative_to_include"))
             };
-            if unit.stack.is_none()
+            let is_doubtful = unit.stack.is_none() && !live.contains(directory);
+            if is_doubtful
                 && (included.contains(&unit.file) || !has_code && (has_children || expects_children()))
             {
                 notes.leave_out(&file, "a parent configuration of Terragrunt units");
-            } else if unit.stack.is_none() && is_template(&file) {
+            } else if is_doubtful && is_template(&file) {
                 notes.leave_out(&file, "a template for a Terragrunt stack");
             } else {
                 let own_backend = module.and_then(|module| module.backend.as_ref());
                 report(directory, unit, own_backend.map(|backend| backend.kind.as_str()), notes);
                 // This takes several more evaluations, and the daemon shows no such notes.
                 if let Storage::Disk = tree.storage {
-                    report_state(
-                        directory,
-                        &terragrunt::state_inputs(&files, &in_repository(directory)),
-                        notes,
-                    );
+                    let is_first = unit.stack.is_none() || examined.insert(&unit.file);
+                    let inputs =
+                        is_first.then(|| terragrunt::state_inputs(&files, &in_repository(directory)));
+                    report_state(directory, &inputs.unwrap_or_default(), notes);
+                    let texts = unit.includes.iter().chain([&unit.file]).filter_map(|file| files.read(file));
+                    if Vec::from_iter(texts).iter().any(|text| source::uses_repository_name(text)) {
+                        let text = "its runs fail, because `basename(get_repo_root())` differs in them; write the name instead";
+                        notes.untranslated(directory, text);
+                    }
                 }
-                if matches!(unit.source, Source::Local { .. })
-                    && module.is_none()
-                    && !tree.has_directory(&configuration)
-                {
+                let is_missing = module.is_none() && !tree.has_directory(&configuration);
+                if matches!(unit.source, Source::Local { .. }) && is_missing {
                     notes.check(directory, "its source does not exist, so its runs fail");
+                }
+                let needed = unit.reads.iter().filter(|read| read.kind == ReadKind::Include);
+                for read in
+                    needed.filter(|read| !read.path.contains('*') && files.entry(&read.path).is_none())
+                {
+                    let path = &read.path;
+                    notes.check(
+                        directory,
+                        remark!("it includes {path:.200}, which does not exist, so its runs fail"),
+                    );
                 }
                 let backend = match (&unit.backend, &unit.state_config) {
                     (Backend::RemoteState(Some(kind)), serde_json::Value::Object(arguments)) => {
@@ -144,6 +167,17 @@ impl Units {
                     required_version: unit.terraform_version_constraint.clone(),
                 };
                 units.found.insert(directory.into(), unit);
+            }
+        }
+        for link in &tree.directory_links {
+            if tree
+                .resolve(link)
+                .is_some_and(|target| tree.below(&target, FileKind::Terragrunt).next().is_some())
+            {
+                notes.untranslated(
+                    link,
+                    "a link to Terragrunt units, which is not searched; give each a block of its own",
+                );
             }
         }
         let libraries = units.sources.iter().filter(|source| !units.found.contains_key(*source));

@@ -50,6 +50,10 @@ pub struct Workspace {
     /// A regular expression for the tracked branch. Setting the proposal's source resolves it to a name.
     pub(crate) branch: Option<String>,
     pub(crate) order: Option<ProjectOrder>,
+    /// The variable and backend files that an Atlantis workflow names.
+    pub(crate) required_files: Vec<String>,
+    /// Whether its directory is in a git submodule.
+    pub(crate) is_in_submodule: bool,
 }
 
 impl Workspace {

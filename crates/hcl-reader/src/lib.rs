@@ -42,6 +42,7 @@ mod location;
 pub mod native;
 mod number;
 mod parser;
+mod parts;
 mod standalone;
 #[cfg(test)]
 mod steps;
@@ -54,6 +55,7 @@ pub use error::{Construct, Error, ErrorKind, Expected};
 pub use extract::{Fragment, extract_blocks, extract_labelled_blocks};
 pub use location::{Position, Span, position};
 pub use number::Number;
+pub use parts::Parts;
 pub use tree::{
     Attribute, Block, Body, Call, Computed, Document, Duplicate, DuplicateOf, Entry, Expression, Kind, Loop,
     Operation, Operator, Output, Part, Step, Word,

@@ -32,11 +32,12 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod unit;
+mod usage;
 
 pub use evaluate::Overrides;
 pub use files::{Entry, Files, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};
-pub use read::read_unit;
+pub use read::{Stack, read_committed_unit, read_stack, read_unit, stacks_above};
 pub use refusals::excludes;
-pub use stack::{Stack, read_stack};
 pub use state::state_inputs;
 pub use unit::{Backend, Input, Read, ReadKind, Source, Subject, Unit, Unresolved};
+pub use usage::{calls, needs_values};

@@ -57,6 +57,11 @@ pub(crate) fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(directory, _)| directory)
 }
 
+/// The path, and then each directory above it.
+pub(crate) fn ancestors(path: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(path), |path| (!path.is_empty()).then(|| parent(path)))
+}
+
 /// Whether `path` is `directory` or one of its descendants.
 pub(crate) fn contains(directory: &str, path: &str) -> bool {
     directory.is_empty()

@@ -1,7 +1,7 @@
 //! The units that `terragrunt stack generate` would create.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use hcl_eval::Value;
 
@@ -10,44 +10,23 @@ use crate::files::{Entry, Files, STACK_FILE};
 use crate::path::{self, Location};
 use crate::report::Report;
 use crate::summary::is_remote;
-use crate::unit::{ReadKind, Subject, Unresolved};
+use crate::unit::{ReadKind, Subject};
 
 const GENERATED: &str = ".terragrunt-stack";
 /// The maximum number of units and nested stacks.
-const MAX_COMPONENTS: usize = 1000;
-
-/// What a stack file generates.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Stack {
-    /// The directories of its units, including those of nested stacks.
-    pub units: Vec<String>,
-    /// The directories of the repository that it copies.
-    pub templates: Vec<String>,
-    /// Why the units may be incomplete.
-    pub unresolved: Vec<Unresolved>,
-}
-
-/// Lists the units of the stack in a directory.
-pub fn read_stack(files: &dyn Files, directory: &str) -> Stack {
-    let Expansion { files, units, report, .. } = Expansion::of(files, directory, Overrides::None);
-    let unresolved =
-        report.unresolved.into_iter().filter(|problem| problem.subject == Subject::Configuration);
-    let templates = files.copies.into_iter().map(|(_, source)| source).collect();
-    Stack { units, templates, unresolved: unresolved.collect() }
-}
+const MAX_COMPONENTS: usize = 5000;
 
 /// A repository with the generated copies of its directories.
 pub(crate) struct Generated<'f> {
     repository: &'f dyn Files,
-    /// Each copy with its original. Nested copies come later.
-    copies: Vec<(String, String)>,
+    /// The original of each copy.
+    pub(crate) copies: HashMap<String, String>,
 }
 
 impl Generated<'_> {
     /// The path in the repository that a path is a copy of, or else the path itself.
     pub(crate) fn original(&self, path: &str) -> String {
-        let copy = self.copies.iter().rfind(|(copy, _)| path::contains(copy, path));
-        copy.map_or_else(
+        path::ancestors(path).find_map(|copy| self.copies.get_key_value(copy)).map_or_else(
             || path.to_owned(),
             |(copy, source)| path::join(source, path[copy.len()..].trim_start_matches('/')),
         )
@@ -66,7 +45,9 @@ impl Files for Generated<'_> {
 
 pub(crate) struct Expansion<'f> {
     pub(crate) files: Generated<'f>,
-    pub(crate) units: Vec<String>,
+    pub(crate) units: BTreeSet<String>,
+    /// The directories below which units may be missing.
+    pub(crate) unlisted: BTreeSet<String>,
     /// The `values` of each generated directory.
     pub(crate) values: HashMap<String, Value>,
     pub(crate) report: Report,
@@ -74,8 +55,9 @@ pub(crate) struct Expansion<'f> {
 
 impl<'f> Expansion<'f> {
     pub(crate) fn of(repository: &'f dyn Files, directory: &str, overrides: Overrides) -> Self {
-        let files = Generated { repository, copies: Vec::new() };
-        let mut this = Self { files, units: Vec::new(), values: HashMap::new(), report: Report::default() };
+        let files = Generated { repository, copies: HashMap::new() };
+        let (units, unlisted, values, report) = Default::default();
+        let mut this = Self { files, units, unlisted, values, report };
         let mut pending = vec![directory.to_owned()];
         while let Some(directory) = pending.pop() {
             let file = path::join(&directory, STACK_FILE);
@@ -87,19 +69,40 @@ impl<'f> Expansion<'f> {
             reader.report.read(ReadKind::Configuration, Location::Exact(file.clone()), &file);
             let stack = reader.configuration(&file, Subject::Configuration);
             this.report = reader.report;
-            for (kind, label, block) in ["unit", "stack"].into_iter().flat_map(|kind| {
+            let blocks = ["unit", "stack"].into_iter().flat_map(|kind| {
                 stack.setting(kind).entries().map(move |(label, block)| (kind, label, block))
-            }) {
-                match this.add(&directory, block) {
-                    Ok((generated, _)) if kind == "unit" => this.units.push(generated),
-                    Ok((generated, true)) => pending.push(generated),
-                    found => {
-                        let problem =
-                            found.err().unwrap_or("is not in the repository, so its units are unknown");
-                        let problem = format!("has a {kind} {} that {problem}", hcl_reader::quoted(label));
-                        this.report.problem(Subject::Configuration, &file, &problem);
+            });
+            let blocks = Vec::from_iter(blocks);
+            let is_oversized = this.values.len() + blocks.len() > MAX_COMPONENTS;
+            if is_oversized {
+                this.report.problem(
+                    Subject::Configuration,
+                    &file,
+                    "has more than 5,000 units and stacks; split it",
+                );
+            }
+            if is_oversized || matches!(stack, Value::Unknown) {
+                this.unlisted.insert(directory);
+                continue;
+            }
+            for (kind, label, block) in blocks {
+                let (below, problem) = match this.add(&directory, block) {
+                    Ok((generated, _)) if kind == "unit" => {
+                        this.units.insert(generated);
+                        continue;
                     }
-                }
+                    Ok((generated, true)) => {
+                        pending.push(generated);
+                        continue;
+                    }
+                    Ok((generated, false)) => {
+                        (generated, "is not in the repository, so its units are unknown")
+                    }
+                    Err(problem) => (directory.clone(), problem),
+                };
+                this.unlisted.insert(below);
+                let problem = format!("has a {kind} {} that {problem}", hcl_reader::quoted(label));
+                this.report.problem(Subject::Configuration, &file, &problem);
             }
         }
         this
@@ -112,20 +115,19 @@ impl<'f> Expansion<'f> {
         let Location::Exact(directory) = path::locate(&base, &block.setting("path").pattern()) else {
             return Err("has an unknown path");
         };
-        if directory == stack || !path::contains(stack, &directory) || self.values.len() >= MAX_COMPONENTS {
-            return Err("is outside the stack's directory, or exceeds the limit of 1,000");
+        if directory == stack || !path::contains(stack, &directory) {
+            return Err("is outside the stack's directory");
         }
         if self.values.insert(directory.clone(), block.setting("values").clone()).is_some() {
             return Err("repeats a path");
         }
-        self.report.record_paths(block.setting("values"), &path::join(stack, STACK_FILE));
         let address = block.setting("source").pattern();
         let source = path::locate(stack, address.split('?').next().unwrap_or_default());
         let (Location::Exact(source), false) = (source, is_remote(&address)) else {
             return Ok((directory, false));
         };
         let source = self.files.original(&source);
-        self.files.copies.push((directory.clone(), source));
+        self.files.copies.insert(directory.clone(), source);
         Ok((directory, true))
     }
 

@@ -247,9 +247,10 @@ fn stacks_generate_units() {
         ("units/web/terragrunt.hcl", &web),
     ]);
     let (db, web) = ("live/.terragrunt-stack/db", "live/.terragrunt-stack/eu/.terragrunt-stack/web");
-    let stack = read_stack(&files, "live");
-    assert_eq!((stack.units, stack.unresolved), ([db, "live/net", web].map(str::to_owned).into(), vec![]));
+    let stack = read_stack(&files, "live", Overrides::Possible);
+    assert_eq!(Vec::from_iter(stack.units.keys()), [db, web, "live/net"]);
     let unit = read_unit(&files, web, Overrides::Possible).unwrap();
+    assert_eq!((&stack.units[web], stack.unresolved), (&unit, vec![]));
     assert_eq!((&unit.dependencies[..], &unit.state_config["key"]), (&[db.to_owned()][..], &web.into()));
     assert_eq!((&unit.source, unit.stack.as_deref()), (&local("units/web", "units/web"), Some("live")));
     assert_eq!(

@@ -4,13 +4,17 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use change_impact::Tree;
-use config::{DiscoverBlock, Scan, Source};
+use config::{DiscoverBlock, Known, Scan, Source};
 use engine::repositories::{Error, Repository};
 use vcs::{Position, Refs, Tip};
 
-/// Trees by commit, with whether they have all that discovery reads.
 #[derive(Default)]
-pub(crate) struct Trees(HashMap<String, (Arc<Tree>, bool)>);
+pub(crate) struct Trees {
+    /// By commit, with whether they have all that discovery reads.
+    trees: HashMap<String, (Arc<Tree>, bool)>,
+    /// The last search of each commit and branch.
+    scans: HashMap<(String, String), Arc<Scan>>,
+}
 
 impl Trees {
     /// A commit's tree, for trigger paths and units.
@@ -28,12 +32,12 @@ impl Trees {
         commit: &str,
         is_full: bool,
     ) -> Result<Arc<Tree>, mirror::Error> {
-        if let Some((tree, _)) = self.0.get(commit).filter(|(_, has_all)| *has_all || !is_full) {
+        if let Some((tree, _)) = self.trees.get(commit).filter(|(_, has_all)| *has_all || !is_full) {
             return Ok(tree.clone());
         }
         let wanted = is_full.then_some(discovery::reads_text_of as mirror::Wanted);
         let tree = Arc::new(repository.live.mirror.tree(commit, wanted).await?);
-        self.0.insert(commit.to_owned(), (tree.clone(), is_full));
+        self.trees.insert(commit.to_owned(), (tree.clone(), is_full));
         Ok(tree)
     }
 
@@ -43,17 +47,26 @@ impl Trees {
         repository: &Repository,
         commit: &str,
         branch: &str,
+        known: Known,
     ) -> Result<Result<Arc<Scan>, String>, Error> {
+        let key = (commit.to_owned(), branch.to_owned());
+        if let Some(scan) = self.scans.get(&key).filter(|scan| scan.known == known) {
+            return Ok(Ok(scan.clone()));
+        }
         let tree = match self.read(repository, commit, true).await {
             Err(error @ mirror::Error::TooLarge) => return Ok(Err(error.to_string())),
             tree => tree?,
         };
         let branch = branch.to_owned();
-        let scan = async_util::spawn_blocking(move || discovery::scan(&tree, &branch)).await;
-        Ok(scan
-            .map_err(|error| Error::Other(error.to_string()))?
-            .map(Arc::new)
-            .map_err(|error| text::escaped(&error.to_string())))
+        let scan = async_util::spawn_blocking(move || discovery::scan(&tree, &branch, known)).await;
+        let scan = scan.map_err(|error| Error::Other(error.to_string()))?.map(Arc::new);
+        self.scans.extend(scan.iter().map(|scan| (key.clone(), scan.clone())));
+        Ok(scan.map_err(|error| text::escaped(&error.to_string())))
+    }
+
+    /// Adds the result of an earlier pass.
+    pub(crate) fn remember(&mut self, commit: &str, branch: &str, scan: &Arc<Scan>) {
+        self.scans.entry((commit.to_owned(), branch.to_owned())).or_insert_with(|| scan.clone());
     }
 }
 

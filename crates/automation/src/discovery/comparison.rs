@@ -1,6 +1,7 @@
 //! Matches the roots of a commit with a block's workspaces by their identity.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::path::Path;
 
 use config::{DiscoverBlock, Discovered, Presence, Root, Scan};
 
@@ -11,6 +12,8 @@ pub struct Comparison<'a> {
     pub(super) scan: &'a Scan,
     /// The workspaces whose settings have changed, or that the block no longer covers.
     pub(super) updated: Vec<Discovered>,
+    /// The directories that are covered but cannot be searched, with the reason.
+    pub(super) refused: Vec<&'a (String, String)>,
     /// The roots of the commit that have a workspace already, with its name.
     pub(super) settled: Vec<(&'a Root, &'a str)>,
     pub(super) vanished: Vec<&'a Discovered>,
@@ -35,18 +38,28 @@ impl<'a> Comparison<'a> {
         let (mut updated, mut vanished, mut frozen) = (Vec::new(), Vec::new(), HashSet::new());
         let of_explicit = scan.roots.iter().filter(|root| explicit.contains(root.id.directory.as_str()));
         let mut settled: Vec<_> = of_explicit.map(|root| (root, root.id.directory.as_str())).collect();
+        let is_new = |root: &&&Root| !scan.known.live.contains_key(&root.id);
+        let new_locations: HashSet<_> =
+            open.values().filter(is_new).filter_map(|root| root.location.as_ref()).collect();
         for one in known.values().filter(|one| one.presence == Presence::Present) {
-            let directory = one.root.id.directory.as_str();
+            let (old, directory) = (&one.root, one.root.id.directory.as_str());
+            // Its directory has become a module, and another one has taken over the state.
+            let has_moved = |root: &&Root| {
+                uses_locations(block)
+                    && root.location.is_none()
+                    && old.location.as_ref().is_some_and(|location| new_locations.contains(location))
+            };
             if !is_covered(directory) {
                 updated.push(Discovered { presence: Presence::Left, ..one.clone() });
-            } else if is_unreadable(scan, directory) {
+            } else if scan.unreadable.contains(directory)
+                || !open.contains_key(&old.id) && is_unlisted(scan, old)
+            {
                 // A syntax error hides the backend and the variables, and must not change what the workspace is.
                 frozen.insert(directory);
-                settled.push((&one.root, &one.name));
-            } else if let Some(root) = open.remove(&one.root.id) {
+                settled.push((old, &one.name));
+            } else if let Some(root) = open.remove(&old.id).filter(|root| !has_moved(root)) {
                 settled.push((root, &one.name));
-                let root = continued(&one.root, root);
-                updated.extend((root != one.root).then(|| Discovered { root, ..one.clone() }));
+                updated.extend((root != old).then(|| Discovered { root: root.clone(), ..one.clone() }));
             } else {
                 vanished.push(one);
             }
@@ -54,7 +67,8 @@ impl<'a> Comparison<'a> {
         let mut newcomers: Vec<_> =
             open.into_values().filter(|root| !frozen.contains(root.id.directory.as_str())).collect();
         newcomers.sort_by_key(|root| &root.id);
-        Self { block, known, scan, updated, settled, vanished, newcomers }
+        let refused = scan.refused.iter().filter(|(directory, _)| is_covered(directory)).collect();
+        Self { block, known, scan, updated, refused, settled, vanished, newcomers }
     }
 
     /// Whether a root was added or removed. If not, default facts will do.
@@ -63,20 +77,17 @@ impl<'a> Comparison<'a> {
     }
 }
 
-fn is_unreadable(scan: &Scan, directory: &str) -> bool {
-    let stacks =
-        directory.match_indices(".terragrunt-stack").map(|(start, name)| &directory[..start + name.len()]);
-    stacks.chain([directory]).any(|path| scan.unreadable.contains(path))
+/// Whether a stack that could not be read may still generate the unit.
+fn is_unlisted(scan: &Scan, root: &Root) -> bool {
+    let mut above = Path::new(&root.id.directory).ancestors();
+    root.terragrunt && above.any(|path| path.to_str().is_some_and(|path| scan.unlisted.contains(path)))
 }
 
-/// The new settings of a root. A Terraform workspace that was only assumed stays, because it selects the state.
-pub(super) fn continued(old: &Root, new: &Root) -> Root {
-    if old.is_declared || new.is_declared || old.terraform_workspace == new.terraform_workspace {
-        return new.clone();
-    }
-    Root {
-        terraform_workspace: old.terraform_workspace.clone(),
-        location: old.location.clone(),
-        ..new.clone()
-    }
+/// A block that sets the backend's arguments itself may separate states that the repository does not.
+pub(super) fn uses_locations(block: &DiscoverBlock) -> bool {
+    let options = &block.template.command_options;
+    options.backend_config.is_empty()
+        && options.backend_config_files.is_empty()
+        && options.terraform_workspace.is_none()
+        && block.template.sensitive_backend_config.is_empty()
 }

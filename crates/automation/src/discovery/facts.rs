@@ -37,6 +37,11 @@ pub struct Facts {
 }
 
 impl Facts {
+    /// The new directories that have most files of a removed one.
+    pub fn similar_to(&self, directory: &str) -> impl Iterator<Item = &String> {
+        self.moves.possible.get(directory).into_iter().flatten().chain(self.moves.certain.get(directory))
+    }
+
     pub(super) fn has_resources(&self, name: &str) -> bool {
         self.workspaces.get(&name.to_lowercase()).is_some_and(|one| one.has_resources && one.name == name)
     }

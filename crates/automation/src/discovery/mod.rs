@@ -4,6 +4,7 @@
 
 mod comparison;
 mod facts;
+mod moves;
 mod records;
 mod resolution;
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use config::{Discovered, Presence, Root};
 
-use super::comparison::{Comparison, continued};
+use super::comparison::{Comparison, uses_locations};
 use super::facts::Facts;
 use super::records::Note;
 
@@ -15,90 +15,71 @@ pub struct Resolution {
     pub changed: Vec<Discovered>,
     /// The roots that get no workspace, each with its directory and the reason.
     pub conflicts: Vec<(String, Note)>,
+    /// The roots that get none until a user decides whether they have moved.
+    pub undecided: Vec<Note>,
+    /// For each deleted workspace, the new directory that has its files but another state. A user may have meant that as a move.
+    pub replaced: HashMap<String, String>,
 }
 
 impl<'a> Comparison<'a> {
-    /// Decides on every root that has no workspace, and on every workspace that has no root.
+    /// Decides on every root that has no workspace, and on every workspace that has no root. Those of [`Self::moved`] must have
+    /// their new roots already.
     pub fn resolve(mut self, facts: &Facts) -> Resolution {
-        let mut result = Resolution { changed: std::mem::take(&mut self.updated), conflicts: Vec::new() };
-        let mut former = std::mem::take(&mut self.vanished);
-        let is_retired = |one: &&Discovered| {
-            matches!(one.presence, Presence::Deleted | Presence::Held(_) | Presence::Left)
-        };
-        let is_free = |one: &&Discovered| {
-            facts.workspaces.get(&one.name.to_lowercase()).is_none_or(|stored| stored.is_removed)
-        };
-        former.extend(self.known.values().filter(is_retired).filter(is_free));
+        let mut result = Resolution { changed: std::mem::take(&mut self.updated), ..Resolution::default() };
+        let refused = self.refused.iter().map(|(directory, text)| {
+            (directory.clone(), Note { directory: directory.clone(), text: text.clone() })
+        });
+        result.conflicts.extend(refused);
         self.refuse_shared_states(&mut result);
-
-        let is_vanished = |old: &Discovered| old.presence == Presence::Present;
-        let same_directory =
-            |old: &Discovered, new: &Root| is_vanished(old) && old.root.id.directory == new.id.directory;
-        let was_moved = |old: &Discovered, new: &Root| {
-            is_vanished(old) && facts.moves.certain.get(&old.root.id.directory) == Some(&new.id.directory)
-        };
-        // A root can move to where a deleted one was.
-        let is_moved_here = |new: &Root| facts.moves.certain.values().any(|to| *to == new.id.directory);
-        let uses_locations = self.uses_locations();
-        // Each rule pairs a root and a workspace only if neither has another match.
-        type Rule<'r> = &'r dyn Fn(&Discovered, &Root) -> bool;
-        let rules: [Rule; 7] = [
-            &|old, new| old.root.id == new.id && !is_moved_here(new),
-            &|old, new| same_directory(old, new) && old.root.has_options_of(new),
-            &|old, new| {
-                uses_locations
-                    && old.presence != Presence::Left
-                    && new.location.is_some()
-                    && old.root.location == new.location
-            },
-            &same_directory,
-            &|old, new| was_moved(old, new) && old.root.id.environment == new.id.environment,
-            &was_moved,
-            &|old, new| old.root.id == new.id,
-        ];
-        for rule in rules {
-            for (old, new) in pair(&mut former, &mut self.newcomers, rule) {
-                self.settled.push((new, &old.name));
-                let (root, presence) = (continued(&old.root, new), Presence::Present);
-                let renamed_from = self
-                    .predecessor(new, facts)
-                    .filter(|name| *name != old.name && !facts.has_resources(&old.name));
-                let renamed_from = renamed_from.or_else(|| old.renamed_from.clone());
-                let selector = &self.block.selector;
-                let mut one = Discovered {
-                    name: old.name.clone(),
-                    root,
-                    presence,
-                    before: facts.before.clone(),
-                    renamed_from,
-                    other_names: old.other_names_in(selector),
-                };
-                one.other_names = one.other_names_in(selector);
-                result.changed.push(one);
+        let mut retired: HashMap<_, Vec<_>> = HashMap::new();
+        self.retired(facts).for_each(|one| retired.entry(&one.root.id).or_default().push(one));
+        for new in std::mem::take(&mut self.newcomers) {
+            // A root can have had several workspaces, if another one has moved to its place.
+            let owners = retired.get(&new.id).map_or(&[][..], Vec::as_slice);
+            match owners.iter().max_by_key(|one| facts.has_resources(&one.name)) {
+                Some(old) => result.changed.push(self.continued(old, new.clone(), facts)),
+                None => self.newcomers.push(new),
             }
         }
-        for old in former.into_iter().filter(|old| is_vanished(old)) {
-            result.changed.push(Discovered {
-                presence: self.fate(old, facts),
-                before: facts.before.clone(),
-                ..old.clone()
-            });
+        for old in &self.vanished {
+            let presence = self.fate(old, facts);
+            let similar = facts
+                .similar_to(&old.root.id.directory)
+                .next()
+                .filter(|_| presence == Presence::Deleted && facts.has_resources(&old.name));
+            result.replaced.extend(similar.map(|new| (old.name.clone(), new.clone())));
+            result.changed.push(Discovered { presence, before: facts.before.clone(), ..(*old).clone() });
         }
         self.name_newcomers(facts, &mut result);
         result
     }
 
-    /// A block that sets the backend's arguments itself may separate states that the repository does not.
-    fn uses_locations(&self) -> bool {
-        let (template, options) = (&self.block.template, &self.block.template.command_options);
-        options.backend_config.is_empty()
-            && options.backend_config_files.is_empty()
-            && options.terraform_workspace.is_none()
-            && template.sensitive_backend_config.is_empty()
+    /// The removed workspaces whose names nothing else has taken.
+    pub(super) fn retired(&self, facts: &Facts) -> impl Iterator<Item = &'a Discovered> {
+        self.known.values().filter(|one| {
+            matches!(one.presence, Presence::Deleted | Presence::Held(_) | Presence::Left)
+                && facts.workspaces.get(&one.name.to_lowercase()).is_none_or(|stored| stored.is_removed)
+        })
+    }
+
+    /// A workspace with the root that it has moved to, or that has returned.
+    pub(super) fn continued(&self, old: &Discovered, root: Root, facts: &Facts) -> Discovered {
+        let renamed_from = self
+            .predecessor(&root, facts)
+            .filter(|name| *name != old.name && !facts.has_resources(&old.name));
+        let one = Discovered {
+            name: old.name.clone(),
+            root,
+            presence: Presence::Present,
+            before: facts.before.clone(),
+            renamed_from: renamed_from.or_else(|| old.renamed_from.clone()),
+            other_names: old.other_names_in(&self.block.selector),
+        };
+        Discovered { other_names: one.other_names_in(&self.block.selector), ..one }
     }
 
     fn refuse_shared_states(&mut self, result: &mut Resolution) {
-        if !self.uses_locations() {
+        if !uses_locations(self.block) {
             return;
         }
         let mut users: HashMap<&String, Vec<(&Root, &str)>> = HashMap::new();
@@ -125,15 +106,13 @@ impl<'a> Comparison<'a> {
     /// What becomes of a workspace whose root is gone.
     fn fate(&self, old: &Discovered, facts: &Facts) -> Presence {
         let (directory, roots) = (&old.root.id.directory, &self.scan.roots);
-        let is_demoted = self.scan.directories.contains(directory)
-            && roots.iter().all(|root| root.id.directory != *directory);
-        let is_in_use = self.uses_locations()
+        // A unit's own Terraform files remain.
+        let is_demoted =
+            self.scan.directories.contains(directory) && self.scan.roots_in(directory).is_empty();
+        let is_in_use = uses_locations(self.block)
             && old.root.location.is_some()
             && roots.iter().any(|root| root.location == old.root.location);
-        let mut successors = successors(old, facts);
-        successors.extend(
-            self.newcomers.iter().map(|root| root.id.directory.clone()).filter(|new| new == directory),
-        );
+        let successors = self.successors(old, facts);
         match facts.before {
             None => Presence::Left,
             Some(_) if is_demoted || is_in_use => Presence::Left,
@@ -155,13 +134,30 @@ impl<'a> Comparison<'a> {
             |one: &&Discovered| matches!(one.presence, Presence::Held(_)) && facts.has_resources(&one.name);
         let unchanged =
             self.known.values().filter(|one| result.changed.iter().all(|other| other.name != one.name));
-        let held: Vec<Discovered> = unchanged.chain(&result.changed).filter(is_held).cloned().collect();
+        let mut sources: HashMap<String, Discovered> = HashMap::new();
+        let others = facts.others.iter().filter(|one| facts.has_resources(&one.name));
+        for old in others.chain(unchanged.chain(&result.changed).filter(is_held)) {
+            let is_here = |new: &String| old.presence == Presence::Present && *new == old.root.id.directory;
+            let is_same_state = |new: &String| {
+                old.root.location.is_some()
+                    && self.scan.roots_in(new).iter().any(|root| root.location == old.root.location)
+            };
+            let successors = self.successors(old, facts).into_iter();
+            sources.extend(
+                successors.filter(|new| !is_here(new) && !is_same_state(new)).map(|new| (new, old.clone())),
+            );
+        }
         for (name, root) in names.into_iter().zip(&self.newcomers) {
             let (key, directory) = (name.to_lowercase(), &root.id.directory);
-            let may_be_source = |old: &&Discovered| {
-                let is_same_state = root.location.is_some() && old.root.location == root.location;
-                successors(old, facts).contains(directory) && facts.has_resources(&old.name) && !is_same_state
-            };
+            if let Some(Discovered { name, root: old, .. }) = sources.get(directory) {
+                let text = format!(
+                    "it gets no workspace yet, because it may be {} after a move, or a new root. If it has moved, give it a \
+                     block with `renamed_from = \"{name}\"`. If it is new, destroy the old one with `signalbox run start {name} --destroy`",
+                    old.id
+                );
+                result.undecided.push(conflict(root, text).1);
+                continue;
+            }
             let owner = given.get(&key).filter(|one| {
                 one.presence != Presence::Proposed || one.root.id != root.id && facts.has_resources(&one.name)
             });
@@ -179,12 +175,7 @@ impl<'a> Comparison<'a> {
             let is_longer = |label: &&String| {
                 label.len() > self.block.selector.label.len() && name.starts_with(&format!("{label}-"))
             };
-            let problem = if let Some(old) = held.iter().chain(&facts.others).find(may_be_source) {
-                format!(
-                    "it may be where {} has moved; give it a block with `renamed_from = \"{}\"`, or destroy that workspace",
-                    old.root.id, old.name
-                )
-            } else if let Some(owner) = owner {
+            let problem = if let Some(owner) = owner {
                 format!(
                     "its name {name} belongs to {}; rename the directory, or give it a block of its own",
                     owner.id
@@ -237,43 +228,6 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The directories that a workspace's root may have moved to.
-fn successors(old: &Discovered, facts: &Facts) -> BTreeSet<String> {
-    let directory = &old.root.id.directory;
-    match &old.presence {
-        Presence::Held(directories) => directories.clone(),
-        Presence::Present => facts
-            .moves
-            .possible
-            .get(directory)
-            .into_iter()
-            .flatten()
-            .chain(facts.moves.certain.get(directory))
-            .cloned()
-            .collect(),
-        Presence::Proposed | Presence::Deleted | Presence::Left => BTreeSet::new(),
-    }
-}
-
 fn conflict(root: &Root, text: String) -> (String, Note) {
     (root.id.directory.clone(), Note { directory: root.id.to_string(), text })
-}
-
-/// Removes and returns the pairs in which each side matches only the other.
-fn pair<'a>(
-    old: &mut Vec<&'a Discovered>,
-    new: &mut Vec<&'a Root>,
-    matches: &dyn Fn(&Discovered, &Root) -> bool,
-) -> Vec<(&'a Discovered, &'a Root)> {
-    let all: Vec<_> = old
-        .iter()
-        .flat_map(|one| new.iter().filter(|root| matches(one, root)).map(|root| (*one, *root)))
-        .collect();
-    let is_unique = |(one, root): &&(&Discovered, &Root)| {
-        all.iter().filter(|(other, its)| std::ptr::eq(*other, *one) || std::ptr::eq(*its, *root)).count() == 1
-    };
-    let pairs: Vec<_> = all.iter().filter(is_unique).copied().collect();
-    old.retain(|one| pairs.iter().all(|(paired, _)| !std::ptr::eq(*paired, *one)));
-    new.retain(|root| pairs.iter().all(|(_, paired)| !std::ptr::eq(*paired, *root)));
-    pairs
 }

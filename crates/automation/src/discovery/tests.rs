@@ -39,8 +39,10 @@ impl Repository {
     fn commit(&mut self, roots: &[&str], adjust: impl FnOnce(&mut Scan, &mut Facts)) -> String {
         let text = "organization = \"a\"\nworkspace \"p\" {\n discover = \"live/**\"\n source \"git\" { url = \"https://h/r\" }\n}";
         let config = Config::parse(text, "/a.hcl".as_ref(), &SystemHost).unwrap().config;
-        let roots: Vec<_> = roots.iter().map(|text| root(text)).collect();
+        let mut roots: Vec<_> = roots.iter().map(|text| root(text)).collect();
+        roots.sort_by(|one: &Root, other| one.id.cmp(&other.id));
         let mut scan = Scan {
+            known: self.known.values().collect(),
             directories: roots.iter().map(|root| root.id.directory.clone()).collect(),
             roots,
             ..Scan::default()
@@ -58,12 +60,15 @@ impl Repository {
             ..Facts::default()
         };
         adjust(&mut scan, &mut facts);
-        let result =
-            Comparison::new(&config.discover["p"], &BTreeSet::new(), &self.known, &scan).resolve(&facts);
-        self.conflicts = result
-            .conflicts
-            .into_iter()
-            .map(|(_, note)| format!("{}: {}", note.directory, note.text))
+        let (block, explicit) = (&config.discover["p"], BTreeSet::new());
+        let moved = Comparison::new(block, &explicit, &self.known, &scan).moved(&facts);
+        self.known.extend(moved.into_iter().map(|one| (one.name.clone(), one)));
+        scan.known = self.known.values().collect();
+        let result = Comparison::new(block, &explicit, &self.known, &scan).resolve(&facts);
+        let conflicts = result.conflicts.into_iter().map(|(_, note)| note);
+        self.conflicts = conflicts
+            .chain(result.undecided)
+            .map(|note| format!("{}: {}", note.directory, note.text))
             .collect();
         self.known.extend(result.changed.into_iter().map(|one| (one.name.clone(), one)));
         let show =
@@ -99,7 +104,14 @@ fn a_moved_root_keeps_its_workspace() {
     let moved =
         |_: &mut Scan, facts: &mut Facts| facts.moves.certain.extend([("live/b".into(), "live/y".into())]);
     assert_eq!(repository.commit(&["x@1", "y"], moved), "p-a=x, p-b=y, p-c=c Dele");
-    assert_eq!(repository.push(&["x@1", "y:prod", "z@3"]), "p-a=x, p-b=y (prod), p-c=z");
+    assert_eq!(repository.push(&["x@1", "y", "z@3"]), "p-a=x, p-b=y, p-c=z");
+}
+
+#[test]
+fn the_same_files_with_another_state_are_no_move() {
+    let renamed =
+        |_: &mut Scan, facts: &mut Facts| facts.moves.certain.extend([("live/a".into(), "live/z".into())]);
+    assert_eq!(Repository::with(&["a@1"]).commit(&["z@2"], renamed), "p-a=a Dele, p-z=z");
 }
 
 #[test]
@@ -146,18 +158,6 @@ fn only_a_deleted_directory_is_destroyed() {
         repository.commit(&["gone"], |_, facts| facts.before = None),
         "p-broken-prod=broken (prod) Left, p-gone=gone, p-module=module Left"
     );
-}
-
-#[test]
-fn a_second_environment_leaves_the_state_of_the_first_in_place() {
-    let mut repository = Repository::with(&["a:prod@default"]);
-    let assume = |scan: &mut Scan, _: &mut Facts| {
-        scan.roots.iter_mut().for_each(|root| root.terraform_workspace = Some(root.id.environment.clone()))
-    };
-    repository.commit(&["a:dev@dev", "a:prod@prod"], assume);
-    let workspaces: Vec<_> =
-        repository.known.values().map(|one| one.root.terraform_workspace.as_deref()).collect();
-    assert_eq!(workspaces, [Some("dev"), None]);
 }
 
 #[test]

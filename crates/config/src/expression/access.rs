@@ -126,12 +126,17 @@ impl Evaluator<'_, '_> {
                 Step::Attribute(name) => self.element(node, name, span)?,
                 Step::Index(index) => {
                     self.context.charge(index.span.len(), span)?;
+                    // A literal key of a map is checked on the example too.
+                    let is_literal = matches!((&index.kind, &node.value), (Kind::String(_), Value::Map(_)));
                     let index = self.valid(index)?;
                     let Some(key) = index.to_text() else {
                         let message = format!("{} cannot be an index", index.kind());
                         return self.invalid(&index.span, message, "write a number or a string");
                     };
-                    self.element(node, &key, span)?
+                    match stand_in(node, &key).filter(|_| self.context.scope.is_example && !is_literal) {
+                        Some(first) => first,
+                        None => self.element(node, &key, span)?,
+                    }
                 }
                 Step::Splat | Step::AttributeSplat => {
                     let applies =
@@ -166,5 +171,14 @@ impl Evaluator<'_, '_> {
             Value::Set(_) => self.invalid(span, "a set has no indexes", "iterate over it with `for`"),
             _ => self.invalid(span, format!("{} has no elements", node.kind()), "index a list or a map"),
         }
+    }
+}
+
+/// The first element of a collection that lacks the key.
+fn stand_in<'n>(node: &'n Node, key: &str) -> Option<&'n Node> {
+    match &node.value {
+        Value::Map(map) if map.find(key).is_none() => map.iter().next().map(|entry| &entry.value),
+        Value::List(items) if key.parse().is_ok_and(|index: usize| index >= items.len()) => items.first(),
+        _ => None,
     }
 }

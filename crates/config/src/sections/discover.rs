@@ -64,7 +64,7 @@ pub(super) fn instances(
     let example = RootId { directory: selector.example(), environment: String::new() };
     let mut found = vec![(
         format!("{label}-example"),
-        scope(label, "example", &example, &span),
+        Scope { is_example: true, ..scope(label, "example", &example, &span) },
         Role::Template(selector.clone()),
     )];
     for wanted in context.wanted.iter().filter(|wanted| wanted.label == label) {
@@ -95,7 +95,7 @@ fn scope(label: &str, key: &str, root: &RootId, span: &Span) -> Scope {
     let value =
         Node::object([("directory", text(&root.directory)), ("environment", text(&root.environment))], span);
     let each = Node::object([("key", text(key)), ("value", value)], span);
-    Scope { each: Some(Rc::new(each)), workspace: None, instance: Some(format!("{label}[{key:?}]")) }
+    Scope { each: Some(Rc::new(each)), instance: Some(format!("{label}[{key:?}]")), ..Scope::default() }
 }
 
 /// Checks the settings that `discover` needs.

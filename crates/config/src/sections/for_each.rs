@@ -163,7 +163,7 @@ fn generate<'a>(
         let instance = Some(format!("{label}[{key:?}]"));
         let each =
             Node::object([("key", Node::computed(Value::String(key), &span)), ("value", value)], &span);
-        context.scope = Scope { each: Some(Rc::new(each)), workspace: None, instance };
+        context.scope = Scope { each: Some(Rc::new(each)), instance, ..Scope::default() };
         let name = match template.map(|name| evaluate(name, Mode::Setting, context)) {
             Some(node) if !node.is_null() => String::decode(&node, "name", context)
                 .and_then(|name| public(name, &node.origin, &node.span, context))

@@ -173,3 +173,15 @@ fn an_explicit_block_takes_precedence_in_any_spelling_of_a_local_repository() {
     let config = expand(&parse(&[live, own.to_owned()]).unwrap(), [present("live-db")]);
     assert_eq!(Vec::from_iter(config.workspaces.keys()), ["db"]);
 }
+
+#[test]
+fn a_template_can_index_a_map_by_its_key() {
+    let roles = "locals { roles = { dns = \"a\", web = \"b\" } }".to_owned();
+    let with = |index: &str| {
+        parse(&[roles.clone(), discover("prod", &format!("environment = {{ ROLE = local.roles[{index}] }}"))])
+    };
+    let expanded = with("each.key").unwrap().expand(&derived([present("prod-web"), present("prod-new")]));
+    assert_eq!(expanded.config.workspaces["prod-web"].environment["ROLE"], "b");
+    assert_eq!(Vec::from_iter(expanded.invalid), ["prod-new"]);
+    assert!(with("\"typo\"").unwrap_err().contains("no such key"));
+}

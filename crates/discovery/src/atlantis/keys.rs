@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use super::yaml::Fields;
 use crate::notes::Notes;
+use crate::yaml::Fields;
 
 /// Reports untranslated keys, unless their value matches Signalbox's behaviour.
 pub(super) fn report(rest: Fields, path: &Path, notes: &mut Notes) {

@@ -7,7 +7,6 @@ mod project;
 mod script;
 mod shell;
 mod workflow;
-mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -21,8 +20,8 @@ use crate::paths::normal;
 use crate::tree::Tree;
 use crate::units::Units;
 use crate::workspace::Workspace;
+use crate::yaml::{self, Node};
 use project::Translator;
-use yaml::Node;
 
 const MAX_PROJECTS: usize = 10_000;
 

@@ -7,8 +7,8 @@ use vcs::PathPatterns;
 use versions::Constraint;
 
 use super::arguments::{DIRECTORY, PLAN_FILE, Settings};
-use super::yaml::{Fields, Map, Result};
 use super::{keys, workflow};
+use crate::file_kind::FileKind;
 use crate::module::Modules;
 use crate::notes::{Notes, remark};
 use crate::paths::normal;
@@ -16,6 +16,7 @@ use crate::pins::engine_named;
 use crate::tree::Tree;
 use crate::units::Units;
 use crate::workspace::{ProjectOrder, Workspace};
+use crate::yaml::{Fields, Map, Result};
 
 pub(super) struct Translator<'a> {
     pub(super) tree: &'a Tree,
@@ -43,7 +44,7 @@ impl Translator<'_> {
         };
         workspace.options.terragrunt = self.units.found.contains_key(directory);
         engine(&mut workspace, &mut fields, notes)?;
-        autoplan(&mut workspace, fields.fields("autoplan")?, notes)?;
+        let triggers = autoplan(&mut workspace, fields.fields("autoplan")?, notes)?;
 
         let name = fields.text("workflow")?;
         let workflow = name.as_ref().and_then(|name| self.workflows.get(name));
@@ -73,13 +74,32 @@ impl Translator<'_> {
                 "its `run` steps became hooks; review them, and install the tools that they call",
             );
         }
-        for file in workspace.options.files().iter().filter(|file| !self.tree.has(&directory.join(file))) {
+        workspace.required_files = workspace.options.files();
+        for file in workspace.required_files.iter().filter(|file| !self.tree.has(&directory.join(file))) {
             notes.check(
                 directory,
                 remark!("its workflow names {file}, which does not exist; runs fail without it"),
             );
         }
+        if let Some(file) = triggers.and_then(|triggers| self.first_unmatched(&workspace, &triggers)) {
+            let text = remark!(
+                "`when_modified` leaves out {file:.200}, whose changes start runs here; to prevent that, add an exclusion to `paths`"
+            );
+            notes.check(directory, text);
+        }
         Ok(workspace)
+    }
+
+    /// A file that triggers runs of the workspace, but not of its Atlantis project.
+    fn first_unmatched(&self, workspace: &Workspace, when_modified: &PathPatterns) -> Option<String> {
+        let Workspace { directory, options, .. } = workspace;
+        let code = self.modules.directories_reached(self.units.configuration_of(directory));
+        let code = code.into_iter().flat_map(|module| self.tree.directly_in(module, FileKind::Configuration));
+        let inputs = [self.tree.automatic_files(directory), options.files()].concat();
+        let files =
+            code.map(Into::into).chain(inputs.iter().filter_map(|file| normal(&directory.join(file))));
+        let mut files = files.map(|file| file.to_string_lossy().into_owned());
+        files.find(|file| when_modified.including(file).is_none() && !when_modified.excludes(file))
     }
 
     fn settings(&self, workspace: Workspace) -> Settings<'_> {
@@ -139,21 +159,27 @@ fn engine(workspace: &mut Workspace, fields: &mut Fields, notes: &mut Notes) -> 
     Ok(())
 }
 
-fn autoplan(workspace: &mut Workspace, mut fields: Fields, notes: &mut Notes) -> Result<()> {
+/// Returns all patterns of `when_modified`, if it is set.
+fn autoplan(
+    workspace: &mut Workspace,
+    mut fields: Fields,
+    notes: &mut Notes,
+) -> Result<Option<PathPatterns>> {
     let directory = &workspace.directory;
     workspace.is_manual = fields.take("enabled").map(|node| node.bool()).transpose()? == Some(false);
     let escaped = PathPatterns::escape(&directory.to_string_lossy());
-    let (mut paths, mut has_exclusion) = (Vec::new(), false);
+    let (mut all, mut paths, mut has_exclusion) = (Vec::new(), Vec::new(), false);
     for pattern in fields.texts("when_modified")? {
         let (sign, glob) = pattern.trim().strip_prefix('!').map_or(("", pattern.trim()), |glob| ("!", glob));
         has_exclusion |= !sign.is_empty();
         // Atlantis lets `**.tf` match in subdirectories.
         let glob = glob.trim_start_matches('/').replace("**.", "**/*.");
         match normal(&Path::new(&escaped).join(glob)).filter(|_| !pattern.contains(char::is_control)) {
-            // The working directory is always a trigger path.
-            Some(path) if path.starts_with(&escaped) && !has_exclusion => {}
             Some(path) => {
-                paths.push(format!("{sign}{}", path.to_str().filter(|p| !p.is_empty()).unwrap_or("**")))
+                let pattern = format!("{sign}{}", path.to_str().filter(|p| !p.is_empty()).unwrap_or("**"));
+                // The working directory is always a trigger path.
+                paths.extend((has_exclusion || !path.starts_with(&escaped)).then(|| pattern.clone()));
+                all.push(pattern);
             }
             None => notes.check(
                 directory,
@@ -171,5 +197,6 @@ fn autoplan(workspace: &mut Workspace, mut fields: Fields, notes: &mut Notes) ->
         Err(problem) => notes.untranslated(directory, format!("`when_modified`: {problem}")),
     }
     keys::report(fields, directory, notes);
-    Ok(())
+    let is_used = !all.is_empty() && !workspace.is_manual;
+    Ok(PathPatterns::new(all).ok().filter(|_| is_used))
 }

@@ -4,11 +4,11 @@ use versions::Engine;
 
 use super::arguments::{Settings, program};
 use super::script::{Call, hides_calls, is_part_of_a_run, is_redundant, manages_state, taken_branch};
-use super::yaml::{Fields, Node, Result};
 use super::{hook, keys, shell};
 use crate::notes::Notes;
 use crate::paths::normal;
 use crate::workspace::Workspace;
+use crate::yaml::{Fields, Node, Result};
 
 /// Applies a workflow, or Atlantis's default one, to a project's workspace.
 pub(super) fn follow(

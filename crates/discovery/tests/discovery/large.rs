@@ -59,3 +59,20 @@ fn git_workflow_discovers_groups_of_roots() {
     assert_eq!(found.names()[..2], ["bootstrap", "teams-t10-stack"]);
     assert_eq!(found.text.matches("\nworkspace \"").count(), 2, "{}", found.text);
 }
+
+#[test]
+fn git_workflow_covers_every_directory_or_says_why_not() {
+    let checkout = Checkout::new(&[
+        ("bootstrap/main.tf", &s3("bootstrap")),
+        ("infra/shared/main.tf", &s3("shared")),
+        ("infra/prod/app/main.tf", &s3("app")),
+    ]);
+    checkout.write("infra/prod/vendored/main.tf", &s3("vendored"));
+    checkout.write("infra/prod/vendored/.git", "gitdir: elsewhere");
+    let found = checkout.propose("");
+    found.sets("infra", r#"discover = ["infra/**", "!infra/prod/**"]"#);
+    found.sets("infra-prod", r#"discover = ["infra/prod/**"]"#);
+    found.sets("infra-prod-vendored", "working_directory");
+    found.warns("infra/prod/vendored", "does not search submodules");
+    found.warns("", "new root modules here will get no workspace");
+}

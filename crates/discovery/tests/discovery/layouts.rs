@@ -2,7 +2,7 @@
 
 use discovery::State;
 
-use crate::support::{Checkout, PARTIAL, RESOURCE, propose, s3};
+use crate::support::{Checkout, PARTIAL, RESOURCE, propose, propose_explicit, s3};
 
 fn cloud(workspaces: &str) -> String {
     format!("terraform {{\n cloud {{\n organization = \"shop\"\n workspaces {{\n{workspaces}\n}}\n}}\n}}\n")
@@ -41,7 +41,7 @@ fn modules_and_fragments_are_not_roots() {
 
 #[test]
 fn root_uses_external_var_and_backend_files() {
-    let found = propose(&[
+    let found = propose_explicit(&[
         ("prod/app/main.tf", &format!("{PARTIAL}variable \"account\" {{}}\nvariable \"unset\" {{}}")),
         ("prod/config/backend.tfvars", "bucket = \"b\""),
         ("prod/config/account.tfvars", "account = 1"),
@@ -57,7 +57,7 @@ fn root_uses_external_var_and_backend_files() {
 
 #[test]
 fn root_uses_only_matching_environment() {
-    let found = propose(&[
+    let found = propose_explicit(&[
         ("prod/app/main.tf", PARTIAL),
         ("dns/main.tf", PARTIAL),
         ("backends/dev.hcl", "bucket = \"dev\"\nkey = \"k\""),
@@ -166,4 +166,36 @@ fn git_sources_omit_credentials() {
     let found = checkout.propose("");
     found.omits("hunter2");
     found.warns("terraform.tfvars", "not in git");
+}
+
+#[test]
+fn atmos_components_are_named_and_left_out() {
+    let found = propose(&[
+        ("rootfs/usr/local/etc/atmos/atmos.yaml", "components:\n  terraform:\n    base_path: ./parts/tf\n"),
+        ("parts/tf/vpc/main.tf", PARTIAL),
+        ("bootstrap/main.tf", &s3("bootstrap")),
+    ]);
+    assert_eq!(found.names(), ["bootstrap"]);
+    found.lists("rootfs/usr/local/etc/atmos/atmos.yaml", "Atmos is not supported");
+    found.leaves_out("parts/tf/vpc");
+}
+
+#[test]
+fn modules_outside_git_are_named() {
+    let call = |name: &str| format!("module \"{name}\" {{ source = \"../modules/{name}\" }}\n");
+    let checkout = Checkout::new(&[("app/main.tf", &[s3("app"), call("gone"), call("local")].concat())]);
+    checkout.write("modules/local/main.tf", RESOURCE);
+    let found = checkout.propose("");
+    found.warns("app", "../modules/gone is not in the repository");
+    found.warns("modules/local", "not in git");
+}
+
+#[test]
+fn narrower_when_modified_is_named() {
+    let found = propose(&[
+        ("atlantis.yaml", "version: 3\nprojects: [{ dir: app, autoplan: { when_modified: ['*.tf'] } }]"),
+        ("app/main.tf", "module \"m\" { source = \"../modules/m\" }"),
+        ("modules/m/main.tf", RESOURCE),
+    ]);
+    found.warns("app", "`when_modified` leaves out modules/m/main.tf");
 }

@@ -2,6 +2,9 @@
 #![expect(clippy::unwrap_used, reason = "tests")]
 
 mod atlantis;
+mod branch;
+mod commits;
+mod edits;
 mod large;
 mod layouts;
 mod support;

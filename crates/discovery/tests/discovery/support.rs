@@ -72,6 +72,11 @@ pub(crate) fn propose(files: &[(&str, &str)]) -> Found {
     Checkout::new(files).propose("")
 }
 
+/// Without the Git workflow, each workspace has a block of its own.
+pub(crate) fn propose_explicit(files: &[(&str, &str)]) -> Found {
+    Checkout::new(files).propose_with("", Source::Git)
+}
+
 pub(crate) struct Found {
     pub(crate) proposal: Proposal,
     pub(crate) text: String,

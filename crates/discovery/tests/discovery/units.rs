@@ -19,7 +19,8 @@ fn live(further: &[(&str, &str)]) -> Checkout {
 
 #[test]
 fn only_units_become_workspaces() {
-    let found = live(&[]).propose("");
+    live(&[]).propose("").sets("prod", r#"discover = ["prod/**"] engine = "tofu""#);
+    let found = live(&[]).propose_with("", discovery::Source::Git);
     assert_eq!(found.names(), ["prod-app", "prod-vpc"]);
     found.sets("", r#"terragrunt = true engine = "tofu""#);
     found.sets("", "run_on_changed_outputs = true");

@@ -10,7 +10,7 @@ use crate::report::Report;
 use crate::unit::Input;
 
 /// Whether a run may override the defaults of `get_env` and of feature flags.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Overrides {
     /// The defaults apply, which gives the most likely result.
     None,

@@ -10,7 +10,7 @@ use engine::{DerivedChange, SyncError, WatcherPort};
 use store::Tracked as _;
 use vcs::{Refs, Tip};
 
-use super::facts::Search;
+use super::facts::{Outcome, Search};
 use super::{teardown, units};
 use crate::trees::{Trees, tip_of};
 
@@ -48,36 +48,15 @@ pub(crate) async fn follow(
         {
             continue;
         }
-        let is_same = |other: &&Searched| other.commit == tip.sha;
-        let known = repository
-            .blocks
-            .iter()
-            .filter(|other| tip_of(other, refs).is_some_and(|(other, _)| other == tip));
-        let known = known
-            .filter_map(|other| {
-                repository.live.searched.borrow().get(&other.selector.label).filter(is_same)?.scan.clone()
-            })
-            .next();
-        let scan = match known {
-            Some(scan) => scan,
-            None => trees.scan(repository, &tip.sha, tip.name.as_str()).await?,
-        };
-        let mut conflicts = Vec::new();
-        if let Ok(found) = scan.clone() {
-            match Box::pin(adopt(
-                context,
-                repository,
-                &config,
-                block,
-                Scanned { url, tip: tip.clone() },
-                &found,
-            ))
-            .await?
-            {
-                Ok(notes) => conflicts = notes,
-                Err(why) => conflicts.push(Note { directory: ".".to_owned(), text: why }),
-            }
+        if let Some(Ok(scan)) = last.scan.as_ref().filter(|_| last.commit == tip.sha) {
+            trees.remember(&tip.sha, tip.name.as_str(), scan);
         }
+        let now = Scanned { url, tip: tip.clone() };
+        let (scan, conflicts) = match Box::pin(adopt(context, repository, &config, block, now, trees)).await?
+        {
+            Ok((scan, conflicts)) => (Ok(scan), conflicts),
+            Err(why) => (Err(why), Vec::new()),
+        };
         if let Err(error) = &scan
             && last.commit != tip.sha
         {
@@ -114,27 +93,33 @@ pub(super) async fn last_adopted(
     Ok(is_same.then_some(last.tip))
 }
 
-/// Stores the differences. Returns the conflicts, or why the result as a whole cannot be stored.
+/// Stores the differences. Returns the roots and the conflicts, or why the commit cannot be searched.
 async fn adopt(
     context: &WatcherPort,
     repository: &Repository,
     config: &Config,
     block: &DiscoverBlock,
     now: Scanned,
-    scan: &Scan,
-) -> Result<Result<Vec<Note>, String>, Error> {
+    trees: &mut Trees,
+) -> Result<Result<(Arc<Scan>, Vec<Note>), String>, Error> {
     let _guard = context.watched().discovering.lock().await;
     context.sync().await.map_err(|error| Error::Other(error.to_string()))?;
     let (label, derived) = (&block.selector.label, context.derived());
     let before = last_adopted(context, repository, label, &now).await?;
     let mut progress = Vec::from_iter((before.as_ref() != Some(&now.tip)).then(|| now.saved(owner(label))));
-    let search = Search { context, repository, config, block, scan, before, commit: &now.tip.sha };
-    let resolution = search.resolve(&derived).await?;
-    let mut conflicts: Vec<_> = resolution.conflicts.into_iter().map(|(_, note)| note).collect();
+    let (commit, branch) = (&now.tip.sha, now.tip.name.as_str());
+    let search = Search { context, repository, config, block, before, commit, branch };
+    let Outcome { scan, resolution } = match search.resolve(&derived, trees).await? {
+        Ok(outcome) => outcome,
+        Err(why) => return Ok(Err(why)),
+    };
+    let conflicts = resolution.conflicts.into_iter().map(|(_, note)| note);
+    let mut conflicts = Vec::from_iter(conflicts.chain(resolution.undecided));
     for one in &resolution.changed {
         let was = derived.workspaces.get(label).and_then(|all| all.get(&one.name)).map(|old| &old.presence);
         if was != Some(&one.presence) {
-            progress.extend(teardown::prepare(context, block, one, was, &now).await?);
+            let similar = resolution.replaced.get(&one.name).map(String::as_str);
+            progress.extend(teardown::prepare(context, block, one, was, similar, &now).await?);
             if one.presence != Presence::Present || one.before.is_some() {
                 tracing::info!(workspace = one.name, root = %one.root.id, presence = ?one.presence, "discovery has changed");
             }
@@ -145,7 +130,10 @@ async fn adopt(
         match context.change_derived(DerivedChange { changed, progress, ..DerivedChange::default() }).await {
             Ok(omitted) => omitted,
             Err(SyncError::Store(error)) => return Err(error.into()),
-            Err(conflict) => return Ok(Err(conflict.to_string())),
+            Err(conflict) => {
+                let note = Note { directory: ".".to_owned(), text: conflict.to_string() };
+                return Ok(Ok((scan, vec![note])));
+            }
         };
     for one in resolution.changed.iter().filter(|one| omitted.names.contains(&one.name)) {
         conflicts.push(Note {
@@ -153,5 +141,5 @@ async fn adopt(
             text: format!("the block is invalid for it: {}", omitted.error),
         });
     }
-    Ok(Ok(conflicts))
+    Ok(Ok((scan, conflicts)))
 }

@@ -1,15 +1,18 @@
 //! Compares a block with a commit, and collects the facts if roots were added or removed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use automation::discovery::{Comparison, Existing, Facts, Resolution};
 use change_impact::Moves;
-use config::{Config, Derived, DiscoverBlock, Presence, Root, RootId, Scan, Source};
+use config::{Config, Derived, DiscoverBlock, Discovered, Root, RootId, Scan, Source};
 use engine::WatcherPort;
 use engine::repositories::{Error, Repository};
 use lifecycle::id::OrganizationId;
 use store::{Origin, Settings};
 use vcs::Tip;
+
+use crate::trees::Trees;
 
 /// A block, and the commit that it is compared with.
 pub(super) struct Search<'a> {
@@ -18,36 +21,68 @@ pub(super) struct Search<'a> {
     /// The expanded configuration that has the block.
     pub(super) config: &'a Config,
     pub(super) block: &'a DiscoverBlock,
-    pub(super) scan: &'a Scan,
     pub(super) before: Option<Tip>,
     pub(super) commit: &'a str,
+    pub(super) branch: &'a str,
+}
+
+/// What a commit means for a block.
+pub(super) struct Outcome {
+    pub(super) scan: Arc<Scan>,
+    pub(super) resolution: Resolution,
 }
 
 impl Search<'_> {
-    pub(super) async fn resolve(&self, derived: &Derived) -> Result<Resolution, Error> {
-        let none = BTreeMap::new();
-        let known = derived.workspaces.get(&self.block.selector.label).unwrap_or(&none);
-        let comparison =
-            Comparison::new(self.block, &self.config.explicit_directories(self.block), known, self.scan);
-        let facts =
-            if comparison.needs_facts() { Box::pin(self.facts(derived)).await? } else { Facts::default() };
-        Ok(comparison.resolve(&facts))
+    /// The inner error says why the commit itself does not allow finding its roots.
+    pub(super) async fn resolve(
+        &self,
+        derived: &Derived,
+        trees: &mut Trees,
+    ) -> Result<Result<Outcome, String>, Error> {
+        let mut own = derived.workspaces.get(&self.block.selector.label).cloned().unwrap_or_default();
+        let explicit = self.config.explicit_directories(self.block);
+        let (mut facts, mut moved) = (None, BTreeMap::new());
+        loop {
+            let known = self.related(derived).chain(own.values()).collect();
+            let scan = match trees.scan(self.repository, self.commit, self.branch, known).await? {
+                Ok(scan) => scan,
+                Err(why) => return Ok(Err(why)),
+            };
+            let comparison = Comparison::new(self.block, &explicit, &own, &scan);
+            if facts.is_none() && comparison.needs_facts() {
+                let facts = facts.insert(Box::pin(self.facts(derived, &scan)).await?);
+                moved.extend(comparison.moved(facts).into_iter().map(|one| (one.name.clone(), one)));
+                if !moved.is_empty() {
+                    own.extend(moved.clone());
+                    continue;
+                }
+            }
+            let mut resolution = comparison.resolve(&facts.unwrap_or_default());
+            moved.extend(resolution.changed.into_iter().map(|one| (one.name.clone(), one)));
+            resolution.changed = moved.into_values().collect();
+            return Ok(Ok(Outcome { scan, resolution }));
+        }
     }
 
-    async fn facts(&self, derived: &Derived) -> Result<Facts, Error> {
+    /// The workspaces of the other blocks with the same source.
+    fn related<'d>(&self, derived: &'d Derived) -> impl Iterator<Item = &'d Discovered> {
+        let related = self.config.discover.values().filter(|other| {
+            other.selector.label != self.block.selector.label
+                && config::has_same_source(&other.template, &self.block.template)
+        });
+        related.filter_map(|other| derived.workspaces.get(&other.selector.label)).flat_map(BTreeMap::values)
+    }
+
+    async fn facts(&self, derived: &Derived, scan: &Scan) -> Result<Facts, Error> {
         let label = &self.block.selector.label;
-        let others = || self.config.discover.values().filter(|other| other.selector.label != *label);
-        let related = others().filter(|other| config::has_same_source(&other.template, &self.block.template));
-        let of = |label: &String| derived.workspaces.get(label).into_iter().flat_map(BTreeMap::values);
         let mut facts = Facts {
             before: self.before.clone(),
-            other_labels: others().map(|other| other.selector.label.clone()).collect(),
-            others: related.flat_map(|other| of(&other.selector.label)).cloned().collect(),
+            other_labels: self.config.discover.keys().filter(|other| *other != label).cloned().collect(),
+            others: self.related(derived).cloned().collect(),
             ..Facts::default()
         };
-        let present = of(label).chain(&facts.others).filter(|one| one.presence == Presence::Present);
-        let old: BTreeSet<&str> = present.map(|one| one.root.id.directory.as_str()).collect();
-        let new: BTreeSet<&str> = self.scan.roots.iter().map(|root| root.id.directory.as_str()).collect();
+        let old: BTreeSet<&str> = scan.known.live.keys().map(|id| id.directory.as_str()).collect();
+        let new: BTreeSet<&str> = scan.roots.iter().map(|root| root.id.directory.as_str()).collect();
         let (removed, added, mirror) = (&old - &new, &new - &old, &self.repository.live.mirror);
         if let Some(before) = self.before.as_ref().filter(|_| !removed.is_empty() && !added.is_empty()) {
             facts.moves = match mirror.has_commit(&before.sha).await? {

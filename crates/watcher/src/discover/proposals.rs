@@ -1,17 +1,18 @@
 //! What pull requests do to discovered workspaces. A root that only pull requests have gets a proposed workspace.
 
 use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
 use automation::PullRequest;
 use automation::discovery::{Note, Proposal, Proposals, Scanned};
-use config::{DiscoverBlock, Discovered, Presence, Scan};
+use config::{DiscoverBlock, Discovered, Known, Presence, Scan};
 use engine::repositories::{Error, Repository};
 use engine::{DerivedChange, SyncError, WatcherPort};
 use jiff::SignedDuration;
 use lifecycle::id::OrganizationId;
 use vcs::{GitName, Tip};
 
-use super::facts::Search;
+use super::facts::{Outcome, Search};
 use super::teardown;
 use crate::trees::{Trees, tip_of};
 
@@ -41,27 +42,26 @@ pub(crate) async fn propose(
     if record.dormant || blocks.is_empty() && found.unowned().is_empty() {
         return Ok(found.proposals);
     }
-    let scan = match trees.scan(repository, merge, &record.base).await? {
-        Ok(scan) => scan,
-        Err(text) => {
-            found
-                .proposals
-                .errors
-                .extend((!blocks.is_empty()).then(|| Note { directory: ".".to_owned(), text }));
-            return Ok(found.proposals);
-        }
-    };
     let before = Tip { name: GitName::Branch(record.base.clone()), sha: base.to_owned() };
+    let mut scan = None;
     for block in &blocks {
-        Box::pin(found.search(block, &scan, before.clone(), merge)).await?;
+        match Box::pin(found.search(block, before.clone(), merge, trees)).await? {
+            Ok(searched) => scan = Some(searched),
+            Err(text) => {
+                found.proposals.errors.push(Note { directory: ".".to_owned(), text });
+                return Ok(found.proposals);
+            }
+        }
     }
+    if scan.is_none() {
+        scan = trees.scan(repository, merge, &record.base, Known::default()).await?.ok();
+    }
+    let Some(scan) = scan else { return Ok(found.proposals) };
     let is_decided = |directory: &str| {
         blocks.iter().any(|block| block.selector.patterns.selects_directory(directory).is_some())
     };
     let mut uncovered = found.unowned();
-    uncovered.retain(|directory| {
-        !is_decided(directory) && scan.roots.iter().any(|root| root.id.directory == *directory)
-    });
+    uncovered.retain(|directory| !is_decided(directory) && !scan.roots_in(directory).is_empty());
     if !uncovered.is_empty() {
         let changes = repository.live.mirror.moved_files(base, merge).await?;
         let added: HashSet<_> =
@@ -132,16 +132,19 @@ impl<'a> Proposer<'a> {
     async fn search(
         &mut self,
         block: &DiscoverBlock,
-        scan: &Scan,
         before: Tip,
         merge: &str,
-    ) -> Result<(), Error> {
+        trees: &mut Trees,
+    ) -> Result<Result<Arc<Scan>, String>, Error> {
         let Self { context, repository, record, .. } = *self;
         let _guard = context.watched().discovering.lock().await;
         let (config, derived, label) = (context.config(), context.derived(), &block.selector.label);
-        let search =
-            Search { context, repository, config: &config, block, scan, before: Some(before), commit: merge };
-        let resolution = search.resolve(&derived).await?;
+        let (before, branch) = (Some(before), &record.base);
+        let search = Search { context, repository, config: &config, block, before, commit: merge, branch };
+        let Outcome { scan, resolution } = match search.resolve(&derived, trees).await? {
+            Ok(outcome) => outcome,
+            Err(why) => return Ok(Err(why)),
+        };
         let settings = block.template.vcs.as_ref().and_then(|vcs| vcs.pull_requests.as_ref());
         let known = |name: &str| derived.workspaces.get(label).and_then(|all| all.get(name));
         let on_branch = repository
@@ -163,19 +166,44 @@ impl<'a> Proposer<'a> {
         let mut warnings: Vec<_> = ignored
             .map(|(directory, text)| Note { directory: directory.clone(), text: text.clone() })
             .collect();
+        warnings.extend(resolution.undecided.into_iter().filter(|note| !on_branch.contains(note)));
         let mut added = Vec::new();
         for one in resolution.changed {
             let note = |text: String| Note { directory: one.root.id.to_string(), text };
             let (name, was) = (&one.name, known(&one.name).map(|old| &old.presence));
+            if was == Some(&Presence::Present) && one.presence != Presence::Present {
+                let dependents =
+                    config.sole_dependents(name).filter(|other| !self.touches(&other.working_directory));
+                let names = Vec::from_iter(dependents.map(|other| other.name.clone()));
+                warnings.extend((!names.is_empty()).then(|| {
+                    let names = text::listed(&names, "and");
+                    note(format!(
+                        "the runs of {names:.200} will wait until `depends_on` no longer needs {name}"
+                    ))
+                }));
+            }
             let proposal = match (was, &one.presence) {
-                (Some(Presence::Present), Presence::Present) => Proposal::Changed(one.root.clone()),
+                (Some(Presence::Present), Presence::Present) => {
+                    let old = known(name).map(|old| &old.root.id).filter(|old| **old != one.root.id);
+                    warnings.extend(
+                        old.map(|old| {
+                            note(format!("the merge moves {name} here from {old}, with its state"))
+                        }),
+                    );
+                    Proposal::Changed(one.root.clone())
+                }
                 (_, Presence::Deleted) if teardown::may_destroy(&config, name) => {
                     let then = if teardown::starts_runs(block) {
                         "queues a destroy run that waits for confirmation"
                     } else {
                         "leaves its resources in place until you start a destroy run"
                     };
-                    warnings.push(note(format!("the merge removes {name}, and {then}")));
+                    let advice =
+                        resolution.replaced.get(name).map(|new| format!("; {}", teardown::if_moved(new)));
+                    warnings.push(note(format!(
+                        "the merge removes {name}, and {then}{}",
+                        advice.unwrap_or_default()
+                    )));
                     Proposal::Deleted
                 }
                 (_, Presence::Deleted | Presence::Held(_) | Presence::Left) => {
@@ -230,7 +258,7 @@ impl<'a> Proposer<'a> {
         }
         self.proposals.errors.extend(errors);
         self.proposals.warnings.extend(warnings);
-        Ok(())
+        Ok(Ok(scan))
     }
 }
 
@@ -277,6 +305,7 @@ pub(crate) async fn withdraw(
                             block,
                             &deleted,
                             Some(&one.presence),
+                            None,
                             &Scanned { url, tip },
                         )
                         .await?,

@@ -90,15 +90,15 @@ impl Watcher {
                     unknown.push(label.clone());
                     continue;
                 };
-                let Ok(scan) = trees.scan(repository, &tip.sha, tip.name.as_str()).await? else {
+                let before =
+                    last_adopted(context, repository, label, &Scanned { url, tip: tip.clone() }).await?;
+                let (commit, branch) = (&tip.sha, tip.name.as_str());
+                let search = Search { context, repository, config, block, before, commit, branch };
+                let Ok(outcome) = search.resolve(&derived, &mut trees).await? else {
                     unknown.push(label.clone());
                     continue;
                 };
-                let before =
-                    last_adopted(context, repository, label, &Scanned { url, tip: tip.clone() }).await?;
-                let search =
-                    Search { context, repository, config, block, scan: &scan, before, commit: &tip.sha };
-                let changed = search.resolve(&derived).await?.changed;
+                let changed = outcome.resolution.changed;
                 derived
                     .workspaces
                     .entry(label.clone())

@@ -27,12 +27,21 @@ pub(super) fn may_destroy(config: &Config, name: &str) -> bool {
     config.workspaces.get(name).is_none_or(|one| one.allow_destroy_plan)
 }
 
-/// Ends the runs that a change of presence at `tip` outdates, and returns the records to store with it.
+/// What to do about a deleted root whose files are now in a directory with another state.
+pub(super) fn if_moved(directory: &str) -> String {
+    format!(
+        "if it has only moved to {directory:.200}, move its state in the backend and discard the destroy run"
+    )
+}
+
+/// Ends the runs that a change of presence at `tip` outdates, and returns the records to store with it. `similar` is the new
+/// directory with a deleted root's files.
 pub(super) async fn prepare(
     context: &WatcherPort,
     block: &DiscoverBlock,
     one: &Discovered,
     was: Option<&Presence>,
+    similar: Option<&str>,
     Scanned { url, tip }: &Scanned,
 ) -> Result<Vec<TrackedWrite>, store::Error> {
     let is_retired = |presence: &Presence| matches!(presence, Presence::Deleted | Presence::Held(_));
@@ -64,9 +73,10 @@ pub(super) async fn prepare(
         tip: (was != Some(&Presence::Proposed)).then(|| tip.clone()),
         previous: one.before.as_ref().map(|before| before.sha.clone()),
         message: format!(
-            "{} was deleted in {:.10}",
+            "{} was deleted in {:.10}{}",
             text::escaped(&format!("{:.200}", one.root.id.to_string())),
-            tip.sha
+            tip.sha,
+            similar.map(|new| format!("; {}", text::escaped(&if_moved(new)))).unwrap_or_default()
         ),
     };
     let is_automatic = starts_runs(block) && may_destroy(&context.config(), &one.name);

@@ -15,17 +15,17 @@ const NODE_BYTES: usize = 32;
 /// An error in the YAML file.
 #[derive(Debug, thiserror::Error)]
 #[error("line {line}: {problem}")]
-pub(super) struct Invalid {
+pub(crate) struct Invalid {
     line: usize,
     problem: String,
 }
 
-pub(super) type Result<T> = std::result::Result<T, Invalid>;
-pub(super) type Map = BTreeMap<String, Node>;
+pub(crate) type Result<T> = std::result::Result<T, Invalid>;
+pub(crate) type Map = BTreeMap<String, Node>;
 
 #[derive(Debug, Clone)]
-pub(super) struct Node {
-    pub(super) line: usize,
+pub(crate) struct Node {
+    pub(crate) line: usize,
     value: Rc<Value>,
 }
 
@@ -38,22 +38,22 @@ enum Value {
 }
 
 impl Node {
-    pub(super) fn invalid(&self, problem: impl Into<String>) -> Invalid {
+    pub(crate) fn invalid(&self, problem: impl Into<String>) -> Invalid {
         Invalid { line: self.line, problem: problem.into() }
     }
 
-    pub(super) fn is_null(&self) -> bool {
+    pub(crate) fn is_null(&self) -> bool {
         matches!(*self.value, Value::Null)
     }
 
-    pub(super) fn text(&self) -> Result<&str> {
+    pub(crate) fn text(&self) -> Result<&str> {
         match &*self.value {
             Value::Text(text) => Ok(text),
             _ => Err(self.invalid("expected a string")),
         }
     }
 
-    pub(super) fn bool(&self) -> Result<bool> {
+    pub(crate) fn bool(&self) -> Result<bool> {
         match self.text().unwrap_or_default().to_lowercase().as_str() {
             "true" | "yes" | "on" | "y" => Ok(true),
             "false" | "no" | "off" | "n" => Ok(false),
@@ -61,14 +61,14 @@ impl Node {
         }
     }
 
-    pub(super) fn list(&self) -> Result<&[Self]> {
+    pub(crate) fn list(&self) -> Result<&[Self]> {
         match &*self.value {
             Value::List(items) => Ok(items),
             _ => Err(self.invalid("expected a list")),
         }
     }
 
-    pub(super) fn entries(&self) -> Result<Map> {
+    pub(crate) fn entries(&self) -> Result<Map> {
         match &*self.value {
             Value::Map(map) => Ok(map.clone()),
             Value::Null => Ok(Map::new()),
@@ -76,38 +76,38 @@ impl Node {
         }
     }
 
-    pub(super) fn fields(&self) -> Result<Fields> {
+    pub(crate) fn fields(&self) -> Result<Fields> {
         self.entries().map(Fields)
     }
 }
 
 /// A map whose keys are removed as they are read, so that the rest can be reported.
 #[derive(Clone, Default)]
-pub(super) struct Fields(pub(super) Map);
+pub(crate) struct Fields(pub(crate) Map);
 
 impl Fields {
-    pub(super) fn take(&mut self, key: &str) -> Option<Node> {
+    pub(crate) fn take(&mut self, key: &str) -> Option<Node> {
         self.0.remove(key).filter(|node| !node.is_null())
     }
 
-    pub(super) fn text(&mut self, key: &str) -> Result<Option<String>> {
+    pub(crate) fn text(&mut self, key: &str) -> Result<Option<String>> {
         self.take(key).map(|node| node.text().map(Into::into)).transpose()
     }
 
-    pub(super) fn list(&mut self, key: &str) -> Result<Vec<Node>> {
+    pub(crate) fn list(&mut self, key: &str) -> Result<Vec<Node>> {
         self.take(key).map_or(Ok(Vec::new()), |node| node.list().map(Into::into))
     }
 
-    pub(super) fn texts(&mut self, key: &str) -> Result<Vec<String>> {
+    pub(crate) fn texts(&mut self, key: &str) -> Result<Vec<String>> {
         self.list(key)?.iter().map(|node| node.text().map(Into::into)).collect()
     }
 
-    pub(super) fn fields(&mut self, key: &str) -> Result<Self> {
+    pub(crate) fn fields(&mut self, key: &str) -> Result<Self> {
         self.take(key).map_or(Ok(Self::default()), |node| node.fields())
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Node> {
+pub(crate) fn parse(text: &str) -> Result<Node> {
     document(text).map_err(|error| with_hint(error, text))
 }
 
