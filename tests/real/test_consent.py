@@ -390,3 +390,49 @@ def test_roots_that_are_deleted_together_are_destroyed_in_order(daemon, clone):
     upstream = nth_run(daemon, "staging-a", 2).waits_for("downstream-unfinished")
     nth_run(daemon, "prod-a", 2).expect("Needs Confirmation").confirm().ends("Applied")
     upstream.expect("Needs Confirmation")
+
+
+def test_an_override_lapses_with_the_permission(daemon, signalbox, clone):
+    def configure(rescuers):
+        daemon.extra_config = f'team "rescue" {{ members = {rescuers} }}\n'
+        daemon.extra_config += 'approval "all" { override_teams = ["rescue"] }\n'
+
+    clone.push({"envs/app/main.tf": server("1")})
+    watch(daemon, "app", clone.url, PUSH)
+    daemon.user("ada")
+    daemon.owners += ["ada"]
+    configure('["ada"]')
+    start(daemon)
+    end = freeze(signalbox)
+    run = daemon.run("app").waits_for("needs-approval")
+    daemon.cli("run", "override", run.id, "needs-approval", "--reason", "Urgent", "--yes", token="ada")
+    await_frozen(run)
+    configure("[]")
+    daemon.restart()
+    assert named_runs(signalbox(*end)) == []
+    run.waits_for("needs-approval")
+
+
+def test_blocks_change_without_mixing_up_states(daemon, clone, scratch):
+    def root(name):
+        paths = f'path = "{scratch}/{name}"\nworkspace_dir = "{scratch}/{name}.d"'
+        return f'terraform {{\nbackend "local" {{\n{paths}\n}}\n}}\n{VARIABLE}{server("var.size")}'
+
+    clone.push({"dev/a/main.tf": root("a"), "dev/a/one.tfvars": "size = 1", "prod/x/main.tf": server("1")})
+    discover(daemon, clone, "old", "dev/**")
+    discover(daemon, clone, "prod", "prod/**")
+    start(daemon)
+    daemon.run("old-a-one").waits_for("first-plan").confirm().ends("Applied")
+    second = push(daemon, clone, {"dev/a/two.tfvars": "size = 2", "dev/a/common.tfvars": "size = 0"})
+    run_of(daemon, "old-a-two", second).waits_for("first-plan").confirm().ends("Applied")
+
+    daemon.remove_workspace("old")
+    discover(daemon, clone, "dev", "dev/**")
+    daemon.restart()
+    daemon.cli("vcs", "sync")
+    for name in ("dev-a-one", "dev-a-two"):
+        daemon.run(name).ends("No Changes")
+
+    clone.git("mv", "dev/a", "prod/a")
+    push(daemon, clone, {})
+    assert "prod-a-two now has" in daemon.cli("run", "start", "dev-a-two", "--destroy", status=1).stderr

@@ -192,7 +192,9 @@ def test_a_weaker_plan_assumes_roles_with_its_own_credentials(daemon, repository
 
 
 def test_a_workspace_keeps_its_inputs(daemon, repository, scratch):
-    backend = f'terraform {{\nbackend "local" {{\npath = "{scratch}/a"\nworkspace_dir = "{scratch}/w"\n}}\n}}\n'
+    backend = (
+        f'terraform {{\nbackend "local" {{\npath = "{scratch}/a"\nworkspace_dir = "{scratch}/w"\n}}\n}}\n'
+    )
     code = 'variable "size" { default = 0 }\nresource "terraform_data" "x" { input = var.size }\n'
     push = repository.clone.push
     push({"live/app/main.tf": backend + code, "live/app/terraform.tfvars": "size = 1"})

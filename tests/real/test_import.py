@@ -589,4 +589,6 @@ def test_a_backend_block_is_reported_before_the_move(daemon, hcp):
         hcp.workspace(name, related=related, working_directory=directory)
         hcp.blobs[f"cv-{name}"] = configuration(name, "./live/main.tf", 'terraform {\nbackend "s3" {}\n}')
     found = holds(run_import(daemon, hcp))
-    assert {key: held for key, held in found.items() if "backend" in key} == {"workspaces/app/backend": ["app"]}
+    assert {key: held for key, held in found.items() if "backend" in key} == {
+        "workspaces/app/backend": ["app"]
+    }

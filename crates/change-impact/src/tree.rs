@@ -140,6 +140,13 @@ impl Tree {
         self.listing.is_submodule(path)
     }
 
+    /// Whether the files of a directory are in a submodule or behind a link, so that the listing lacks them.
+    pub fn is_unlisted(&self, directory: &str) -> bool {
+        let mut places =
+            std::iter::successors(Some(directory), |path| (!path.is_empty()).then(|| parent(path)));
+        places.any(|path| self.is_submodule(path) || self.is_link(path)) && self.entry(directory).is_some()
+    }
+
     /// The Terragrunt unit that is in a directory, or that a stack generates there.
     pub fn unit(&self, directory: &str, overrides: Overrides) -> Option<Unit> {
         // Terragrunt keeps the links in the directory's path.

@@ -105,7 +105,7 @@ pub struct Scan {
     pub roots: Vec<Root>,
     /// Every directory with configuration files or a unit.
     pub directories: BTreeSet<String>,
-    /// The directories with a file that cannot be parsed.
+    /// The directories with a file that cannot be parsed, and the known ones that are now in a submodule or behind a link.
     pub unreadable: BTreeSet<String>,
     /// The directories below which a stack may generate units that could not be listed.
     pub unlisted: BTreeSet<String>,

@@ -77,6 +77,8 @@ pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str, known: Known) -> Re
     scan.directories = modules.0.keys().map(|path| text(path)).chain(with_units).collect();
     let broken = modules.0.iter().filter(|(_, module)| !module.broken.is_empty());
     scan.unreadable = broken.map(|(path, _)| text(path)).collect();
+    let directories = known.live.keys().map(|id| &id.directory);
+    scan.unreadable.extend(directories.filter(|directory| commit.is_unlisted(directory)).cloned());
     scan.unlisted = units.unlisted.iter().map(|path| text(path)).collect();
     Ok(Scan { known, ..scan })
 }
@@ -109,6 +111,11 @@ fn choose(
         }
         let (directory, mut unused) = (text(&suggested[0].directory), Vec::new());
         let chosen = kept::merge(&candidates, known, tree, &mut unused);
+        let is_declared = suggested.iter().any(|one| one.order.is_some() || is_unplanned(one));
+        for one in chosen.iter().filter(|one| is_declared && one.workspace.order.is_none()) {
+            let problem = format!("{} is not a project of atlantis.yaml, but keeps its workspace", one.id);
+            ignored.push((directory.clone(), problem));
+        }
         if chosen.is_empty() && suggested.iter().any(is_unplanned) {
             ignored.push((directory, "it gets no workspace, because Atlantis would not plan it".to_owned()));
         } else if !unused.is_empty() {

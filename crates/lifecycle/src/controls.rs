@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::approvals::{Approvals, Requirement, Tally};
+use crate::confirmation::Reason;
 
 /// A plan that has waited for a freeze is repeated if it is older than this.
 pub const MAX_FROZEN_PLAN_AGE: SignedDuration = SignedDuration::from_hours(24);
@@ -59,12 +60,18 @@ pub struct Controls {
     pub other_names: Vec<String>,
     /// Why its apply must not be launched now, for a cause that only its readiness shows.
     pub hold: Option<String>,
+    /// The plan's warnings. A confirmation that was given without one of them is no approval.
+    pub warnings: Vec<Reason>,
 }
 
 impl Controls {
     /// The state of each rule.
     pub fn tallies<'a>(&'a self, approvals: &'a Approvals) -> impl Iterator<Item = Tally> + 'a {
-        self.requirements.iter().map(|requirement| requirement.tally(approvals))
+        self.requirements.iter().map(|requirement| {
+            let mut current = approvals.clone();
+            current.confirmations.retain(|one| self.warnings.iter().all(|warning| one.covers(warning)));
+            requirement.tally(&current)
+        })
     }
 
     /// The rules that are not met.

@@ -23,7 +23,6 @@ pub struct Fingerprint(BTreeMap<String, Planned>);
 #[derive(Debug, PartialEq, Eq)]
 struct Planned {
     action: String,
-    destroys: bool,
     whole: Hash,
     attributes: BTreeMap<String, Hash>,
 }
@@ -91,7 +90,6 @@ impl Planned {
             sides.iter().filter_map(|side| side.as_object()).flat_map(BTreeMap::keys).collect();
         Some(Self {
             action: action.as_str().to_owned(),
-            destroys: matches!(action, Action::Destroy | Action::Replace | Action::CreateThenDestroy),
             whole: hash(&[change, previous_address]),
             attributes: names
                 .into_iter()
@@ -123,13 +121,6 @@ fn hash(values: &[&Json]) -> Hash {
 }
 
 impl Fingerprint {
-    /// Whether both plans destroy or replace the same resource.
-    pub fn shares_destruction(&self, other: &Self) -> bool {
-        self.0
-            .iter()
-            .any(|(address, own)| own.destroys && other.0.get(address).is_some_and(|other| other.destroys))
-    }
-
     /// Reads `terraform show -json` of a saved plan.
     ///
     /// # Errors
@@ -145,7 +136,7 @@ impl Fingerprint {
             let whole = hash(&[&plan.action_invocations]);
             (
                 "actions".to_owned(),
-                Planned { action: "invoke".to_owned(), destroys: false, whole, attributes: BTreeMap::new() },
+                Planned { action: "invoke".to_owned(), whole, attributes: BTreeMap::new() },
             )
         });
         Ok(Self(

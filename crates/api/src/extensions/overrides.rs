@@ -30,7 +30,8 @@ fn document(Override { code, effect, refusal, ships, confirms, discards }: Overr
 
 fn earlier_run(run: Run) -> EarlierRun {
     let mut document = EarlierRun::default();
-    (document.id, document.state_name) = (run.id.to_string(), run.state.name().to_owned());
+    let name = if run.state.is_apply_queued() { "Confirmed, waiting" } else { run.state.name() };
+    (document.id, document.state_name) = (run.id.to_string(), name.to_owned());
     (document.created_by, document.message) = (run.created_by, run.options.message);
     document
 }

@@ -43,6 +43,30 @@ impl Comparison<'_> {
         found.into_iter().map(|(old, root)| self.continued(old, root, facts)).collect()
     }
 
+    /// The roots as they were in the removed workspaces of another block, such as one with another label. A search with them
+    /// keeps their files.
+    pub fn inherited(&self, facts: &Facts) -> Vec<Root> {
+        let own_file = |root: &Root| root.var_files.last().or(root.backend_config_files.last()).cloned();
+        let removed =
+            facts.workspaces.values().filter(|one| !one.is_foreign && !self.known.contains_key(&one.name));
+        let inherit = |last: &Root| {
+            let there = self.scan.roots_in(&last.id.directory);
+            let environment = match own_file(last) {
+                None if last.terraform_workspace.is_none() => String::new(),
+                file => {
+                    there.iter().find(|new| own_file(new) == file && file.is_some())?.id.environment.clone()
+                }
+            };
+            let id = RootId { directory: last.id.directory.clone(), environment };
+            let is_known = there
+                .iter()
+                .any(|new| new.has_options_of(last) || self.scan.known.live.contains_key(&new.id));
+            let has_automatic_files = there.first().filter(|_| !is_known)?.has_automatic_files;
+            Some(Root { id, has_automatic_files, ..last.clone() })
+        };
+        removed.filter_map(|one| inherit(one.last_used.as_ref()?)).collect()
+    }
+
     /// Each workspace without a root, by name, and the only new root with its state location.
     fn by_state(&self, facts: &Facts) -> HashMap<&str, (&Discovered, &Root)> {
         let is_gone = |one: &&Discovered| matches!(one.presence, Presence::Deleted | Presence::Held(_));

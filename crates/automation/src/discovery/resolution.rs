@@ -32,7 +32,15 @@ impl<'a> Comparison<'a> {
         result.conflicts.extend(refused);
         self.refuse_shared_states(&mut result);
         let mut retired: HashMap<_, Vec<_>> = HashMap::new();
-        self.retired(facts).for_each(|one| retired.entry(&one.root.id).or_default().push(one));
+        // While a root may have moved, another one in its old place is not the same.
+        let may_have_moved = |one: &&Discovered| {
+            let mut places =
+                self.successors(one, facts).into_iter().filter(|new| *new != one.root.id.directory);
+            facts.has_resources(&one.name) && places.any(|new| !self.scan.roots_in(&new).is_empty())
+        };
+        self.retired(facts)
+            .filter(|one| !may_have_moved(one))
+            .for_each(|one| retired.entry(&one.root.id).or_default().push(one));
         for new in std::mem::take(&mut self.newcomers) {
             // A root can have had several workspaces, if another one has moved to its place.
             let owners = retired.get(&new.id).map_or(&[][..], Vec::as_slice);
@@ -150,9 +158,12 @@ impl<'a> Comparison<'a> {
         for (name, root) in names.into_iter().zip(&self.newcomers) {
             let (key, directory) = (name.to_lowercase(), &root.id.directory);
             if let Some(Discovered { name, root: old, .. }) = sources.get(directory) {
+                let is_shared = self.scan.roots_in(directory).len() > 1;
+                let blocks =
+                    if is_shared { ", and give the directory's other environments blocks too" } else { "" };
                 let text = format!(
                     "it gets no workspace yet, because it may be {} after a move, or a new root. If it has moved, give it a \
-                     block with `renamed_from = \"{name}\"`. If it is new, destroy the old one with `signalbox run start {name} --destroy`",
+                     block with `renamed_from = \"{name}\"`{blocks}. If it is new, destroy the old one with `signalbox run start {name} --destroy`",
                     old.id
                 );
                 result.undecided.push(conflict(root, text).1);

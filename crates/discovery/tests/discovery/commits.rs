@@ -156,3 +156,17 @@ fn what_exceeds_a_limit_is_named() {
     let stack = String::from_iter((0..5001).map(|number| unit(&format!("u{number}"), "")));
     Branch::with(&[(STACK, &stack)]).has(&[]).says("more than 5,000 units");
 }
+
+#[test]
+fn new_root_does_not_get_the_workspace_of_one_that_may_have_moved() {
+    let edited = |all: &mut crate::branch::Files| {
+        rename(all, "live/a/", "live/b/");
+        all.insert("live/b/more.tf".into(), String::new());
+    };
+    Branch::with(&[("live/a/main.tf", RESOURCE)])
+        .edit(edited)
+        .write(&[("live/a/main.tf", "resource \"terraform_data\" \"other\" {}")])
+        .has(&["p-a live/a Held"])
+        .remove("live/b/")
+        .has(&["p-a live/a"]);
+}

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use config::Source;
+use lifecycle::State;
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::{Authors, Contributions};
 use lifecycle::id::ConfigurationVersionId;
 use mirror::LoggedCommit;
-use store::Run;
+use store::{PageRequest, Run, RunFilter};
 
 use super::contributors;
 use crate::context::Context;
@@ -16,6 +17,8 @@ use crate::repositories::{Error, Remote, Repository};
 const MAX_COMMITS: usize = 30;
 /// How many triggers and replacements are followed back.
 const MAX_CAUSES: usize = 50;
+/// How many earlier runs are searched for triggers.
+const MAX_EARLIER: u32 = 50;
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// A run's code.
@@ -51,7 +54,7 @@ pub(super) async fn of(context: &Context, run: &Run, code: Code<'_>) -> Contribu
     found
 }
 
-/// A run that another one caused inherits that run's contributions.
+/// A run inherits the contributions of the run that caused it, and of the triggers that its workspace has not applied.
 async fn add_all(
     context: &Context,
     run: &Run,
@@ -59,6 +62,21 @@ async fn add_all(
     found: &mut Contributions,
 ) -> Result<(), Error> {
     add_own(context, run, code, &mut found.all).await?;
+    add_causes(context, run, found).await?;
+    let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
+    let newest = context.store.newest_runs(&filter, PageRequest::first(MAX_EARLIER)).await?.items;
+    let earlier = newest.iter().filter(|other| other.seq < run.seq && !other.facts.plan_only);
+    let has_succeeded =
+        |other: &Run| matches!(other.state, State::Applied | State::NoChanges) && !other.is_partial();
+    for other in earlier.take_while(|other| !run.facts.destroy && !has_succeeded(other)) {
+        if other.options.triggered_by.is_some_and(|by| by.workspace != run.workspace) {
+            add_causes(context, other, found).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn add_causes(context: &Context, run: &Run, found: &mut Contributions) -> Result<(), Error> {
     let mut next = run.options.triggered_by;
     for _ in 0..MAX_CAUSES {
         let Some(by) = next else { return Ok(()) };

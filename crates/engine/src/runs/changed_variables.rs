@@ -1,4 +1,4 @@
-//! Finds the variables that a waiting plan has used, and that now have other values.
+//! Finds the variables and source settings that a waiting plan has used, and that now have other values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,9 +6,11 @@ use std::sync::Arc;
 use runner::RunDir;
 use serde_json::Value;
 use store::{Extent, PlanSummary, Run, Settings, Workspace};
+use vcs::Refs;
 
 use super::compared_variables::Compared;
 use crate::context::Context;
+use crate::workspaces::fingerprints::Selection;
 use crate::workspaces::settings;
 
 impl Context {
@@ -33,8 +35,12 @@ impl Context {
         else {
             return Ok(Vec::new());
         };
-        let mut names =
-            self.settings(workspace).await?.map(|now| differences(&then, &now)).unwrap_or_default();
+        let (now, refs) = (self.settings(workspace).await?, self.watched.refs_of(workspace.id));
+        let mut names = Vec::new();
+        if let Some(now) = &now {
+            names = differences(&then, now);
+            names.extend(changed_selection(&then, now, refs.as_deref()).map(|name| (name.to_owned(), None)));
+        }
         if let Some(json) = plan.plan_json.filter(|_| names.iter().any(|(_, input)| input.is_some())) {
             match self.plan_variables(json).await {
                 Ok(used) => names.retain(|(_, input)| {
@@ -80,6 +86,25 @@ fn differences(then: &Settings, now: &Settings) -> Vec<(String, Option<String>)>
             && ![then, now].iter().any(|one| one.fixed_variables.contains(input))
     };
     of_inputs.chain(of_environment).filter(|(_, input)| !input.as_ref().is_some_and(is_overridden)).collect()
+}
+
+/// The settings that select other files or another state than before.
+fn changed_selection(
+    then: &Settings,
+    now: &Settings,
+    refs: Option<&Refs>,
+) -> impl Iterator<Item = &'static str> {
+    let (before, current) =
+        (Selection { settings: then, refs }.fingerprints(), Selection { settings: now, refs });
+    let differs = |digest: Option<String>| digest.is_some_and(|digest| !current.means(&digest));
+    let workspaces =
+        [then, now].map(|one| one.command_options.terraform_workspace.as_deref().unwrap_or("default"));
+    let all = [
+        ("the source or working directory", differs(before.source)),
+        ("var_files", differs(before.var_files)),
+        ("terraform_workspace", workspaces[0] != workspaces[1]),
+    ];
+    all.into_iter().filter_map(|(name, has_changed)| has_changed.then_some(name))
 }
 
 fn changed<T: PartialEq>(then: &BTreeMap<String, T>, now: &BTreeMap<String, T>) -> BTreeSet<String> {

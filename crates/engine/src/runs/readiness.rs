@@ -353,6 +353,14 @@ impl Context {
         // Releases up to format 4 recorded only the name.
         let unrecorded = run.confirmed_by.clone().filter(|by| !approvals.is_confirmed_by(by));
         approvals.confirmations.extend(unrecorded.map(|by| Confirmation { by, ..Confirmation::default() }));
+        let authorizer = self.authorizer();
+        approvals.overridden_rules.retain(|rule, by| {
+            authorizer
+                .config
+                .approvals
+                .get(rule)
+                .is_none_or(|rule| authorizer.is_in_any(by, &rule.override_teams))
+        });
         RunSnapshot {
             facts: run.facts,
             origin: run.origin(),

@@ -90,7 +90,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;
             if !run.facts.plan_only {
                 basis.ancestry = Box::pin(precedents::ancestry(context, run, code)).await?;
-                basis.rejected_in = Box::pin(precedents::rejection(context, run, plan, json)).await?;
+                basis.rejected_in = Box::pin(precedents::rejection(context, run, json)).await?;
                 basis.policy_sets = Some(context.authorizer().policy_set_keys(workspace));
             }
             plan.basis = Some(Box::new(basis));

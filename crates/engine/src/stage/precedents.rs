@@ -1,10 +1,10 @@
 //! Compares a new plan with what its workspace has applied, and with what users have rejected.
 
+use lifecycle::State;
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Ancestry;
-use lifecycle::{RunCause, State};
 use review::Fingerprint;
-use store::{Digest, Operation, PageRequest, PlanSummary, Run, RunFilter};
+use store::{Digest, Operation, PageRequest, Run, RunFilter};
 
 use crate::context::Context;
 use crate::runs::pinning::FETCH_TIME_LIMIT;
@@ -48,16 +48,13 @@ pub(super) async fn ancestry(
     Ok((base == Some(code.commit)).then_some(Ancestry::Older))
 }
 
-/// For an automatic run: a run since the last full apply that a user has rejected, and that had one of its changes. A push is new
-/// code, so only a destruction counts for it.
+/// For an automatic run: a run since the last full apply that a user has rejected, and that had one of its changes.
 pub(super) async fn rejection(
     context: &Context,
     run: &Run,
-    summary: &PlanSummary,
     plan: Digest,
 ) -> Result<Option<RunId>, store::Error> {
-    let is_push = run.origin() == RunCause::Push;
-    if !(run.origin().is_indirect() || is_push && summary.destructions > 0) {
+    if !run.origin().is_automatic() {
         return Ok(None);
     }
     let is_decided =
@@ -83,8 +80,7 @@ pub(super) async fn rejection(
             continue;
         }
         match futures::future::try_join(changes(json), changes(plan)).await {
-            Ok((then, now))
-                if !(if is_push { now.shares_destruction(&then) } else { now.overlaps(&then) }) => {}
+            Ok((then, now)) if !now.overlaps(&then) => {}
             Err(error) if error.is_transient() => return Err(error),
             // A rejected plan that cannot be read may have had any change.
             _ => return Ok(Some(other.id)),

@@ -2,7 +2,7 @@
 
 use automation::discovery::Proposal;
 use automation::{Followed, Pushed};
-use config::{Source, WorkspaceConfig};
+use config::{Discovered, Presence, Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
 use store::{Cause, PinnedCommit, Settings, Tracked as _, Workspace};
 
@@ -59,6 +59,16 @@ impl Context {
         Ok(applied
             .filter(|run| run.basis().is_none_or(|basis| selection.matches(&basis.fingerprints)))
             .and_then(|run| run.configuration_version))
+    }
+
+    /// The discovered workspace that has the state location of a removed one.
+    pub(super) fn heir_of_state(&self, name: &str) -> Option<String> {
+        let derived = self.derived.borrow();
+        let all = || derived.workspaces.values().flat_map(|block| block.values());
+        let old = all().find(|one| one.name == name && one.presence == Presence::Left)?;
+        let has_state =
+            |one: &&Discovered| one.root.location.is_some() && one.root.location == old.root.location;
+        all().filter(has_state).find(|one| one.presence == Presence::Present).map(|one| one.name.clone())
     }
 
     /// The key of the repository from which the workspace's root was deleted.

@@ -114,6 +114,11 @@ impl Context {
         if !request.destroy {
             return Err(refuse("so it accepts only destroy runs; restore its block for any other run"));
         }
+        if let Some(heir) = self.heir_of_state(name) {
+            return Err(Refusal::Conflict(format!(
+                "{heir} now has the state of {name}, so a destroy would remove its resources; use `signalbox workspace forget {name}`"
+            )));
+        }
         if let Some(block) = self.config().retired.get(name) {
             return Box::pin(self.prepare_deleted(workspace, block, request)).await;
         }

@@ -16,7 +16,8 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
     }
     if state.has_waiting_plan() {
         all.extend(run.controls.holding(&run.approvals).cloned().map(Blocker::Freeze));
-        all.extend((run.approvals.awaits_fetch && run.controls.freezes.is_empty()).then_some(Blocker::Fetch));
+        let is_frozen = run.controls.holding(&run.approvals).next().is_some();
+        all.extend((run.approvals.awaits_fetch && !is_frozen).then_some(Blocker::Fetch));
     }
     if is_pending && entry.is_ordered {
         let unmatched = &run.relations.unmatched;

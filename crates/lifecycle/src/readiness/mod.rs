@@ -49,8 +49,6 @@ pub struct Readiness {
     pub auto_apply: Decision,
     /// What binds the launch of its apply.
     pub controls: Controls,
-    /// The plan's warnings, including those that its consent covers.
-    pub all_warnings: Vec<Reason>,
 }
 
 /// Returns a run's readiness.
@@ -59,10 +57,10 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
     let standing = run.plan.as_ref().map(|plan| standing::of(run, plan, &reasons)).unwrap_or_default();
     let auto_apply = run.plan.as_ref().map(|_| run.facts.consent.decide(&reasons)).unwrap_or_default();
     let (blockers, ending) = (blockers::of(workspace, run), ending::of(workspace, run, &standing));
-    let approvals: Vec<_> = run.controls.tallies(&run.approvals).collect();
+    let controls = reasons::with_warnings(&run.controls, &reasons);
+    let approvals: Vec<_> = controls.tallies(&run.approvals).collect();
     let is_confirmed = matches!(standing, Standing::Automatic | Standing::Confirmed(_))
         && approvals.iter().all(Tally::is_met);
-    let all_warnings = reasons.iter().filter(|reason| reason.is_warning()).cloned().collect();
     match &standing {
         _ if is_confirmed || auto_apply == Decision::Allowed => reasons.clear(),
         Standing::Lapsed { by: Some(by), cause } => reasons.push(Reason::Lapsed(by.clone(), cause.clone())),
@@ -70,10 +68,7 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
     }
     let fetch = blockers.iter().find(|blocker| **blocker == Blocker::Fetch).map(ToString::to_string);
     Readiness {
-        controls: Controls {
-            hold: ending.as_ref().map(ToString::to_string).or(fetch),
-            ..run.controls.clone()
-        },
+        controls: Controls { hold: ending.as_ref().map(ToString::to_string).or(fetch), ..controls },
         confirmer: if let Standing::Confirmed(by) = standing { Some(by) } else { None },
         confirmations: reasons,
         newer_commit: commits::newer(workspace, run),
@@ -83,7 +78,6 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
         approvals,
         is_confirmed,
         auto_apply,
-        all_warnings,
     }
 }
 
@@ -109,6 +103,7 @@ impl Readiness {
     pub fn label(&self, state: State) -> &'static str {
         match state {
             _ if self.is_confirmed && self.is_frozen() => "Confirmed, frozen",
+            _ if self.is_confirmed && self.blockers.contains(&Blocker::Fetch) => "Confirmed, waiting",
             _ if !state.waits_for_person() || state == State::PolicyOverride => state.name(),
             _ if self.is_confirmed && !self.blockers.is_empty() => "Confirmed, waiting",
             _ if self.needs_approval() => "Needs Approval",
@@ -143,7 +138,7 @@ impl Readiness {
     /// The record of a confirmation that this principal gives now.
     pub fn confirmation_by(&self, by: &str) -> Confirmation {
         let rules = self.controls.requirements.iter().map(|rule| (rule.name().to_owned(), rule.accepts(by)));
-        let seen = Some(self.all_warnings.iter().map(Reason::key).collect());
+        let seen = Some(self.controls.warnings.iter().map(Reason::key).collect());
         Confirmation { by: by.to_owned(), is_carried: false, seen, rules: rules.collect() }
     }
 

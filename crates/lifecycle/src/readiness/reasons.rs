@@ -4,6 +4,7 @@ use super::commits;
 use super::snapshot::{PlanSnapshot, RunSnapshot, Upload, WorkspaceSnapshot};
 use crate::confirmation::Reason;
 use crate::consent::Decision;
+use crate::controls::Controls;
 use crate::revision::{Ancestry, Arrival, Objection};
 use crate::{Consent, RunCause, State, gate};
 
@@ -13,7 +14,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         return Vec::new();
     }
     let mut all = Vec::from_iter(missing_authorization(workspace, run, plan));
-    all.extend(run.controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved));
+    let after_authorization = all.len();
     all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
     all.extend(first_plan(workspace, run, plan));
     all.extend(upstream_doubt(workspace, run));
@@ -26,6 +27,9 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     all.extend(
         plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview(review.number)),
     );
+    let controls = with_warnings(&run.controls, &all);
+    let unmet = controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved);
+    all.splice(after_authorization..after_authorization, unmet);
     // Only a user continues a plan that was withheld, even if the reason for that has gone.
     let state = run.entry.state;
     let was_withheld =
@@ -34,6 +38,14 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         all.insert(0, Reason::WasWithheld);
     }
     all
+}
+
+/// The controls of a plan with these reasons.
+pub(super) fn with_warnings(controls: &Controls, reasons: &[Reason]) -> Controls {
+    Controls {
+        warnings: reasons.iter().filter(|reason| reason.is_warning()).cloned().collect(),
+        ..controls.clone()
+    }
 }
 
 /// Whether the workspace auto-applies this run if, and only if, its plan was reviewed.

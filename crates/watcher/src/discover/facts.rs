@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use automation::discovery::{Comparison, Existing, Facts, Resolution};
 use change_impact::Moves;
-use config::{Config, Derived, DiscoverBlock, Discovered, Root, RootId, Scan, Source};
+use config::{Config, Derived, DiscoverBlock, Discovered, Known, Root, RootId, Scan, Source};
 use engine::WatcherPort;
 use engine::repositories::{Error, Repository};
 use lifecycle::id::OrganizationId;
@@ -41,9 +41,10 @@ impl Search<'_> {
     ) -> Result<Result<Outcome, String>, Error> {
         let mut own = derived.workspaces.get(&self.block.selector.label).cloned().unwrap_or_default();
         let explicit = self.config.explicit_directories(self.block);
-        let (mut facts, mut moved) = (None, BTreeMap::new());
+        let (mut facts, mut moved, mut inherited) = (None, BTreeMap::new(), Vec::<Root>::new());
         loop {
-            let known = self.related(derived).chain(own.values()).collect();
+            let mut known: Known = self.related(derived).chain(own.values()).collect();
+            known.former.extend(inherited.iter().map(|root| (root.id.clone(), root.clone())));
             let scan = match trees.scan(self.repository, self.commit, self.branch, known).await? {
                 Ok(scan) => scan,
                 Err(why) => return Ok(Err(why)),
@@ -52,7 +53,8 @@ impl Search<'_> {
             if facts.is_none() && comparison.needs_facts() {
                 let facts = facts.insert(Box::pin(self.facts(derived, &scan)).await?);
                 moved.extend(comparison.moved(facts).into_iter().map(|one| (one.name.clone(), one)));
-                if !moved.is_empty() {
+                inherited = comparison.inherited(facts);
+                if !moved.is_empty() || !inherited.is_empty() {
                     own.extend(moved.clone());
                     continue;
                 }

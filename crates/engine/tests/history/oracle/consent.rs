@@ -77,7 +77,10 @@ impl Oracle {
         let objections = [
             (self.rejected.contains(&index) && !is_accepted, "withheld: rejected"),
             (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
-            (is_indirect && self.repeats_rejected_plan(outside, run), "withheld: rejected plan"),
+            (
+                (is_indirect || run.origin == Origin::Push) && self.repeats_rejected_plan(outside, run),
+                "withheld: rejected plan",
+            ),
             (is_outdated && run.origin == Origin::Retry, "withheld: outdated retry"),
             (
                 is_outdated && run.origin == Origin::Push && settings.has(Feature::Supersede),

@@ -3,6 +3,7 @@
 use super::expect::net;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
+use crate::actions::Edit;
 use crate::actions::Target::{Daemon, FirstAgent};
 use crate::controls::Control::*;
 use crate::controls::Route;
@@ -205,4 +206,32 @@ fn frozen_plan_waits_until_the_repository_can_be_read() {
         .after(&[Heal])
         .expect_applies(1)
         .recover_and_verify();
+}
+
+#[test]
+fn approvals_lapse_with_a_new_warning() {
+    with_rule(2, false)
+        .after(&[Control(StartFreeze)])
+        .after(&[Control(Start(Ada, Net)), approve(Bob), approve(Cyd), approve(Ada), RotateSecret])
+        .after(&[Control(EndFreezes), approve(Ada), approve(Bob)])
+        .expect_applies(0);
+}
+
+#[test]
+fn frozen_plan_of_another_source_is_not_applied() {
+    net(Mode::Auto, &[])
+        .after(&[Git(Push(&[(Net, A)]))])
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, B)]))])
+        .after(&[Config(Net, Edit::WorkingDirectory), Control(EndFreezes), Ticks(3)])
+        .expect_applies(1);
+}
+
+#[test]
+fn override_of_a_freeze_does_not_apply_a_reverted_commit() {
+    net(Mode::Auto, &[])
+        .after(&[Git(Push(&[(Net, A)]))])
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, B)]))])
+        .perform(&[Forge(Outage::LostWebhooks), Git(Revert), Control(Approve(Owner, Route::OverrideFreeze))])
+        .after(&[Heal, Ticks(3)])
+        .expect_applies(1);
 }
