@@ -266,7 +266,8 @@ def test_a_root_that_moves_into_a_frozen_directory_is_frozen(daemon, signalbox, 
     clone.git("mv", "live/dev/db", "live/prod/db")
     run_of(daemon, "live-dev-db", push(daemon, clone, {})).ends("No Changes")
 
-    run = await_frozen(run_of(daemon, "live-dev-db", push(daemon, clone, {"live/prod/db/data.tf": ""})))
+    run = run_of(daemon, "live-dev-db", push(daemon, clone, {"live/prod/db/data.tf": ""}))
+    assert run.waits_for("source-changed").confirm().codes() == ["frozen"]
     assert run.show()["plan"]["destructions"] == 1
     assert named_runs(signalbox(*end)) == [run.id]
     run.ends("Applied")
@@ -406,7 +407,7 @@ def test_an_override_lapses_with_the_permission(daemon, signalbox, clone):
     end = freeze(signalbox)
     run = daemon.run("app").waits_for("needs-approval")
     daemon.cli("run", "override", run.id, "needs-approval", "--reason", "Urgent", "--yes", token="ada")
-    await_frozen(run)
+    assert run.codes() == ["frozen"]
     configure("[]")
     daemon.restart()
     assert named_runs(signalbox(*end)) == []

@@ -180,9 +180,7 @@ fn of_run(run: &Run) -> Outcome {
     match run.state {
         State::Pending if !run.facts.plan_only => Outcome::new(Pending, "Queued"),
         State::Applying(_) => Outcome::new(Pending, "Applying"),
-        State::Tasks(_) if lifecycle::queue::is_in_apply_phase(run.state) => {
-            Outcome::new(Pending, "Applying")
-        }
+        State::Tasks(_) if run.state.is_in_apply_phase() => Outcome::new(Pending, "Applying"),
         State::Pending | State::Planning(_) | State::Tasks(_) | State::PolicyCheck(_) => {
             Outcome::new(Pending, "Planning")
         }

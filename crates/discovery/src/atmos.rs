@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::file_kind::FileKind;
-use crate::notes::Notes;
+use crate::notes::{Notes, remark};
 use crate::tree::Tree;
 use crate::yaml;
 
@@ -17,11 +17,15 @@ impl Atmos {
     pub(crate) fn read(tree: &Tree, notes: &mut Notes) -> Self {
         let base_path = |file: &Path| {
             notes.untranslated(file, "Atmos is not supported, so its components get no workspaces");
-            let configured = || {
-                let mut top = yaml::parse(&tree.read(file).ok()?).ok()?.fields().ok()?;
-                top.fields("components").ok()?.fields("terraform").ok()?.text("base_path").ok()?
+            let configured = || -> Result<_, Box<dyn std::error::Error>> {
+                let mut top = yaml::parse(&tree.read(file)?)?.fields()?;
+                Ok(top.fields("components")?.fields("terraform")?.text("base_path")?)
             };
-            let path = configured().unwrap_or_else(|| DEFAULT_COMPONENTS.to_owned());
+            let configured = configured().unwrap_or_else(|error| {
+                notes.check(file, remark!("cannot be read, so components outside {DEFAULT_COMPONENTS} count as root modules: {error}"));
+                None
+            });
+            let path = configured.unwrap_or_else(|| DEFAULT_COMPONENTS.to_owned());
             let names: PathBuf = path.split('/').filter(|name| !matches!(*name, "" | "." | "..")).collect();
             Some(names).filter(|names| names != Path::new("")).unwrap_or_else(|| file.with_file_name(""))
         };

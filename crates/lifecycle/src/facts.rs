@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::consent::Decision;
-use crate::queue::is_in_apply_phase;
 use crate::{Consent, RunCause, State, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
@@ -147,7 +146,7 @@ impl Facts {
 
     /// Whether a run in this state is outside of its workspace's queue: it waits for no other run, and none waits for it.
     pub const fn bypasses_queue(self, state: State) -> bool {
-        self.plan_only || (self.save_plan && !is_in_apply_phase(state))
+        self.plan_only || (self.save_plan && !state.is_in_apply_phase())
     }
 
     /// The facts for a transition now: a run whose auto-apply is withheld takes the path of one without consent.

@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use crate::id::RunId;
-use crate::{Priority, Stage, State, TaskStage, Work};
+use crate::{Priority, Stage, State, Work};
 
 /// The queue's view of an unfinished run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -126,12 +126,7 @@ pub fn runs_to_preempt(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, Forc
 
 /// Whether Terraform has started on the run's apply, and the run has not finished.
 pub const fn is_applying(state: State) -> bool {
-    is_in_apply_phase(state) && !state.is_apply_queued()
-}
-
-/// Whether a run in this state has been approved and has not finished.
-pub const fn is_in_apply_phase(state: State) -> bool {
-    matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
+    state.is_in_apply_phase() && !state.is_apply_queued()
 }
 
 #[cfg(test)]
@@ -211,7 +206,7 @@ mod tests {
         assert_eq!(runs_to_preempt(&waiting[2..], waiting[2].run), Err(ForceExecuteError::AlreadyFirst));
         assert!(runs_to_preempt(&queue(State::Applying(Work::Queued)), waiting[3].run).is_ok());
         let applies =
-            [State::Applying(Work::Executing(Execution::Running)), State::Tasks(TaskStage::PostApply)];
+            [State::Applying(Work::Executing(Execution::Running)), State::Tasks(crate::TaskStage::PostApply)];
         for state in applies {
             let applying = queue(state);
             assert_eq!(

@@ -231,6 +231,11 @@ impl State {
         matches!(self, Self::Tasks(TaskStage::PreApply) | Self::Applying(Work::Queued))
     }
 
+    /// Whether the plan has been approved, and the run has not finished.
+    pub const fn is_in_apply_phase(self) -> bool {
+        matches!(self, Self::Applying(_) | Self::Tasks(TaskStage::PreApply | TaskStage::PostApply))
+    }
+
     /// The stable, unique name used in storage and parsed by [`FromStr`].
     pub const fn as_str(self) -> &'static str {
         use Execution::{Canceling, ForceCanceling, Running};

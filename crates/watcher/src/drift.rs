@@ -9,7 +9,6 @@ use jiff::SignedDuration;
 use lifecycle::baseline::Hazard;
 use lifecycle::catalog::{BlockerKind, ClearedBy};
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::queue::is_in_apply_phase;
 use lifecycle::readiness::Blocker;
 use lifecycle::{RunCause, Stage, State};
 use review::Findings;
@@ -29,7 +28,7 @@ const OVERDUE: SignedDuration = SignedDuration::from_mins(10);
 async fn basis(context: &WatcherPort, workspace: &Workspace) -> Result<Basis, store::Error> {
     let applies: Vec<State> = State::all()
         .into_iter()
-        .filter(|state| is_in_apply_phase(*state) || state.stage() == Stage::Apply)
+        .filter(|state| state.is_in_apply_phase() || state.stage() == Stage::Apply)
         .collect();
     let filter = RunFilter { workspace: Some(workspace.id), states: Some(applies), ..RunFilter::default() };
     let last_apply =

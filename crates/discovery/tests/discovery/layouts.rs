@@ -178,6 +178,7 @@ fn atmos_components_are_named_and_left_out() {
     assert_eq!(found.names(), ["bootstrap"]);
     found.lists("rootfs/usr/local/etc/atmos/atmos.yaml", "Atmos is not supported");
     found.leaves_out("parts/tf/vpc");
+    propose(&[("atmos.yaml", "a: ["), ("app/main.tf", RESOURCE)]).warns("atmos.yaml", "cannot be read");
 }
 
 #[test]

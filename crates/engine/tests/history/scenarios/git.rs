@@ -111,6 +111,7 @@ fn trigger_does_not_apply_discarded_push() {
 #[test]
 fn rejection_lasts_until_next_revision() {
     net(Manual, &[])
+        .after(&[PUSH, User(Net, Confirm)])
         .after(&[
             PUSH,
             User(Net, Discard),
@@ -120,7 +121,7 @@ fn rejection_lasts_until_next_revision() {
             User(Net, Discard),
             PUSH,
         ])
-        .expect_runs(Net, &[DISCARDED, DISCARDED, Applied]);
+        .expect_runs(Net, &[Applied, DISCARDED, DISCARDED, Applied]);
 }
 
 #[test]
