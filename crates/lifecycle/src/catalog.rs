@@ -165,7 +165,7 @@ catalog! {
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
         Rejected: "rejected-commit", User, "an earlier run of this code was discarded or canceled",
             "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
-        RejectedPlan: "rejected-plan", User, "a triggered or scheduled plan repeats a change that a user rejected",
+        RejectedPlan: "rejected-plan", User, "an automatic plan repeats a change that a user rejected",
             "Remove the cause of the change, and use `signalbox run discard {run}`. To apply it after all, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code",
             "If the rollback is intended, use `signalbox run confirm {run}`.";
