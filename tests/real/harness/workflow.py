@@ -1,6 +1,8 @@
 """Workspaces that watch a repository, and what tests of the git workflow wait for."""
 
 import http.client
+from http import HTTPStatus
+from urllib.error import HTTPError
 
 from .daemon import Daemon, Run
 from .tools import TOOLS
@@ -57,13 +59,22 @@ def commits(daemon, workspace):
     return [run["signalbox"]["commit"]["sha"] for run in runs(daemon, workspace)]
 
 
+def _runs_so_far(daemon, workspace):
+    """Like `runs`, but the workspace may not be discovered yet."""
+    try:
+        return runs(daemon, workspace)
+    except HTTPError as error:
+        if error.code == HTTPStatus.NOT_FOUND:
+            return []
+        raise
+
+
 def run_of(daemon, workspace, sha):
     """Waits for the newest run of a commit."""
 
     def find():
-        found = [
-            run for run in runs(daemon, workspace) if run["signalbox"].get("commit", {}).get("sha") == sha
-        ]
+        listed = _runs_so_far(daemon, workspace)
+        found = [run for run in listed if run["signalbox"].get("commit", {}).get("sha") == sha]
         return found and Run(daemon, found[-1]["id"])
 
     return wait_for(f"a run of {sha} in {workspace}", find)
@@ -71,7 +82,7 @@ def run_of(daemon, workspace, sha):
 
 def nth_run(daemon: Daemon, workspace: str, number: int) -> Run:
     """Waits for a workspace's run, counted from 1."""
-    found = wait_for(f"run {number} of {workspace}", lambda: runs(daemon, workspace)[number - 1 :])
+    found = wait_for(f"run {number} of {workspace}", lambda: _runs_so_far(daemon, workspace)[number - 1 :])
     return Run(daemon, found[0]["id"])
 
 
