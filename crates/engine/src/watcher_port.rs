@@ -148,6 +148,21 @@ impl WatcherPort {
         Box::pin(self.context.prepare_destroy(workspace, request))
     }
 
+    /// Queues the destroy run of a deleted root again, unless the root has returned.
+    pub fn repeat_destroy<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        submission: Submission<'a>,
+        request: &'a RunRequest,
+    ) -> Reply<'a, (), Refusal> {
+        Box::pin(async move {
+            if workspace.removed_at.is_some() && self.context.config().retired.contains_key(&workspace.name) {
+                self.context.queue_destroy(workspace, submission, request).await?;
+            }
+            Ok(())
+        })
+    }
+
     /// What repositories add to the running configuration.
     pub fn derived(&self) -> Arc<Derived> {
         self.context.derived.borrow().clone()

@@ -40,7 +40,7 @@ impl RunCause {
         }
     }
 
-    /// Whether no user started the run, and it can be applied. The daemon repeats such a run if its plan is outdated.
+    /// Whether no user started the run, and it can be applied.
     pub const fn is_automatic(self) -> bool {
         match self {
             Self::Push | Self::Trigger | Self::Schedule => true,

@@ -153,9 +153,7 @@ impl Engine {
             if !is_retired {
                 self.workspace_for(caller, workspace.id, Action::Delete).await?;
             }
-            let (settings, mut request) = self.context.prepare_destroy(&workspace, request).await?;
-            Box::pin(self.context.join_deletion(&workspace, &mut submission, &mut request)).await?;
-            return self.context.queue_with(&workspace, settings, submission, &request).await;
+            return Box::pin(self.context.queue_destroy(&workspace, submission, request)).await;
         }
         queue_current(&self.context, &workspace, submission, request).await
     }

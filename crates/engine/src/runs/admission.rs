@@ -45,7 +45,7 @@ impl Context {
     async fn end(&self, entry: &Entry, ending: &Ending) -> Result<(), RecordError> {
         let run = self.store.run(entry.run).await?;
         if run.state == entry.state && self.still_ends(&run, ending).await? {
-            let repeat = ending.cause_to_repeat().filter(|_| run.facts.cause.is_automatic());
+            let repeat = ending.cause_to_repeat().filter(|_| run.is_repeatable());
             // Whoever follows a queued apply must learn that it did not happen, unless another run takes its place.
             let is_replaced = repeat.is_some() || matches!(ending, Ending::Superseded(_));
             let error = (run.state.is_apply_queued() && !is_replaced)

@@ -4,6 +4,7 @@ use automation::discovery::Proposal;
 use automation::{Followed, Pushed};
 use config::{Discovered, Presence, Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
+use store::Run;
 use store::{Cause, PinnedCommit, Settings, Tracked as _, Workspace};
 
 use super::fingerprints::Selection;
@@ -78,8 +79,20 @@ impl Context {
         Some(Remote::of_config(&config, git, None).key())
     }
 
-    /// Makes a user's destroy of a deleted root part of the commit that deleted it, in place of the one that did not succeed.
-    pub(crate) async fn join_deletion(
+    /// Queues a destroy run in a removed workspace.
+    pub(crate) async fn queue_destroy(
+        &self,
+        workspace: &Workspace,
+        mut submission: Submission<'_>,
+        request: &RunRequest,
+    ) -> Result<Run, Refusal> {
+        let (settings, mut request) = self.prepare_destroy(workspace, request).await?;
+        self.join_deletion(workspace, &mut submission, &mut request).await?;
+        self.queue_with(workspace, settings, submission, &request).await
+    }
+
+    /// Makes a destroy of a deleted root part of the commit that deleted it, in place of the one that did not succeed.
+    async fn join_deletion(
         &self,
         workspace: &Workspace,
         submission: &mut Submission<'_>,

@@ -86,7 +86,7 @@ impl World {
                     if workspace == Workspace::Local
                         || is_locked
                         || run.facts.save_plan
-                        || self.was_warned(run) =>
+                        || self.was_warned(run) && !workspace.is_discovered() =>
                 {
                     Operation::Discard
                 }

@@ -142,9 +142,10 @@ impl Readiness {
         Confirmation { by: by.to_owned(), is_carried: false, seen, rules: rules.collect() }
     }
 
-    /// The reasons for confirmation that concern the plan itself.
+    /// The reasons for confirmation that concern the plan itself. They remain after a confirmation, because a further one
+    /// accepts them too.
     pub fn warnings(&self) -> impl Iterator<Item = &Reason> {
-        self.confirmations.iter().filter(|reason| reason.is_warning())
+        self.controls.warnings.iter()
     }
 
     /// The first blocker and all missing approvals, or else an unexpected confirmation, phrased to follow "waiting for".

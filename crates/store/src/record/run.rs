@@ -132,6 +132,11 @@ impl Run {
         repeated.map_or(self.facts.cause, |first| first.cause)
     }
 
+    /// Whether the daemon queued it, and so repeats it if its plan is outdated. A user's run may have had variables.
+    pub fn is_repeatable(&self) -> bool {
+        self.facts.cause.is_automatic() || self.options.deleted_in.is_some()
+    }
+
     /// Whether the daemon has ended its waiting plan, although nothing failed.
     pub fn was_withdrawn(&self) -> bool {
         self.state == State::Canceled(Stage::Apply)

@@ -50,9 +50,11 @@ pub(super) async fn fire(
         repeats: (entry.to != State::Applied).then(|| run.options.repeats.clone().unwrap_or_else(first)),
         triggered_by: Some(TriggeredBy { run: run.id, workspace: workspace.id }),
         change: run.options.change,
+        deleted_in: run.options.deleted_in.clone(),
         ..RunOptions::default()
     };
-    let request = RunRequest { options, auto_apply, source: SOURCE.to_owned(), ..RunRequest::default() };
+    let (source, destroy) = (SOURCE.to_owned(), run.facts.destroy);
+    let request = RunRequest { options, auto_apply, source, destroy, ..RunRequest::default() };
     for target in targets {
         match queue(context, run, &target, &request).await {
             Ok(()) => {}
@@ -74,10 +76,11 @@ async fn is_followed_by_destroy(context: &WatcherPort, run: &Run) -> Result<bool
     Ok(newest.iter().any(|other| other.seq > run.seq && !is_withdrawn(other)))
 }
 
-/// Why this run needs a replacement, if the daemon had queued it and no later one does its work. A user's
-/// run may have had variables, so only a user can repeat it.
+/// Why this run needs a replacement, if the daemon had queued it and no later one does its work.
 async fn cause_to_replace(context: &WatcherPort, run: &Run) -> Result<Option<String>, store::Error> {
-    let is_plain = |run: &Run| run.facts.cause.is_automatic() && run.operation() == Operation::PlanAndApply;
+    let operation =
+        if run.options.deleted_in.is_some() { Operation::Destroy } else { Operation::PlanAndApply };
+    let is_plain = |run: &Run| run.is_repeatable() && run.operation() == operation;
     let recorded = &run.approvals().repeated_because;
     if run.inputs().is_empty() && recorded.is_none()
         || !is_plain(run)
@@ -92,7 +95,7 @@ async fn cause_to_replace(context: &WatcherPort, run: &Run) -> Result<Option<Str
     let of_input = inputs::first_changed(run.inputs(), version)
         .map(|input| format!("the outputs of {} have changed", input.name));
     let Some(cause) = of_input.or_else(|| recorded.clone()) else { return Ok(None) };
-    let operations = Some(vec![Operation::PlanAndApply]);
+    let operations = Some(vec![operation]);
     let filter = RunFilter { workspace: Some(run.workspace), operations, ..RunFilter::default() };
     let newest = context.store().newest_runs(&filter, PageRequest::first(20)).await?.items;
     let does_its_work = |other: &Run| {
@@ -135,6 +138,9 @@ async fn queue(
     let id = RunId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]));
     if context.run_exists(id).await? {
         return Ok(());
+    }
+    if request.destroy {
+        return context.repeat_destroy(target, Submission::by_daemon(id, RunCause::Command), request).await;
     }
     if !context.has_settings(target).await? || has_waiting_run(context, by, target).await? {
         return Ok(());

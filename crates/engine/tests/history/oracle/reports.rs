@@ -134,7 +134,11 @@ impl Reports<'_> {
         )?;
         if !outside.ledger.is_disturbed {
             require(plan.before == outside.ledger.resources(workspace), "the plan predates an apply")?;
-            let is_current = |read: &Reading| read.outputs == outside.ledger.outputs(read.workspace);
+            // Only the applies of a declared dependency repeat a pull request's plan.
+            let parents = outside.settings.parents(workspace);
+            let is_current = |read: &Reading| {
+                !parents.contains(&read.workspace) || read.outputs == outside.ledger.outputs(read.workspace)
+            };
             require(plan.readings.iter().all(is_current), "the plan predates an upstream apply")?;
         }
         require(!self.was_retried(&run), "the status ignores a retry")?;

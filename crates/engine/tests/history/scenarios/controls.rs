@@ -235,3 +235,12 @@ fn override_of_a_freeze_does_not_apply_a_reverted_commit() {
         .after(&[Heal, Ticks(3)])
         .expect_applies(1);
 }
+
+#[test]
+fn confirmed_plan_keeps_its_warning_for_a_bulk_confirmation() {
+    net(Mode::Manual, &[])
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, A)]))])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .after(&[approve(Bob), Review, ConfirmReviewed])
+        .recover_and_verify();
+}

@@ -4,6 +4,7 @@ use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::Layout::*;
 use crate::actions::Target::Daemon;
+use crate::controls::Control::{Day, EndFreezes, StartFreeze};
 use crate::settings::Setup;
 use crate::settings::Workspace::{self, *};
 use crate::simulation::forge::Author::*;
@@ -72,5 +73,23 @@ fn root_can_move_to_where_a_deleted_one_was() {
         .after(&[Git(PushLayout(Delete(Dns)))])
         .after(&[DESTROY, Git(PushLayout(Move(Vpn, Dns)))])
         .expect_layout(&[(Vpn, Dns)], &[Vpn])
+        .recover_and_verify();
+}
+
+#[test]
+fn destroy_of_a_deleted_root_is_repeated_after_a_long_freeze() {
+    applied(&[Dns])
+        .after(&[Control(StartFreeze), Git(PushLayout(Delete(Dns)))])
+        .after(&[DESTROY, Control(Day), Control(EndFreezes), Ticks(3)])
+        .expect_layout(&[], &[Dns])
+        .after(&[DESTROY])
+        .expect_layout(&[], &[])
+        .recover_and_verify();
+}
+
+#[test]
+fn moved_root_is_applied_after_its_warning_is_confirmed() {
+    World::new(Setup::discovery())
+        .after(&[Git(PushLayout(Write(Cdn))), Git(PushLayout(Write(Cdn))), Git(PushLayout(Move(Cdn, Dns)))])
         .recover_and_verify();
 }
