@@ -51,7 +51,7 @@ fn pages() -> Vec<Page> {
     let mut pages = files("docs", &[".md"]);
     let top_level = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"];
     pages.extend(top_level.map(|name| page(&root().join(name))));
-    pages.push(page(&root().join("crates/sentinel/README.md")));
+    pages.extend(["crates/README.md", "crates/sentinel/README.md"].map(|path| page(&root().join(path))));
     pages
 }
 
