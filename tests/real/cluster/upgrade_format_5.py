@@ -84,3 +84,54 @@ def test_frozen_run_approval_and_discovered_workspaces(request, storage, reposit
     daemon.cli("vcs", "sync")
     assert names(daemon) == ["prod-cdn", "prod-db", "prod-dns"]
     daemon.run("prod-db").expect("No Changes")
+
+
+def inputs(daemon):
+    keys = ("working-directory", "var-files", "backend-config-files", "terraform-workspace")
+    workspaces = daemon.api("organizations/acme/workspaces")["data"]
+    return {
+        one["attributes"]["name"]: (one["id"], *(one["attributes"][key] for key in keys))
+        for one in workspaces
+        if not one["attributes"]["signalbox"]["removed-at"]
+    }
+
+
+def test_discovered_workspaces_keep_their_names_states_and_inputs(daemon, repository, scratch):
+    code = 'variable "size" {}\nresource "terraform_data" "x" { input = var.size }\n'
+    partial = 'terraform {\nbackend "local" {}\n}\n'
+    shared = f'terraform {{\nbackend "local" {{ workspace_dir = "{scratch}/web" }}\n}}\n'
+    files = {
+        "live/plain/main.tf": code,
+        "live/plain/terraform.tfvars": "size = 1",
+        "live/single/main.tf": code,
+        "live/single/only.tfvars": "size = 2",
+        "live/outside/main.tf": code,
+        "live/vars/outside.tfvars": "size = 3",
+        "live/app/main.tf": partial + code,
+        "live/web/main.tf": shared + code,
+    }
+    for name in ("dev", "eu"):
+        files[f"live/app/env/{name}.tfvars"] = f'size = "app-{name}"'
+        files[f"live/app/env/{name}.tfbackend"] = f'path = "{scratch}/{name}.tfstate"'
+        files[f"live/web/{name}.tfvars"] = f'size = "web-{name}"'
+    repository.clone.push(files)
+    path = daemon.env["PATH"]
+    daemon.env["PATH"] = f"{OLD}:{path}"
+    configure(daemon, repository)
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    before = inputs(daemon)
+    assert len(before) == 7, before
+    for name in before:
+        await_confirmation(daemon.run(name)).confirm().expect("Applied")
+    daemon.kill()
+
+    # A first reading of these files would give each root other inputs.
+    repository.clone.push({"live/plain/staging.tfvars": "size = 9", "live/single/other.tfvars": "size = 9"})
+    daemon.env["PATH"] = path
+    daemon.serve()
+    daemon.cli("vcs", "sync")
+    after = inputs(daemon)
+    assert {name: after.get(name) for name in before} == before
+    for name in before:
+        daemon.run(name).expect("No Changes")
