@@ -1,7 +1,7 @@
 """Two weeks of a team, on a real Gitea with branch protection.
 
 In the first, `net`, `db` and `app` exist in staging and in production. Each reads the state of those before
-it and is triggered by them, and production follows staging. docs/guides/rollout-recovery.md shows the output.
+it and is triggered by them, and production follows staging. docs/guides/pull-requests.md shows the output.
 In the second, two people work on discovered roots, under an approval rule and a weekend freeze.
 
 Wherever Signalbox prints a command, the team runs that command.
@@ -430,7 +430,7 @@ def check_guide(transcript: str) -> None:
         text = re.sub(r"(run|chg)-\w{16}|\b[0-9a-f]{10,}(-[0-9a-f]+)?\b|\d+[sm] ago|just now", "*", text)
         return " ".join(re.sub("['\"]", "", text).split())
 
-    real, examples = normalized(transcript), blocks("guides/rollout-recovery.md", "console")
+    real, examples = normalized(transcript), blocks("guides/pull-requests.md", "console")
     assert examples
     for part in re.split("[…\n]", "".join(examples)):
         assert normalized(part) in real

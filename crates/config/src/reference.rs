@@ -184,7 +184,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "vcs in a workspace",
-        intro: "Starts [runs on push](../guides/runs-on-push.md).",
+        intro: "Starts [runs on push](../guides/pull-requests.md#runs-on-push).",
         schema: &schema::VCS,
         server_prefix: None,
         sample: "workspace \"a\" {\nsource \"git\" { url = \"https://git.example.com/a/b.git\" }\nvcs {\npush = true\n@\n}\n}",

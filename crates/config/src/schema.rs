@@ -178,7 +178,7 @@ pub(crate) const SERVER: Schema = Schema {
         entry("vcs_poll_interval", "\"30s\"").doc(
             "duration, from 1 s",
             "`\"30s\"`",
-            "[Polling](../guides/runs-on-push.md) without webhooks",
+            "[Polling](../guides/pull-requests.md#runs-on-push) without webhooks",
         ),
         entry("encryption_key", "file(\"encryption.key\")").doc(
             "key",
@@ -496,7 +496,7 @@ const BEFORE_OPTIONS: &[Entry] = &[
     entry("auto_apply_run_trigger", "true").doc(
         "bool",
         "as `auto_apply`",
-        "Auto-apply of [triggered runs](../guides/connecting-workspaces.md#run-triggers)",
+        "Auto-apply of [triggered runs](../guides/pull-requests.md#run-triggers)",
     ),
     entry("allow_destroy_plan", "false").doc(
         "bool",
@@ -557,7 +557,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("depends_on", "[\"network\"]").doc(
         "names or patterns",
         "`[]`",
-        "Workspaces that are [applied first](../guides/ordered-applies.md)",
+        "Workspaces that are [applied first](../guides/pull-requests.md#apply-workspaces-in-order)",
     ),
     entry("run_on_changed_outputs", "true").doc(
         "bool",
@@ -567,7 +567,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("run_triggers", "[\"network\"]").doc(
         "names or patterns",
         "`[]`",
-        "[Upstream workspaces](../guides/connecting-workspaces.md)",
+        "[Upstream workspaces](../guides/pull-requests.md#run-triggers)",
     ),
     entry("remote_state_consumers", "[\"app-*\"]").doc(
         "patterns",
