@@ -206,7 +206,7 @@ team "platform" {
 #  }
 #}
 
-# An external service that can stop runs; see docs/guides/run-tasks.md.
+# An external service that can stop runs; see docs/guides/policies.md.
 #run_task "scan" {
 #  url               = "https://scan.example.com"
 #  hmac_key          = env("SIGNING_KEY")
@@ -277,7 +277,7 @@ workspace "network-prod" {
   #  }
   #}
 
-  # A shell command around init, plan or apply; see docs/guides/hooks.md.
+  # A shell command around init, plan or apply; see docs/guides/variables.md.
   #hook "validate" {
   #  when          = "before_plan"
   #  command       = "$SIGNALBOX_ENGINE validate"

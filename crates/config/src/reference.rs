@@ -156,7 +156,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "run_task",
-        intro: "A top-level block defines a [run task](../guides/run-tasks.md). One in a workspace attaches it, and can set only `stages` and `enforcement_level`.",
+        intro: "A top-level block defines a [run task](../guides/policies.md#run-tasks). One in a workspace attaches it, and can set only `stages` and `enforcement_level`.",
         schema: &schema::RUN_TASK,
         server_prefix: None,
         sample: "run_task \"a\" {\nurl = \"https://a.example\"\n@\n}",
@@ -212,7 +212,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "hook",
-        intro: "In a workspace, with a name. See [hooks](../guides/hooks.md).",
+        intro: "In a workspace, with a name. See [hooks](../guides/variables.md#hooks).",
         schema: &schema::HOOK,
         server_prefix: None,
         sample: "workspace \"a\" {\nhook \"a\" {\nwhen = \"before_plan\"\ncommand = \"true\"\n@\n}\n}",

@@ -147,7 +147,7 @@ pub(crate) const SERVER: Schema = Schema {
         entry("provider_cache", "true").doc(
             "bool",
             "`true`",
-            "[Provider and module caches](../guides/providers.md)",
+            "[Provider and module caches](../guides/terraform-versions.md#provider-cache)",
         ),
         entry("provider_cache_size", "\"10 GiB\"").doc("size", "`\"10 GiB\"`", "Eviction threshold"),
         entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
@@ -402,7 +402,7 @@ pub(crate) const POLICY_SET: Schema = Schema {
         entry("opa", "\"/usr/local/bin/opa\"").doc(
             "path",
             "embedded engine",
-            "An [OPA executable](rego.md#use-opa) for a Rego set",
+            "An [OPA executable](sentinel.md#use-opa) for a Rego set",
         ),
         entry("http_hosts", "[\"api.example.com\"]").doc(
             "hosts, with optional ports",
@@ -516,7 +516,7 @@ const BEFORE_OPTIONS: &[Entry] = &[
     entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
         "map of strings",
         "`{}`",
-        "[Environment variables](../guides/run-environment.md)",
+        "[Environment variables](../guides/variables.md#run-environment)",
     ),
     entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
         "map of strings",

@@ -1,4 +1,4 @@
-//! Operator-defined commands that run around `init`, `plan` and `apply` (docs/guides/hooks.md).
+//! Operator-defined commands that run around `init`, `plan` and `apply` (docs/guides/variables.md).
 
 use std::time::Duration;
 

@@ -89,7 +89,7 @@ fn enabled_clouds(environment: &Environment) -> Result<Vec<&str>, String> {
             }
             _ => return Err(format!("{name} is neither true nor false; set it to one of these")),
         };
-        return Err(format!("{name} is not supported: {fix} (docs/guides/workload-identity.md)"));
+        return Err(format!("{name} is not supported: {fix} (docs/guides/cloud-credentials.md)"));
     }
     Ok(clouds)
 }

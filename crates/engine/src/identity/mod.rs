@@ -1,5 +1,5 @@
 //! Workload identity: signed tokens that identify a run. Clouds that trust the daemon exchange them for temporary
-//! credentials, so workspaces need not store any (docs/guides/workload-identity.md).
+//! credentials, so workspaces need not store any (docs/guides/cloud-credentials.md).
 //!
 //! ```text
 //!  run environment ──> audiences ── signer ──> one token file per audience

@@ -1,4 +1,4 @@
-//! The steps that run a workspace's hooks (docs/guides/hooks.md).
+//! The steps that run a workspace's hooks (docs/guides/variables.md).
 
 use std::collections::BTreeSet;
 
