@@ -1,4 +1,4 @@
-# Fifty workspaces in two projects: a network and nine services in each of five stages. See docs/guides/many-workspaces.md.
+# Fifty workspaces in two projects: a network and nine services in each of five stages. See docs/guides/workspaces.md.
 organization = "acme"
 
 user "owner" { email = "owner@example.com" }

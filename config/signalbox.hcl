@@ -1,5 +1,5 @@
 # An example with every setting; see docs/reference/configuration.md. Check a file with `signalbox config check FILE`.
-# For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/many-workspaces.md.
+# For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/workspaces.md.
 # For `discover`, see docs/guides/discovery.md.
 # Comments start with `#` and one space. Other lines that start with `#` are disabled settings.
 # The daemon reloads this file when it changes, and ignores it while it has errors.

@@ -48,7 +48,7 @@ def test_migration_guide_and_ordered_applies(daemon, terraform, moto, tmp_path):
             account.env |= moto.env | {"NO_PROXY": "127.0.0.1"}
         terragrunt(terraform, clone.directory / "live", "run", "--all", "apply")
 
-        page = "getting-started/migrating-from-terragrunt.md"
+        page = "guides/terragrunt.md"
         guides.follow(page, daemon, clone.directory, 'pass_env = ["AWS_*"]')
         (clone.directory / "signalbox.hcl").unlink()
         for name in ("live-app", "live-dns", "live-network"):

@@ -135,7 +135,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "project",
-        intro: "See [how shared settings coexist with the API](../guides/many-workspaces.md#projects-and-shared-settings).",
+        intro: "See [how shared settings coexist with the API](../guides/workspaces.md#projects-and-shared-settings).",
         schema: &schema::PROJECT,
         server_prefix: None,
         sample: "project \"shop\" {\n@\n}",
@@ -149,7 +149,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "notification",
-        intro: "In a project or a workspace. See [notifications](../guides/notifications.md).",
+        intro: "In a project or a workspace. See [notifications](../guides/everyday-tasks.md#notifications).",
         schema: &schema::NOTIFICATION,
         server_prefix: None,
         sample: "project \"shop\" {\nnotification \"a\" {\ntype = \"slack\"\nurl = \"https://a.example\"\n@\n}\n}",

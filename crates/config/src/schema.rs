@@ -57,7 +57,7 @@ pub(crate) const FILE: Schema = Schema {
         entry("include", "[\"workspaces/*.hcl\"]").doc(
             "patterns",
             "`[]`",
-            "[Further files](../guides/many-workspaces.md)",
+            "[Further files](../guides/workspaces.md#many-workspaces)",
         ),
     ],
     blocks: &[
@@ -592,7 +592,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("for_each", "toset([\"staging\", \"prod\"])").doc(
         "map, or set of strings",
         "none",
-        "[Generates workspaces](../guides/many-workspaces.md)",
+        "[Generates workspaces](../guides/workspaces.md#many-workspaces)",
     ),
     entry("discover", "[\"live/prod/**\"]").doc(
         "globs",
