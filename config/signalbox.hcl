@@ -22,7 +22,7 @@ server {
   #  server_side_encryption = "aws:kms"
   #}
 
-  # Run several daemons on that database and bucket (docs/operations/high-availability.md).
+  # Run several daemons on that database and bucket (docs/operations/postgresql-and-s3.md).
   #cluster {
   #  address    = "10.0.0.11:8080" # use env(), so that every daemon has the same file
   #  agent_pool = "private"
@@ -95,7 +95,7 @@ server {
   max_requests_per_second     = 200 # per token
 
   # Without a key, state, plans, configurations and logs are stored unencrypted.
-  # `signalbox encryption key` creates one. To rotate it, see docs/security/encryption.md.
+  # `signalbox encryption key` creates one. To rotate it, see docs/security/secrets.md.
   #encryption_key           = file("./encryption.key")
   #previous_encryption_keys = [env("OLD_KEY")]
 

@@ -1,4 +1,4 @@
-# Prometheus alert rules. The metrics are described in docs/operations/monitoring.md.
+# Prometheus alert rules. The metrics are described in docs/operations/deployment.md.
 groups:
   - name: signalbox
     rules:

@@ -1,4 +1,4 @@
-# See docs/operations/helm.md. Secrets are named here, and must already exist.
+# See docs/guides/kubernetes.md. Secrets are named here, and must already exist.
 
 image:
   # Required. Build it from config/Containerfile.

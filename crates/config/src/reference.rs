@@ -50,7 +50,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "cluster",
-        intro: "In `server`, for [high availability](../operations/high-availability.md). It needs `database_url`, `bucket` and `public_url`.",
+        intro: "In `server`, for [high availability](../operations/postgresql-and-s3.md#high-availability). It needs `database_url`, `bucket` and `public_url`.",
         schema: &schema::CLUSTER,
         server_prefix: Some("cluster."),
         sample: "",

@@ -153,13 +153,13 @@ pub(crate) const SERVER: Schema = Schema {
         entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
             "IP:port",
             "none",
-            "[Metrics](../operations/monitoring.md)",
+            "[Metrics](../operations/deployment.md#metrics)",
         ),
         entry("min_free_space", "\"256 MiB\"").doc("size", "`\"256 MiB\"`", "Needed to start a run"),
         entry("keep_runs", "1000").doc(
             "1–10,000,000",
             "`1000`",
-            "[Retention](../operations/retention.md) of runs, per workspace",
+            "[Retention](../operations/backup-restore.md#retention) of runs, per workspace",
         ),
         entry("keep_runs_for", "\"365d\"").doc("age", "`\"365d\"`", "Retention of runs"),
         entry("keep_states", "200").doc(
@@ -183,7 +183,7 @@ pub(crate) const SERVER: Schema = Schema {
         entry("encryption_key", "file(\"encryption.key\")").doc(
             "key",
             "none",
-            "[Encryption](../security/encryption.md)",
+            "[Encryption](../security/secrets.md#encryption-at-rest)",
         ),
         entry("previous_encryption_keys", "[file(\"previous.key\")]").doc(
             "keys",
@@ -547,7 +547,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("access", "{ platform = \"write\" }").doc(
         "map of team to level",
         "`{}`",
-        "[Permissions](../operations/permissions.md)",
+        "[Permissions](../operations/authentication.md#permissions)",
     ),
     entry("agent_pool", "\"private\"").doc(
         "pool name",

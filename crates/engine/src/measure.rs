@@ -1,4 +1,4 @@
-//! The engine's metrics (docs/operations/monitoring.md, "Metrics"). Label cardinality does not grow with runs or users.
+//! The engine's metrics (docs/operations/deployment.md, "Metrics"). Label cardinality does not grow with runs or users.
 
 use std::time::Duration;
 

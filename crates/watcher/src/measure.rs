@@ -1,4 +1,4 @@
-//! Metrics of watched repositories (docs/operations/monitoring.md, "Metrics").
+//! Metrics of watched repositories (docs/operations/deployment.md, "Metrics").
 
 /// Counts a repository fetch.
 pub(crate) fn fetched(succeeded: bool) {

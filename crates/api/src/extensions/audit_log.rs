@@ -1,4 +1,4 @@
-//! Exports the audit log as JSON lines (docs/security/audit-log.md).
+//! Exports the audit log as JSON lines (docs/operations/authentication.md).
 
 use std::fmt::Display;
 use std::io;

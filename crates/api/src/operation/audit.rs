@@ -1,4 +1,4 @@
-//! Audit logging of API operations (docs/security/audit-log.md).
+//! Audit logging of API operations (docs/operations/authentication.md).
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;

@@ -1,4 +1,4 @@
-//! The retention sweep: deletes expired runs and states, then unreferenced data (docs/operations/retention.md).
+//! The retention sweep: deletes expired runs and states, then unreferenced data (docs/operations/backup-restore.md).
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

@@ -256,7 +256,7 @@ async fn check_storage(config: &Config, findings: &mut Findings) -> bool {
             Ok(Some(leader)) => findings.good("cluster", format!("{leader} holds the leader's lease")),
             Ok(None) => findings.good("cluster", "no daemon holds the leader's lease".to_owned()),
             Err(error) => {
-                findings.bad("cluster", error.to_string(), "see docs/operations/high-availability.md")
+                findings.bad("cluster", error.to_string(), "see docs/operations/postgresql-and-s3.md")
             }
         }
     }
@@ -361,7 +361,7 @@ async fn check_data(config: &Config, deep: bool, findings: &mut Findings) {
         None => findings.warn(
             "encryption",
             "off: states and configurations are stored unencrypted",
-            "`signalbox encryption key` creates a key (docs/security/encryption.md)",
+            "`signalbox encryption key` creates a key (docs/security/secrets.md)",
         ),
     }
 }

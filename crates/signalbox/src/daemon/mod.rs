@@ -96,7 +96,7 @@ fn log_encryption_state(store: &Store) {
     match store.blobs().keys().current_id() {
         None => tracing::info!(
             "state, plans, configurations and logs are stored unencrypted; encryption_key in the server block \
-             encrypts them (docs/security/encryption.md)"
+             encrypts them (docs/security/secrets.md)"
         ),
         Some(key) if store.may_have_plaintext() => tracing::warn!(
             %key,
