@@ -1,4 +1,4 @@
-# See docs/internals/releasing.md.
+# See docs/internals/extending.md.
 name: Release
 on:
   push:

@@ -1,4 +1,4 @@
-//! Terragrunt prepares a unit, and Signalbox runs the engine (docs/internals/terragrunt.md).
+//! Terragrunt prepares a unit, and Signalbox runs the engine (docs/internals/terraform-process.md).
 //!
 //! 1. `prepare` runs Terragrunt with `recorder` in place of the engine, and saves the commands that it would have run.
 //! 2. `inspect` tells the later steps and the daemon about the generated module.
