@@ -99,7 +99,7 @@ async fn masks_secrets_in_logs_plans_and_outputs() {
     assert_hidden("the daemon's own log", &world.daemon().log());
 }
 
-/// Canary secrets by source. Each may appear only where docs/security/secrets.md and docs/security/secrets.md allow.
+/// Canary secrets by source. Each may appear only where docs/security/secrets.md allows.
 const CANARIES: [(&str, &str); 9] = [
     ("a sensitive variable", "planted-variable-8f1"),
     ("a sensitive variable from a file", "planted-file-77a"),
