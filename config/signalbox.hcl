@@ -1,5 +1,5 @@
 # An example with every setting; see docs/reference/configuration.md. Check a file with `signalbox config check FILE`.
-# For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/many-workspaces.md.
+# For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/workspaces.md.
 # For `discover`, see docs/guides/discovery.md.
 # Comments start with `#` and one space. Other lines that start with `#` are disabled settings.
 # The daemon reloads this file when it changes, and ignores it while it has errors.
@@ -22,7 +22,7 @@ server {
   #  server_side_encryption = "aws:kms"
   #}
 
-  # Run several daemons on that database and bucket (docs/operations/high-availability.md).
+  # Run several daemons on that database and bucket (docs/operations/postgresql-and-s3.md).
   #cluster {
   #  address    = "10.0.0.11:8080" # use env(), so that every daemon has the same file
   #  agent_pool = "private"
@@ -95,7 +95,7 @@ server {
   max_requests_per_second     = 200 # per token
 
   # Without a key, state, plans, configurations and logs are stored unencrypted.
-  # `signalbox encryption key` creates one. To rotate it, see docs/security/encryption.md.
+  # `signalbox encryption key` creates one. To rotate it, see docs/security/secrets.md.
   #encryption_key           = file("./encryption.key")
   #previous_encryption_keys = [env("OLD_KEY")]
 
@@ -206,7 +206,7 @@ team "platform" {
 #  }
 #}
 
-# An external service that can stop runs; see docs/guides/run-tasks.md.
+# An external service that can stop runs; see docs/guides/policies.md.
 #run_task "scan" {
 #  url               = "https://scan.example.com"
 #  hmac_key          = env("SIGNING_KEY")
@@ -277,7 +277,7 @@ workspace "network-prod" {
   #  }
   #}
 
-  # A shell command around init, plan or apply; see docs/guides/hooks.md.
+  # A shell command around init, plan or apply; see docs/guides/variables.md.
   #hook "validate" {
   #  when          = "before_plan"
   #  command       = "$SIGNALBOX_ENGINE validate"

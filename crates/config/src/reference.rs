@@ -50,7 +50,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "cluster",
-        intro: "In `server`, for [high availability](../operations/high-availability.md). It needs `database_url`, `bucket` and `public_url`.",
+        intro: "In `server`, for [high availability](../operations/postgresql-and-s3.md#high-availability). It needs `database_url`, `bucket` and `public_url`.",
         schema: &schema::CLUSTER,
         server_prefix: Some("cluster."),
         sample: "",
@@ -135,7 +135,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "project",
-        intro: "See [how shared settings coexist with the API](../guides/many-workspaces.md#projects-and-shared-settings).",
+        intro: "See [how shared settings coexist with the API](../guides/workspaces.md#projects-and-shared-settings).",
         schema: &schema::PROJECT,
         server_prefix: None,
         sample: "project \"shop\" {\n@\n}",
@@ -149,14 +149,14 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "notification",
-        intro: "In a project or a workspace. See [notifications](../guides/notifications.md).",
+        intro: "In a project or a workspace. See [notifications](../guides/everyday-tasks.md#notifications).",
         schema: &schema::NOTIFICATION,
         server_prefix: None,
         sample: "project \"shop\" {\nnotification \"a\" {\ntype = \"slack\"\nurl = \"https://a.example\"\n@\n}\n}",
     },
     Section {
         title: "run_task",
-        intro: "A top-level block defines a [run task](../guides/run-tasks.md). One in a workspace attaches it, and can set only `stages` and `enforcement_level`.",
+        intro: "A top-level block defines a [run task](../guides/policies.md#run-tasks). One in a workspace attaches it, and can set only `stages` and `enforcement_level`.",
         schema: &schema::RUN_TASK,
         server_prefix: None,
         sample: "run_task \"a\" {\nurl = \"https://a.example\"\n@\n}",
@@ -184,7 +184,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "vcs in a workspace",
-        intro: "Starts [runs on push](../guides/runs-on-push.md).",
+        intro: "Starts [runs on push](../guides/pull-requests.md#runs-on-push).",
         schema: &schema::VCS,
         server_prefix: None,
         sample: "workspace \"a\" {\nsource \"git\" { url = \"https://git.example.com/a/b.git\" }\nvcs {\npush = true\n@\n}\n}",
@@ -212,7 +212,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "hook",
-        intro: "In a workspace, with a name. See [hooks](../guides/hooks.md).",
+        intro: "In a workspace, with a name. See [hooks](../guides/variables.md#hooks).",
         schema: &schema::HOOK,
         server_prefix: None,
         sample: "workspace \"a\" {\nhook \"a\" {\nwhen = \"before_plan\"\ncommand = \"true\"\n@\n}\n}",

@@ -57,7 +57,7 @@ pub(crate) const FILE: Schema = Schema {
         entry("include", "[\"workspaces/*.hcl\"]").doc(
             "patterns",
             "`[]`",
-            "[Further files](../guides/many-workspaces.md)",
+            "[Further files](../guides/workspaces.md#many-workspaces)",
         ),
     ],
     blocks: &[
@@ -147,19 +147,19 @@ pub(crate) const SERVER: Schema = Schema {
         entry("provider_cache", "true").doc(
             "bool",
             "`true`",
-            "[Provider and module caches](../guides/providers.md)",
+            "[Provider and module caches](../guides/terraform-versions.md#provider-cache)",
         ),
         entry("provider_cache_size", "\"10 GiB\"").doc("size", "`\"10 GiB\"`", "Eviction threshold"),
         entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
             "IP:port",
             "none",
-            "[Metrics](../operations/monitoring.md)",
+            "[Metrics](../operations/deployment.md#metrics)",
         ),
         entry("min_free_space", "\"256 MiB\"").doc("size", "`\"256 MiB\"`", "Needed to start a run"),
         entry("keep_runs", "1000").doc(
             "1–10,000,000",
             "`1000`",
-            "[Retention](../operations/retention.md) of runs, per workspace",
+            "[Retention](../operations/backup-restore.md#retention) of runs, per workspace",
         ),
         entry("keep_runs_for", "\"365d\"").doc("age", "`\"365d\"`", "Retention of runs"),
         entry("keep_states", "200").doc(
@@ -178,12 +178,12 @@ pub(crate) const SERVER: Schema = Schema {
         entry("vcs_poll_interval", "\"30s\"").doc(
             "duration, from 1 s",
             "`\"30s\"`",
-            "[Polling](../guides/runs-on-push.md) without webhooks",
+            "[Polling](../guides/pull-requests.md#runs-on-push) without webhooks",
         ),
         entry("encryption_key", "file(\"encryption.key\")").doc(
             "key",
             "none",
-            "[Encryption](../security/encryption.md)",
+            "[Encryption](../security/secrets.md#encryption-at-rest)",
         ),
         entry("previous_encryption_keys", "[file(\"previous.key\")]").doc(
             "keys",
@@ -402,7 +402,7 @@ pub(crate) const POLICY_SET: Schema = Schema {
         entry("opa", "\"/usr/local/bin/opa\"").doc(
             "path",
             "embedded engine",
-            "An [OPA executable](rego.md#use-opa) for a Rego set",
+            "An [OPA executable](sentinel.md#use-opa) for a Rego set",
         ),
         entry("http_hosts", "[\"api.example.com\"]").doc(
             "hosts, with optional ports",
@@ -496,7 +496,7 @@ const BEFORE_OPTIONS: &[Entry] = &[
     entry("auto_apply_run_trigger", "true").doc(
         "bool",
         "as `auto_apply`",
-        "Auto-apply of [triggered runs](../guides/connecting-workspaces.md#run-triggers)",
+        "Auto-apply of [triggered runs](../guides/pull-requests.md#run-triggers)",
     ),
     entry("allow_destroy_plan", "false").doc(
         "bool",
@@ -516,7 +516,7 @@ const BEFORE_OPTIONS: &[Entry] = &[
     entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
         "map of strings",
         "`{}`",
-        "[Environment variables](../guides/run-environment.md)",
+        "[Environment variables](../guides/variables.md#run-environment)",
     ),
     entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
         "map of strings",
@@ -547,7 +547,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("access", "{ platform = \"write\" }").doc(
         "map of team to level",
         "`{}`",
-        "[Permissions](../operations/permissions.md)",
+        "[Permissions](../operations/authentication.md#permissions)",
     ),
     entry("agent_pool", "\"private\"").doc(
         "pool name",
@@ -557,7 +557,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("depends_on", "[\"network\"]").doc(
         "names or patterns",
         "`[]`",
-        "Workspaces that are [applied first](../guides/ordered-applies.md)",
+        "Workspaces that are [applied first](../guides/pull-requests.md#apply-workspaces-in-order)",
     ),
     entry("run_on_changed_outputs", "true").doc(
         "bool",
@@ -567,7 +567,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("run_triggers", "[\"network\"]").doc(
         "names or patterns",
         "`[]`",
-        "[Upstream workspaces](../guides/connecting-workspaces.md)",
+        "[Upstream workspaces](../guides/pull-requests.md#run-triggers)",
     ),
     entry("remote_state_consumers", "[\"app-*\"]").doc(
         "patterns",
@@ -592,7 +592,7 @@ const AFTER_OPTIONS: &[Entry] = &[
     entry("for_each", "toset([\"staging\", \"prod\"])").doc(
         "map, or set of strings",
         "none",
-        "[Generates workspaces](../guides/many-workspaces.md)",
+        "[Generates workspaces](../guides/workspaces.md#many-workspaces)",
     ),
     entry("discover", "[\"live/prod/**\"]").doc(
         "globs",
