@@ -4,12 +4,14 @@ use authz::Principal;
 use config::OWNERS;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
+use lifecycle::confirmation::Reason;
 use lifecycle::id::RunId;
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Consent, Event, step};
 use store::{Comment, NoteKind, Object, RecordError, Run, RunUpdate, Workspace};
 
 use super::current::rules_of;
+use super::of_plan;
 use crate::context::Context;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
@@ -124,6 +126,18 @@ impl Engine {
         Err(Refusal::Conflict(format!("{who} may override the {kind} {name}")))
     }
 
+    /// Returns the keys of the warnings that the caller could see, and then looks for pushes since the last poll, such as a revert.
+    async fn warnings_before_fetch(&self, caller: Principal<'_>, run: RunId) -> Result<Vec<String>, Refusal> {
+        let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
+        let shown = self.context.readiness_of(&run, &workspace).await?.warnings().map(Reason::key).collect();
+        if run.state.has_waiting_plan()
+            && let Some(live) = self.context.followed_repository(&workspace).await?
+        {
+            live.catch_up().await;
+        }
+        Ok(shown)
+    }
+
     async fn decide(
         &self,
         caller: Principal<'_>,
@@ -132,10 +146,17 @@ impl Engine {
         overridden: Overridden,
         reason: Option<&str>,
     ) -> Result<Run, Refusal> {
-        let by = caller.name();
+        let (by, shown) = (caller.name(), self.warnings_before_fetch(caller, run).await?);
         loop {
             let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
             let readiness = self.context.readiness_of(&run, &workspace).await?;
+            if let Some(new) =
+                readiness.warnings().find(|one| run.state.has_waiting_plan() && !shown.contains(&one.key()))
+            {
+                return Err(Refusal::Conflict(format!(
+                    "the plan has a new warning: {new}; review it, and try again"
+                )));
+            }
             let note = |kind, action: &str, text| self.note(caller, &run, &workspace, kind, action, text);
             let mut update = RunUpdate::default();
             if overridden != Overridden::default() {
@@ -202,7 +223,7 @@ impl Engine {
         }
     }
 
-    /// Withdraws the caller's confirmation of a plan that still waits.
+    /// Withdraws the caller's confirmation of a plan that still waits, or that the daemon is replacing.
     ///
     /// # Errors
     /// [`Refusal::Conflict`] if there is none, or the run has continued.
@@ -214,26 +235,39 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let ((run, workspace), name) = (self.run_for(caller, run, Action::Read).await?, caller.name());
+        let note = |run: &Run| {
+            self.note(
+                caller,
+                run,
+                &workspace,
+                NoteKind::Withdrawal,
+                "Withdrew the confirmation",
+                comment.as_deref(),
+            )
+        };
+        let mut run = run;
+        let earlier = of_plan::source_of_confirmations(&self.context, &run).await?;
+        if let Some(earlier) = earlier.filter(|earlier| earlier.approvals().is_confirmed_by(&name)) {
+            self.context.store.create(note(&earlier)).await?;
+            // The plan that takes its place may have ended meanwhile.
+            match of_plan::successor(&self.context, &earlier).await? {
+                Some(next) if next.approvals().is_confirmed_by(&name) => run = next,
+                _ => return Ok(run),
+            }
+        }
         if !run.state.waits_for_person() {
             let state = run.state.name();
             return Err(Refusal::Conflict(format!(
-                "the run no longer waits for confirmations ({state}); only a cancel stops an apply"
+                "{} no longer waits for confirmations ({state}); only a cancel stops an apply",
+                run.id
             )));
         }
         if !run.approvals().is_confirmed_by(&name) {
             return Err(Refusal::Conflict("you have not confirmed this plan".to_owned()));
         }
-        let note = self.note(
-            caller,
-            &run,
-            &workspace,
-            NoteKind::Withdrawal,
-            "Withdrew the confirmation",
-            comment.as_deref(),
-        );
         self.context
             .store
-            .change_approvals(&run, vec![Change::Withdraw(name)], vec![note])
+            .change_approvals(&run, vec![Change::Withdraw(name)], vec![note(&run)])
             .await
             .map_err(refusal)
     }

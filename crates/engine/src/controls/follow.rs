@@ -44,7 +44,10 @@ impl Context {
             self.store.change_approvals(run, changes, Vec::new()).await
         } else if let Some(user) = readiness.confirmer.filter(|_| starts) {
             let update = RunUpdate { approvals: vec![Change::Require(user.clone())], ..RunUpdate::default() };
-            self.record_decision(run, Event::Confirm, Actor::User(user), None, update).await
+            let is_carried = approvals.confirmations.iter().any(|one| one.by == user && one.is_carried);
+            let why =
+                is_carried.then(|| "the confirmation of an earlier, matching plan carries over".to_owned());
+            self.record_decision(run, Event::Confirm, Actor::User(user), why, update).await
         } else {
             return Ok(false);
         };
@@ -79,19 +82,12 @@ impl Context {
         }
         if readiness.blockers.contains(&Blocker::Fetch) {
             // A revert may be newer than the last poll. After a failure, the watcher retries by itself.
-            let registry = self.registry().await?;
-            let key = registry
-                .workspaces
-                .get(&workspace.id)
-                .cloned()
-                .or_else(|| self.repository_of_deleted(workspace));
-            let is_read =
-                match key.and_then(|key| registry.repositories.get(&key)).map(|one| &one.live.fetches) {
-                    Some(fetches) => {
-                        fetches.error().is_none() && fetches.complete(FETCH_TIME_LIMIT).await.is_ok()
-                    }
-                    None => true,
-                };
+            let is_read = match self.followed_repository(workspace).await? {
+                Some(live) => {
+                    live.fetches.error().is_none() && live.fetches.complete(FETCH_TIME_LIMIT).await.is_ok()
+                }
+                None => true,
+            };
             changes.extend(is_read.then_some(Change::Fetched));
         }
         Ok(changes)

@@ -5,7 +5,10 @@ use lifecycle::approvals::Approvals;
 use lifecycle::id::ConfigurationVersionId;
 use review::{Fingerprint, Json};
 use serde::Deserialize;
-use store::{Actor, ConfigurationVersion, Digest, PageRequest, PlanSummary, Run, RunFilter, Workspace};
+use store::{
+    Actor, Comment, ConfigurationVersion, Digest, NoteKind, Object, ObjectFilter, PageRequest, PlanSummary,
+    Run, RunFilter, Workspace,
+};
 
 use super::authors::{self, Code};
 use super::current::rules_of;
@@ -46,6 +49,8 @@ pub(crate) async fn approvals_of(
         && has_plan(context, &earlier, json, has_same_code).await?
     {
         approvals.carry_over(earlier.approvals());
+        let withdrawn = withdrawn_after_end(context, &earlier).await?;
+        approvals.confirmations.retain(|one| !withdrawn.contains(&one.by));
     }
     Ok(approvals)
 }
@@ -62,22 +67,52 @@ async fn digest(
         .find_map(ConfigurationVersion::digest))
 }
 
-/// The previous full plan, if it had confirmations and the daemon ended it before its apply. A user's rejection voids them.
-async fn interrupted(context: &Context, run: &Run) -> Result<Option<Run>, store::Error> {
+/// The newest runs that could be applied and have a plan, newest first.
+async fn full_plans(context: &Context, run: &Run) -> Result<impl Iterator<Item = Run> + use<>, store::Error> {
     let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
     let newest = context.store.newest_runs(&filter, PageRequest::first(MAX_SEARCHED)).await?.items;
-    let previous = newest
-        .into_iter()
-        .find(|other| other.seq < run.seq && !other.facts.plan_only && other.plan.is_some());
-    let Some(previous) = previous.filter(|previous| {
-        matches!(previous.state, State::Discarded(_) | State::Canceled(_))
-            && !previous.has_launched_apply()
-            && !previous.approvals().confirmations.is_empty()
-    }) else {
-        return Ok(None);
-    };
-    let journal = context.store.journal(previous.id).await?;
-    Ok(journal.last().is_some_and(|entry| entry.by == Actor::System).then_some(previous))
+    Ok(newest.into_iter().filter(|other| !other.facts.plan_only && other.plan.is_some()))
+}
+
+/// The previous full plan, if its confirmations can carry over.
+async fn interrupted(context: &Context, run: &Run) -> Result<Option<Run>, store::Error> {
+    let previous = full_plans(context, run).await?.find(|other| other.seq < run.seq);
+    let Some(previous) = previous else { return Ok(None) };
+    Ok(was_interrupted(context, &previous).await?.then_some(previous))
+}
+
+/// Whether the plan had confirmations, and the daemon ended it before its apply. A user's rejection voids them.
+async fn was_interrupted(context: &Context, run: &Run) -> Result<bool, store::Error> {
+    Ok(matches!(run.state, State::Discarded(_) | State::Canceled(_))
+        && !run.has_launched_apply()
+        && !run.approvals().confirmations.is_empty()
+        && context.store.journal(run.id).await?.last().is_some_and(|entry| entry.by == Actor::System))
+}
+
+/// The run whose confirmations may carry over: this one if it was interrupted, or the previous one until this has a plan.
+pub(super) async fn source_of_confirmations(
+    context: &Context,
+    run: &Run,
+) -> Result<Option<Run>, store::Error> {
+    if run.plan.is_none() && !run.state.is_final() && !run.facts.plan_only {
+        return interrupted(context, run).await;
+    }
+    Ok(was_interrupted(context, run).await?.then(|| run.clone()))
+}
+
+/// The newest full plan after this one.
+pub(super) async fn successor(context: &Context, run: &Run) -> Result<Option<Run>, store::Error> {
+    Ok(full_plans(context, run).await?.find(|other| other.seq > run.seq))
+}
+
+/// The record of a final run cannot change, so only its timeline has these withdrawals.
+async fn withdrawn_after_end(context: &Context, run: &Run) -> Result<Vec<String>, store::Error> {
+    let filter = ObjectFilter { parents: Some(vec![run.id.to_string()]), ..ObjectFilter::default() };
+    let mut notes: Vec<Object<Comment>> = context.store.all_matching(&filter).await?;
+    notes.retain(|note| {
+        note.data.kind == Some(NoteKind::Withdrawal) && note.created_at >= run.state_changed_at
+    });
+    Ok(notes.into_iter().map(|note| note.data.by).collect())
 }
 
 /// Other code matches only if it cannot do anything that the changes do not show.

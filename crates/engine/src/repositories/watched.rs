@@ -284,7 +284,15 @@ pub struct Live {
     pub wide_push: RwLock<()>,
     /// Held while pull request records are changed.
     pub pull_requests: Mutex<Ranges>,
+    watched_since: Instant,
 }
+
+/// How long applies wait for the first fetch. A repository that takes longer counts as unreachable.
+const FIRST_FETCH_WAIT: Duration = Duration::from_secs(60);
+/// Confirmations share a fetch that has ended within this time.
+const FRESH_FETCH: Duration = Duration::from_secs(2);
+/// How long a confirmation waits for a fetch.
+const CATCH_UP_LIMIT: Duration = Duration::from_secs(5);
 
 /// The runs of one command share a fetch for this long.
 const COMMAND_FETCH_LIFETIME: Duration = Duration::from_secs(60);
@@ -297,6 +305,19 @@ struct CommandFetch {
 }
 
 impl Live {
+    /// Whether pushes from before the daemon's start may still be unknown.
+    pub(crate) fn awaits_first_fetch(&self) -> bool {
+        self.fetches.ended_at.borrow().is_none() && self.watched_since.elapsed() < FIRST_FETCH_WAIT
+    }
+
+    /// Records the pushes since the last poll, unless the repository is slow or unreachable.
+    pub(crate) async fn catch_up(&self) {
+        let is_fresh = self.fetches.ended_at.borrow().is_some_and(|at| at.elapsed() < FRESH_FETCH);
+        if !is_fresh && self.fetches.error().is_none() {
+            let _ = self.fetches.complete(CATCH_UP_LIMIT).await;
+        }
+    }
+
     /// Waits for a new fetch, unless another run of the same command just has.
     pub(crate) async fn fetch_for(&self, command: Option<ChangeId>, limit: Duration) -> Result<(), String> {
         let last = self.command_fetch.borrow().clone();
@@ -333,6 +354,7 @@ impl Live {
             command_fetch: watch::Sender::default(),
             wide_push: RwLock::default(),
             pull_requests: Mutex::default(),
+            watched_since: Instant::now(),
         }
     }
 
@@ -348,6 +370,8 @@ pub struct Rounds {
     requested: watch::Sender<u64>,
     /// The last request that was served, and the error of that round.
     finished: watch::Sender<(u64, Option<String>)>,
+    /// When the last round ended.
+    ended_at: watch::Sender<Option<Instant>>,
 }
 
 impl Rounds {
@@ -377,6 +401,7 @@ impl Rounds {
 
     /// Records a round's result, and returns whether it differs from the previous one.
     pub fn finish(&self, number: u64, error: Option<&String>) -> bool {
+        self.ended_at.send_replace(Some(Instant::now()));
         self.finished.send_replace((number, error.cloned())).1.as_ref() != error
     }
 

@@ -179,6 +179,11 @@ impl Context {
                     ..self.workspace_snapshot(workspace)
                 });
             }
+            for Subject { workspace, .. } in subjects.iter().filter(|one| one.entry.state.is_apply_queued()) {
+                let is_behind =
+                    self.followed_repository(workspace).await?.is_some_and(|live| live.awaits_first_fetch());
+                batch.workspaces.entry(workspace.id).or_default().awaits_first_fetch = is_behind;
+            }
             if queue.is_none() {
                 for waiting in self.store.queues(&workspaces_of(subjects, Subject::needs_queue)).await? {
                     batch.workspaces.entry(waiting.workspace).or_default().queue.push(waiting.entry);

@@ -4,12 +4,14 @@ use automation::discovery::Proposal;
 use automation::{Followed, Pushed};
 use config::{Discovered, Presence, Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
+use std::sync::Arc;
 use store::Run;
 use store::{Cause, PinnedCommit, Settings, Tracked as _, Workspace};
 
 use super::fingerprints::Selection;
 use super::settings::from_config;
 use crate::context::Context;
+use crate::repositories::Live;
 use crate::repositories::Remote;
 use crate::{Refusal, RunRequest, Submission};
 
@@ -73,10 +75,21 @@ impl Context {
     }
 
     /// The key of the repository from which the workspace's root was deleted.
-    pub(crate) fn repository_of_deleted(&self, workspace: &Workspace) -> Option<String> {
+    fn repository_of_deleted(&self, workspace: &Workspace) -> Option<String> {
         let config = self.config();
         let Some(Source::Git(git)) = &config.retired.get(&workspace.name)?.source else { return None };
         Some(Remote::of_config(&config, git, None).key())
+    }
+
+    /// The repository whose pushes can replace the workspace's plans, or restore its root.
+    pub(crate) async fn followed_repository(
+        &self,
+        workspace: &Workspace,
+    ) -> Result<Option<Arc<Live>>, store::Error> {
+        let registry = self.registry().await?;
+        let key =
+            registry.workspaces.get(&workspace.id).cloned().or_else(|| self.repository_of_deleted(workspace));
+        Ok(key.and_then(|key| Some(registry.repositories.get(&key)?.live.clone())))
     }
 
     /// Queues a destroy run in a removed workspace.

@@ -262,7 +262,7 @@ impl fmt::Display for Blocker {
                 let (free, required) = (free >> 20, required >> 20);
                 write!(f, "free space: {free} MiB are left, and {required} MiB are required (min_free_space)")
             }
-            Self::RecordingPush => f.write_str("the other runs of a push to be recorded"),
+            Self::RecordingPush => f.write_str("the repository's pushes to be recorded"),
             Self::Agent { pool, stage: Stage::Apply } => {
                 write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
             }

@@ -19,6 +19,9 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
         let is_frozen = run.controls.holding(&run.approvals).next().is_some();
         all.extend((run.approvals.awaits_fetch && !is_frozen).then_some(Blocker::Fetch));
     }
+    if state.is_apply_queued() && workspace.awaits_first_fetch {
+        all.push(Blocker::RecordingPush);
+    }
     if is_pending && entry.is_ordered {
         let unmatched = &run.relations.unmatched;
         all.extend((!unmatched.is_empty()).then(|| Blocker::Unmatched(unmatched.clone())));

@@ -66,7 +66,10 @@ pub fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Readiness {
         Standing::Lapsed { by: Some(by), cause } => reasons.push(Reason::Lapsed(by.clone(), cause.clone())),
         _ => {}
     }
-    let fetch = blockers.iter().find(|blocker| **blocker == Blocker::Fetch).map(ToString::to_string);
+    let fetch = blockers
+        .iter()
+        .find(|blocker| matches!(blocker, Blocker::Fetch | Blocker::RecordingPush))
+        .map(ToString::to_string);
     Readiness {
         controls: Controls { hold: ending.as_ref().map(ToString::to_string).or(fetch), ..controls },
         confirmer: if let Standing::Confirmed(by) = standing { Some(by) } else { None },

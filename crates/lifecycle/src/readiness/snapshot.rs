@@ -30,6 +30,8 @@ pub struct WorkspaceSnapshot {
     pub low_space: Option<LowSpace>,
     /// Whether a push to many workspaces of its repository is being recorded.
     pub is_recording_push: bool,
+    /// Whether its repository has not been fetched since the daemon started. Set only for a queued apply.
+    pub awaits_first_fetch: bool,
     /// Whether no plan has been accepted since a restore.
     pub is_restored: bool,
     /// What earlier runs established.
