@@ -1,6 +1,6 @@
 //! `signalbox freeze`.
 
-use client::ClientError;
+use client::{Client, ClientError, RunFilter};
 use serde_json::json;
 use wire::{Freeze, NewFreeze, RunApprovals};
 
@@ -27,6 +27,11 @@ pub(crate) async fn run(
                 let (name, workspaces) = (&freeze.name, terminal::line(&freeze.workspaces.join(", ")));
                 output.print(&format!("{name}: no apply starts in {workspaces} {}\n", freeze.times()))?;
                 output.note(&format!("end it with: signalbox freeze end {name}"));
+            }
+            match applies_in_progress(client, &freeze).await {
+                Ok(all) => all.iter().for_each(|line| output.note(&terminal::line(line))),
+                Err(error) => output
+                    .note(&format!("warning: applies in progress continue, and cannot be listed: {error}")),
             }
         }
         FreezeCommand::End { name, dry_run } => {
@@ -76,6 +81,19 @@ pub(crate) async fn run(
     Ok(Exit::Success)
 }
 
+/// A warning for each apply that a new freeze does not stop. An apply begins with its hooks.
+async fn applies_in_progress(client: &Client, freeze: &Freeze) -> Result<Vec<String>, ClientError> {
+    let filter = RunFilter { workspace_id: None, statuses: vec!["applying".to_owned()] };
+    let runs = client.runs(&filter, 1, 100).await?.items;
+    let warn = |run: &client::Run| {
+        let (id, workspace) = (&run.id, run.workspace_name.as_deref()?);
+        freeze.workspaces.iter().any(|pattern| text::matches_wildcard(pattern, workspace)).then(|| {
+            format!("warning: the apply in {workspace} has started, and continues; stop it with: signalbox run cancel {id}")
+        })
+    };
+    Ok(runs.iter().filter_map(warn).collect())
+}
+
 /// Lists the applies that the end of a freeze starts.
 fn starting(applies: &[RunApprovals], output: Output) -> String {
     if applies.is_empty() {
@@ -86,7 +104,10 @@ fn starting(applies: &[RunApprovals], output: Output) -> String {
         table
             .row([&run.run, &run.workspace, &run.plan, &run.message].map(|text| terminal::line(text).into()));
     }
-    format!("Its end starts these applies:\n{}", table.render(output.width, output.paint))
+    format!(
+        "Its end starts these applies, unless the repository has newer commits:\n{}",
+        table.render(output.width, output.paint)
+    )
 }
 
 /// The name of the one freeze that the argument selects.

@@ -56,8 +56,8 @@ impl Context {
     }
 }
 
-/// The name of each changed setting, with the input variable that it sets. Other sensitive environment variables are left out: they
-/// are credentials, which are rotated without affecting a plan.
+/// The name of each changed setting, with the input variable that it sets. A credential counts too, because the apply
+/// would use its old value.
 fn differences(then: &Settings, now: &Settings) -> Vec<(String, Option<String>)> {
     let inputs = |settings: &Settings| -> BTreeMap<String, Value> {
         settings
@@ -76,10 +76,9 @@ fn differences(then: &Settings, now: &Settings) -> Vec<(String, Option<String>)>
             .collect()
     };
     let of_inputs = changed(&inputs(then), &inputs(now)).into_iter().map(|name| (name.clone(), Some(name)));
-    let is_plain = |name: &String| then.environment.contains_key(name) || now.environment.contains_key(name);
-    let of_environment = changed(&environment(then), &environment(now)).into_iter().filter_map(|name| {
+    let of_environment = changed(&environment(then), &environment(now)).into_iter().map(|name| {
         let input = name.strip_prefix("TF_VAR_").map(str::to_owned);
-        (input.is_some() || is_plain(&name)).then_some((name, input))
+        (name, input)
     });
     let is_overridden = |input: &String| {
         then.run_variables.iter().any(|own| own.key == *input)
@@ -118,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn credentials_and_overridden_variables_are_no_change() {
+    fn every_variable_counts_unless_the_run_overrides_it() {
         let settings = |value: &str| Settings {
             variables: ["size", "own"].map(|name| (name.to_owned(), value.into())).into(),
             environment: [("REGION".to_owned(), value.to_owned())].into(),
@@ -132,6 +131,6 @@ mod tests {
         let names =
             Vec::from_iter(differences(&settings("a"), &settings("b")).into_iter().map(|(name, _)| name));
 
-        assert_eq!(names, ["size", "REGION", "TF_VAR_key"]);
+        assert_eq!(names, ["size", "REGION", "TF_VAR_key", "TOKEN"]);
     }
 }
