@@ -1,6 +1,7 @@
 """What happens between the consent to a plan and its apply. See also test_team_week.py."""
 
 import re
+import time
 from contextlib import closing
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from harness.console import Console, suggested
 from harness.daemon import Daemon, Run
 from harness.git import Clone, local_repository
 from harness.gitea import Gitea, Repository
-from harness.util import write_files
+from harness.util import wait_for, write_files
 from harness.workflow import (
     SCHEDULE,
     await_status,
@@ -437,3 +438,102 @@ def test_blocks_change_without_mixing_up_states(daemon, clone, scratch):
     clone.git("mv", "dev/a", "prod/a")
     push(daemon, clone, {})
     assert "prod-a-two now has" in daemon.cli("run", "start", "dev-a-two", "--destroy", status=1).stderr
+
+
+def gate(when: str, path: Path) -> str:
+    """A hook that waits while the file exists."""
+    return f'hook "gate" {{\nwhen = "{when}"\ncommand = "while [ -e {path} ]; do sleep 0.1; done"\n}}\n'
+
+
+def test_a_confirmation_finds_a_revert_that_no_poll_has_seen(daemon, clone):
+    clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
+    discover(daemon, clone, "live", "live/**")
+    start(daemon)
+    daemon.run("live-db").waits_for("first-plan").confirm().ends("Applied")
+    clone.git("rm", "-r", "live/db")
+    push(daemon, clone, {"live/app/main.tf": server("3")})
+    fetched = time.monotonic()
+    destroy = nth_run(daemon, "live-db", 2).expect("Needs Confirmation")
+    edit = nth_run(daemon, "live-app", 1).expect("Needs Confirmation")
+
+    clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
+    wait_for("the last fetch to be too old to share", lambda: time.monotonic() > fetched + 2)
+    assert "new warning" in daemon.cli("run", "confirm", edit.id, "--yes", status=1).stderr
+    destroy.ends("Discarded")
+
+
+def test_a_queued_apply_waits_for_the_pushes_of_an_outage(daemon, clone, scratch):
+    clone.push({"envs/app/main.tf": server("1")})
+    watch(daemon, "app", clone.url, PUSH)
+    daemon.workspace("busy", {"main.tf": server("1")}, blocks=gate("before_plan", scratch / "gate"))
+    daemon.server["max_concurrent_runs"] = 1
+    start(daemon)
+    bad = run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")}))
+    bad.expect("Needs Confirmation")
+    (scratch / "gate").touch()
+    busy = daemon.run("busy")
+    busy.wait_until("its hook started", lambda: "hook gate" in busy.log())
+    bad.confirm().waits_for("slot")
+
+    daemon.kill()
+    (scratch / "gate").unlink()
+    clone.push({"envs/app/main.tf": server("1")})
+    daemon.serve()
+    bad.ends("Canceled")
+
+
+def test_a_rotated_credential_needs_a_new_confirmation(daemon, signalbox):
+    files = {"main.tf": server("1")}
+    daemon.workspace("app", files, sensitive_environment={"CLOUD_TOKEN": "old-token"})
+    daemon.start()
+    end = freeze(signalbox)
+    run = daemon.run("app").expect("Needs Confirmation").confirm()
+    daemon.workspace("app", files, sensitive_environment={"CLOUD_TOKEN": "new-token"})
+    daemon.reload()
+    assert "the old value of CLOUD_TOKEN" in signalbox("run", "show", run.waits_for("variables-changed").id)
+    assert named_runs(signalbox(*end)) == []
+
+
+def test_a_freeze_names_the_apply_that_it_does_not_stop(daemon, signalbox, scratch):
+    (scratch / "gate").touch()
+    daemon.workspace("app", {"main.tf": server("1")}, blocks=gate("before_apply", scratch / "gate"))
+    daemon.start()
+    run = daemon.run("app", "--auto-apply")
+    run.wait_until("its apply started", lambda: run.status() == "applying")
+    signalbox(*suggested(signalbox("freeze", "start", "*", "--reason", "Incident 42"), "run cancel"))
+    run.ends("Canceled")
+
+
+@pytest.mark.parametrize("named", ["old", "new"])
+def test_a_confirmation_can_be_withdrawn_while_its_plan_is_replaced(daemon, signalbox, clone, scratch, named):
+    clone.push({"envs/app/main.tf": server("1")})
+    watch(daemon, "app", clone.url, PUSH, blocks=gate("before_plan", scratch / "gate"))
+    start(daemon)
+    end = freeze(signalbox)
+    old = run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")}))
+    old.expect("Needs Confirmation").confirm()
+    (scratch / "gate").touch()
+    new = run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": "# A comment\n" + server("2")}))
+    old.ends("Discarded")
+    signalbox(*end)
+
+    signalbox("run", "withdraw", {"old": old, "new": new}[named].id)
+    (scratch / "gate").unlink()
+    assert new.expect("Needs Confirmation").codes() == ["auto-apply-off"]
+
+
+def test_roots_that_exchange_places_keep_their_resources(daemon, clone):
+    clone.push({"live/db/main.tf": server("1"), "live/db-v2/main.tf": server("2")})
+    discover(daemon, clone, "live", "live/**")
+    start(daemon)
+    for name in ("live-db", "live-db-v2"):
+        daemon.run(name).waits_for("first-plan").confirm().ends("Applied")
+
+    clone.git("mv", "live/db", "live/db-legacy")
+    clone.git("mv", "live/db-v2", "live/db")
+    commit = push(daemon, clone, {"live/vendor/main.tf": server("3")})
+    for name in ("live-db", "live-db-v2"):
+        run_of(daemon, name, commit).ends("No Changes")
+    report = daemon.cli("config", "discovery").stdout
+    assert "2 workspaces" in report
+    assert "live/vendor: it is not searched" in report

@@ -12,6 +12,6 @@ mod triggers;
 pub use listing::{is_unit_file, text_of};
 pub use module_calls::ModuleCalls;
 pub use module_reader::is_configuration_file;
-pub use moves::{FileChange, FileVersion, Moves};
+pub use moves::{FileChange, FileVersion, Moves, exchanged};
 pub use tree::Tree;
 pub use triggers::{Changes, Root, Triggers};

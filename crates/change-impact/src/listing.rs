@@ -82,6 +82,10 @@ impl Listing {
         self.units.contains(directory)
     }
 
+    pub(crate) fn submodules(&self) -> impl Iterator<Item = &str> {
+        self.submodules.iter().map(String::as_str)
+    }
+
     pub(crate) fn is_submodule(&self, path: &str) -> bool {
         self.submodules.contains(path)
     }

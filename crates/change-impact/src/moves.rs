@@ -17,13 +17,43 @@ pub struct FileVersion {
     pub object: String,
 }
 
-/// A file that was added, deleted or renamed.
+/// A file that was added, deleted or renamed, or a directory whose contents have changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileChange {
     /// `None` if it was added.
     pub old: Option<FileVersion>,
     /// `None` if it was deleted.
     pub new: Option<FileVersion>,
+}
+
+/// The directories that exchange places, as in a swap, or when `db` becomes `db-old` and `db-new` becomes `db`. `changes` has the
+/// directories whose contents differ, and the result maps each of these `roots` to its new place. A root whose files are only
+/// copied elsewhere or overwritten has not moved.
+pub fn exchanged(changes: &[FileChange], roots: &BTreeSet<&str>) -> BTreeMap<String, String> {
+    let mut places: HashMap<&str, (Vec<&str>, Vec<&str>)> = HashMap::new();
+    for FileChange { old, new } in changes {
+        old.iter().for_each(|old| places.entry(&old.object).or_default().0.push(&old.path));
+        new.iter().for_each(|new| places.entry(&new.object).or_default().1.push(&new.path));
+    }
+    let mut moved =
+        BTreeMap::from_iter(places.values().filter_map(|(old, new)| match (&old[..], &new[..]) {
+            ([old], [new]) if roots.contains(old) => Some((*old, *new)),
+            _ => None,
+        }));
+    let remaining =
+        BTreeSet::from_iter(changes.iter().filter_map(|change| Some(change.new.as_ref()?.path.as_str())));
+    loop {
+        let (left, entered) =
+            (BTreeSet::from_iter(moved.keys().copied()), BTreeSet::from_iter(moved.values().copied()));
+        moved.retain(|old, new| match (remaining.contains(old), roots.contains(new)) {
+            // `Moves::find` decides on an ordinary move.
+            (false, false) => false,
+            (remains, is_taken) => (!remains || entered.contains(old)) && (!is_taken || left.contains(new)),
+        });
+        if moved.len() == left.len() {
+            return moved.into_iter().map(|(old, new)| (old.to_owned(), new.to_owned())).collect();
+        }
+    }
 }
 
 /// The relation between the directories that a commit removed and those that it added.
@@ -140,10 +170,7 @@ impl Moves {
 
 /// The directories of the stacks among these files.
 fn stacks<'f>(files: impl Iterator<Item = &'f FileVersion>) -> BTreeSet<&'f str> {
-    files
-        .filter(|file| file.path.rsplit('/').next() == Some(STACK_FILE))
-        .map(|file| parent(&file.path))
-        .collect()
+    files.filter(|file| last_name(&file.path) == STACK_FILE).map(|file| parent(&file.path)).collect()
 }
 
 /// The names and contents of the files in each directory, without documentation.
@@ -190,6 +217,32 @@ mod tests {
         let removed = changes.iter().filter_map(|change| Some(parent(&change.old.as_ref()?.path))).collect();
         let added = changes.iter().filter_map(|change| Some(parent(&change.new.as_ref()?.path))).collect();
         Moves::find(&changes, &removed, &added)
+    }
+
+    #[test]
+    fn roots_exchange_places_only_if_none_is_overwritten_or_edited() {
+        // Each entry is `DIRECTORY OLD NEW`. The roots are the directories that existed.
+        let find = |entries: &[&str]| {
+            let change = |entry: &&str| {
+                let parts = Vec::from_iter(entry.split(' '));
+                let side = |at: usize| {
+                    (parts[at] != "-")
+                        .then(|| FileVersion { path: parts[0].into(), object: parts[at].into() })
+                };
+                FileChange { old: side(1), new: side(2) }
+            };
+            let changes = Vec::from_iter(entries.iter().map(change));
+            let roots =
+                changes.iter().filter_map(|change| Some(change.old.as_ref()?.path.as_str())).collect();
+            Vec::from_iter(exchanged(&changes, &roots).into_iter().map(|(old, new)| old + ">" + &new))
+        };
+        assert_eq!(find(&["a 1 2", "b 2 1"]), ["a>b", "b>a"]);
+        assert_eq!(find(&["a 1 2", "b 2 -", "old - 1"]), ["a>old", "b>a"]);
+        for entries in
+            [&["a 1 2", "b 2 -"][..], &["a 1 3", "copy - 1"], &["dev 2 3", "prod 1 2"], &["a 1 -", "b - 1"]]
+        {
+            assert!(find(entries).is_empty(), "{entries:?}");
+        }
     }
 
     #[test]

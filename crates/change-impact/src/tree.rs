@@ -140,6 +140,11 @@ impl Tree {
         self.listing.is_submodule(path)
     }
 
+    /// The paths of the submodules, in any order.
+    pub fn submodules(&self) -> impl Iterator<Item = &str> {
+        self.listing.submodules()
+    }
+
     /// Whether the files of a directory are in a submodule or behind a link, so that the listing lacks them.
     pub fn is_unlisted(&self, directory: &str) -> bool {
         let mut places =

@@ -1,6 +1,6 @@
 //! Finds the roots of a commit for the blocks with `discover`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::kept::{self, Candidate};
 use crate::location::{self, Location};
 use crate::notes::Notes;
 use crate::paths::{normal, parent};
-use crate::tree::Tree;
+use crate::tree::{NOT_SEARCHED, Tree};
 use crate::units::Units;
 use crate::workspace::Workspace;
 use crate::{atmos, dependencies, pins};
@@ -72,6 +72,9 @@ pub fn scan(commit: &Arc<change_impact::Tree>, branch: &str, known: Known) -> Re
     scan.roots.dedup_by(|a, b| a.id == b.id);
     let remarks = notes.not_translated.iter().chain(&notes.doubts);
     scan.ignored.extend(remarks.map(|note| (text(&note.path), note.text.replace('\u{1}', "#"))));
+    let unsearched = tree.skipped.iter().map(|path| text(path)).chain(commit.submodules().map(str::to_owned));
+    scan.ignored
+        .extend(unsearched.collect::<BTreeSet<_>>().into_iter().map(|path| (path, NOT_SEARCHED.to_owned())));
     scan.refused.extend(units.unreadable_stacks.iter().map(|(path, problem)| (text(path), problem.clone())));
     let with_units = tree.all(FileKind::Terragrunt).map(|file| text(parent(file)));
     scan.directories = modules.0.keys().map(|path| text(path)).chain(with_units).collect();

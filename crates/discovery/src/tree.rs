@@ -18,6 +18,7 @@ use crate::storage::Storage;
 const MAX_DEPTH: usize = 64;
 const INVALID: &str = "its path contains a control character or a backslash";
 const SKIPPED: [&str; 2] = ["node_modules", "vendor"];
+pub(crate) const NOT_SEARCHED: &str = "it is not searched, so a root in it needs a block of its own";
 
 /// An index of the relevant files. All paths are relative to `base`.
 #[derive(Default)]
@@ -29,6 +30,8 @@ pub(crate) struct Tree {
     pub(crate) linked: BTreeSet<PathBuf>,
     /// The symbolic links to directories, which are not searched.
     pub(crate) directory_links: Vec<PathBuf>,
+    /// In a commit, the directories with code that are not searched because of their names.
+    pub(crate) skipped: BTreeSet<PathBuf>,
     /// The result of [`Self::pin_files`] for each directory. Most are shared by many workspaces.
     pins: RefCell<HashMap<PathBuf, Vec<&'static str>>>,
     parsed: RefCell<BTreeMap<PathBuf, Rc<Values>>>,
@@ -45,13 +48,18 @@ impl Tree {
     /// cannot be indexed.
     pub(crate) fn of_commit(commit: &Arc<change_impact::Tree>, refused: &mut Vec<(String, String)>) -> Self {
         let mut tree = Self { base: "/".into(), storage: Storage::Commit(commit.clone()), ..Self::default() };
+        let mut skipped = BTreeSet::new();
         let is_visited = |path: &&str| {
-            if path.split('/').any(|name| name.starts_with('.') || SKIPPED.contains(&name)) {
+            if let Some(depth) = path.split('/').position(is_skipped) {
+                let top = PathBuf::from_iter(path.split('/').take(depth + 1));
+                if is_code(path) && top != Path::new(path) && !is_generated(file_name(&top)) {
+                    skipped.insert(top);
+                }
                 return false;
             }
             let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
             let Some(problem) = problem_of(directory) else { return !is_invalid(path) };
-            if change_impact::is_configuration_file(path) || change_impact::is_unit_file(path) {
+            if is_code(path) {
                 refused.push((directory.to_owned(), problem));
                 refused.dedup();
             }
@@ -68,6 +76,7 @@ impl Tree {
             }
         }
         tree.files = found.into_iter().collect();
+        tree.skipped = skipped;
         tree
     }
 
@@ -88,14 +97,16 @@ impl Tree {
         };
         for entry in entries.flatten() {
             let name = entry.file_name();
-            let Some(name) = name.to_str().filter(|name| !name.starts_with('.')) else { continue };
+            let Some(name) = name.to_str() else { continue };
             let path = below.join(name);
-            if is_invalid(name) {
+            if is_skipped(name) {
+                if !is_generated(name) && has_code(&entry.path(), 2) {
+                    notes.leave_out(&path, NOT_SEARCHED);
+                }
+            } else if is_invalid(name) {
                 notes.leave_out(&path, INVALID);
             } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                if !SKIPPED.contains(&name) {
-                    self.collect(&path, notes);
-                }
+                self.collect(&path, notes);
             } else if entry.file_type().is_ok_and(|kind| kind.is_symlink()) && self.has_directory(&path) {
                 self.directory_links.push(path);
             } else if let Some(kind) = FileKind::of(&path, || self.parse(&path)).filter(|_| self.has(&path)) {
@@ -199,6 +210,29 @@ impl Tree {
         let document = hcl_reader::parse(&text, text.len());
         document.map(|document| hcl_eval::constants(&document.body)).unwrap_or_default()
     }
+}
+
+fn is_skipped(name: &str) -> bool {
+    name.starts_with('.') || SKIPPED.contains(&name)
+}
+
+/// Whether a tool fills the directory with copies of code.
+fn is_generated(name: &str) -> bool {
+    [".git", ".terraform", ".terragrunt-cache", ".terragrunt-stack"].contains(&name)
+}
+
+fn is_code(path: &str) -> bool {
+    change_impact::is_configuration_file(path) || change_impact::is_unit_file(path)
+}
+
+/// Whether a directory has code, at most `depth` directories below it.
+fn has_code(directory: &Path, depth: usize) -> bool {
+    fs::read_dir(directory).into_iter().flatten().flatten().any(|entry| {
+        entry.file_name().to_str().is_some_and(is_code)
+            || depth > 0
+                && entry.file_type().is_ok_and(|kind| kind.is_dir())
+                && has_code(&entry.path(), depth - 1)
+    })
 }
 
 /// Why a directory is not searched.

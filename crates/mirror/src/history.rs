@@ -94,6 +94,26 @@ impl Mirror {
         Ok(changes)
     }
 
+    /// The directories whose contents differ between two commits.
+    pub async fn changed_directories(&self, from: &str, to: &str) -> Result<Vec<FileChange>, Error> {
+        let listed = self
+            .text(&["diff-tree", "-r", "-t", "-z", "--no-abbrev", "--no-renames", from, to, "--"])
+            .await?;
+        let (mut fields, mut changes) = (listed.split_terminator('\0'), Vec::new());
+        while let Some((about, path)) = fields.next().zip(fields.next()) {
+            let [old_mode, new_mode, old, new, _] = about.split(' ').collect::<Vec<_>>()[..] else {
+                continue;
+            };
+            let side = |mode: &str, object: &str| {
+                mode.ends_with("040000")
+                    .then(|| FileVersion { path: path.to_owned(), object: object.to_owned() })
+            };
+            let change = FileChange { old: side(old_mode, old), new: side(new_mode, new) };
+            changes.extend((change.old.is_some() || change.new.is_some()).then_some(change));
+        }
+        Ok(changes)
+    }
+
     /// The newest common ancestor, if git finds one.
     pub async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
         self.text(&["merge-base", one, other]).await.ok()

@@ -1,6 +1,6 @@
 //! What deciding on added and removed roots needs to know.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use change_impact::Moves;
 use config::{Discovered, Root};
@@ -28,6 +28,8 @@ pub struct Facts {
     pub workspaces: HashMap<String, Existing>,
     /// Where directories have moved since `before`.
     pub moves: Moves,
+    /// The new place of each root that has exchanged places with another since `before`.
+    pub exchanged: BTreeMap<String, String>,
     /// The commit that was last adopted. `None` for a new block, or one that now follows another repository or branch.
     pub before: Option<Tip>,
     /// The labels of the other blocks with `discover`.

@@ -37,10 +37,32 @@ impl Comparison<'_> {
             let target = of_sibling.get(directory).copied().or_else(by_files);
             found.extend(target.and_then(|target| carried(old, target)).map(|root| (*old, root)));
         }
+        let exchanged = self.exchanged(facts);
+        found.retain(|(old, _)| exchanged.iter().all(|(other, _)| other.name != old.name));
+        found.extend(exchanged);
         let mut counts: HashMap<RootId, usize> = HashMap::new();
         found.iter().for_each(|(_, root)| *counts.entry(root.id.clone()).or_default() += 1);
         found.retain(|(_, root)| counts[&root.id] == 1);
         found.into_iter().map(|(old, root)| self.continued(old, root, facts)).collect()
+    }
+
+    /// The workspaces whose roots have exchanged places, with their new roots. None, unless each can follow its files.
+    fn exchanged(&self, facts: &Facts) -> Vec<(&Discovered, Root)> {
+        let present = || self.known.values().filter(|one| one.presence == Presence::Present);
+        let is_own = |directory: &String| {
+            present()
+                .map(|one| &one.root)
+                .chain(self.newcomers.iter().copied())
+                .any(|root| root.id.directory == *directory)
+        };
+        let moving = present().filter_map(|old| Some((old, facts.exchanged.get(&old.root.id.directory)?)));
+        let follow = moving.map(|(old, directory)| {
+            let fits =
+                self.scan.roots_in(directory).iter().any(|root| !self.have_other_states(&old.root, root));
+            let id = RootId { directory: directory.clone(), ..old.root.id.clone() };
+            (fits && is_own(directory)).then(|| (old, Root { id, ..old.root.clone() }))
+        });
+        follow.collect::<Option<_>>().unwrap_or_default()
     }
 
     /// The roots as they were in the removed workspaces of another block, such as one with another label. A search with them

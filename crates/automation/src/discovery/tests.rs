@@ -177,3 +177,16 @@ fn a_removed_workspace_continues_only_in_its_own_directory() {
         [Some("old"), None]
     );
 }
+
+#[test]
+fn roots_that_exchange_places_keep_their_workspaces_unless_their_states_stay() {
+    let exchange = |pairs: [(&'static str, &'static str); 2]| {
+        move |_: &mut Scan, facts: &mut Facts| {
+            facts.exchanged.extend(pairs.map(|(old, new)| (format!("live/{old}"), format!("live/{new}"))));
+        }
+    };
+    let (swap, chain) = (exchange([("a", "b"), ("b", "a")]), exchange([("a", "old"), ("b", "a")]));
+    assert_eq!(Repository::with(&["a", "b"]).commit(&["a", "b"], swap), "p-a=b, p-b=a");
+    assert_eq!(Repository::with(&["a@1", "b@2"]).commit(&["a@2", "old@1"], chain), "p-a=old, p-b=a");
+    assert_eq!(Repository::with(&["a@1", "b@2"]).commit(&["a@1", "b@2"], swap), "p-a=a, p-b=b");
+}

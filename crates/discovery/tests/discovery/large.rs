@@ -69,7 +69,9 @@ fn git_workflow_covers_every_directory_or_says_why_not() {
     ]);
     checkout.write("infra/prod/vendored/main.tf", &s3("vendored"));
     checkout.write("infra/prod/vendored/.git", "gitdir: elsewhere");
+    checkout.write("infra/vendor/main.tf", &s3("vendor"));
     let found = checkout.propose("");
+    found.warns("infra/vendor", "is not searched");
     found.sets("infra", r#"discover = ["infra/**", "!infra/prod/**"]"#);
     found.sets("infra-prod", r#"discover = ["infra/prod/**"]"#);
     found.sets("infra-prod-vendored", "working_directory");

@@ -81,6 +81,12 @@ pub trait Git: Send + Sync {
         from: &str,
         to: &str,
     ) -> Result<Vec<change_impact::FileChange>, mirror::Error>;
+    /// See [`Mirror::changed_directories`].
+    async fn changed_directories(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<change_impact::FileChange>, mirror::Error>;
     /// See [`Mirror::package`].
     async fn package(
         &self,
@@ -152,6 +158,14 @@ impl Git for Mirror {
         to: &str,
     ) -> Result<Vec<change_impact::FileChange>, mirror::Error> {
         Self::moved_files(self, from, to).await
+    }
+
+    async fn changed_directories(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<change_impact::FileChange>, mirror::Error> {
+        Self::changed_directories(self, from, to).await
     }
 
     async fn package(

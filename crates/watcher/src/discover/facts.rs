@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use automation::discovery::{Comparison, Existing, Facts, Resolution};
 use change_impact::Moves;
-use config::{Config, Derived, DiscoverBlock, Discovered, Known, Root, RootId, Scan, Source};
+use config::{Config, Derived, DiscoverBlock, Discovered, Known, Presence, Root, RootId, Scan, Source};
 use engine::WatcherPort;
 use engine::repositories::{Error, Repository};
 use lifecycle::id::OrganizationId;
@@ -42,6 +42,7 @@ impl Search<'_> {
         let mut own = derived.workspaces.get(&self.block.selector.label).cloned().unwrap_or_default();
         let explicit = self.config.explicit_directories(self.block);
         let (mut facts, mut moved, mut inherited) = (None, BTreeMap::new(), Vec::<Root>::new());
+        let exchanged = self.exchanged(&own).await?;
         loop {
             let mut known: Known = self.related(derived).chain(own.values()).collect();
             known.former.extend(inherited.iter().map(|root| (root.id.clone(), root.clone())));
@@ -50,8 +51,9 @@ impl Search<'_> {
                 Err(why) => return Ok(Err(why)),
             };
             let comparison = Comparison::new(self.block, &explicit, &own, &scan);
-            if facts.is_none() && comparison.needs_facts() {
-                let facts = facts.insert(Box::pin(self.facts(derived, &scan)).await?);
+            if facts.is_none() && (comparison.needs_facts() || !exchanged.is_empty()) {
+                let found = Box::pin(self.facts(derived, &scan)).await?;
+                let facts = facts.insert(Facts { exchanged: exchanged.clone(), ..found });
                 moved.extend(comparison.moved(facts).into_iter().map(|one| (one.name.clone(), one)));
                 inherited = comparison.inherited(facts);
                 if !moved.is_empty() || !inherited.is_empty() {
@@ -63,6 +65,22 @@ impl Search<'_> {
             moved.extend(resolution.changed.into_iter().map(|one| (one.name.clone(), one)));
             resolution.changed = moved.into_values().collect();
             return Ok(Ok(Outcome { scan, resolution }));
+        }
+    }
+
+    /// The new place of each root that has exchanged places with another.
+    async fn exchanged(&self, own: &BTreeMap<String, Discovered>) -> Result<BTreeMap<String, String>, Error> {
+        let present = own.values().filter(|one| one.presence == Presence::Present);
+        let roots = BTreeSet::from_iter(present.map(|one| one.root.id.directory.as_str()));
+        let before = self.before.as_ref().filter(|before| before.sha != self.commit && roots.len() > 1);
+        let (Some(before), mirror) = (before, &self.repository.live.mirror) else {
+            return Ok(BTreeMap::new());
+        };
+        match mirror.changed_directories(&before.sha, self.commit).await {
+            Ok(changes) => Ok(change_impact::exchanged(&changes, &roots)),
+            Err(mirror::Error::TooLarge) => Ok(BTreeMap::new()),
+            Err(_) if !mirror.has_commit(&before.sha).await? => Ok(BTreeMap::new()),
+            Err(error) => Err(error.into()),
         }
     }
 

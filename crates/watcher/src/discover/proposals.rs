@@ -126,7 +126,9 @@ impl<'a> Proposer<'a> {
     fn touches(&self, directory: &str) -> bool {
         let start = directory.split("/.terragrunt-stack").next().unwrap_or(directory);
         let prefix = if start.is_empty() { String::new() } else { format!("{start}/") };
-        self.paths.range(prefix.clone()..).next().is_some_and(|path| path.starts_with(&prefix))
+        // A submodule is one path.
+        self.paths.contains(start)
+            || self.paths.range(prefix.clone()..).next().is_some_and(|path| path.starts_with(&prefix))
     }
 
     async fn search(

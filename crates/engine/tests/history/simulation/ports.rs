@@ -149,6 +149,19 @@ impl Git for Shared {
         Ok(tree)
     }
 
+    async fn changed_directories(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
+        let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
+        let side = |files: &Files, root| {
+            let path = discovered_file(root).rsplit_once('/')?.0.to_owned();
+            let own =
+                Vec::from_iter(files.iter().filter(|(file, _)| file.0 == root).map(|(_, content)| content));
+            (!own.is_empty()).then(|| FileVersion { path, object: format!("{own:?}") })
+        };
+        let all = crate::settings::DISCOVERED
+            .map(|root| FileChange { old: side(&old, root), new: side(&new, root) });
+        Ok(all.into_iter().filter(|change| change.old != change.new).collect())
+    }
+
     async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
         let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
         let only = |one: &Files, other: &Files| {
