@@ -39,7 +39,8 @@ pub(crate) fn merge(
     // An environment is deleted with its files, but the last one stays as long as the directory has code.
     let remains = |one: &&Kept<'_>| {
         let has_rival = has_new_environment || has_intact && !one.root.id.environment.is_empty();
-        !(one.has_lost_its_files && has_rival)
+        // A suggestion with its identity would take over its workspace, with other inputs.
+        !(one.has_lost_its_files && has_rival) || one.same.is_some_and(|same| same.is_admitted)
     };
     let returns = |one: &&Kept<'_>| {
         let is_alone = live.is_empty() && admitted().next().is_some();
@@ -110,7 +111,7 @@ impl<'a> Kept<'a> {
     }
 }
 
-/// The kept files, where one that is gone is replaced by the only new one in its role.
+/// The kept files, where one that is gone is replaced by the only new one in its role. An environment's files can merge into one.
 fn follow(
     kept: &[String],
     suggested: &[String],
@@ -122,13 +123,18 @@ fn follow(
         let gone = Vec::from_iter(kept.iter().filter(has_role).filter(|other| !exists(other)));
         let new = suggested.iter().filter(has_role).filter(|other| !kept.contains(other) && exists(other));
         let name = |path: &String| PathBuf::from(path).file_name().map(ToOwned::to_owned);
-        let new = Vec::from_iter(new.filter(|other| gone.len() == 1 || name(other) == name(file)));
+        let mut new = Vec::from_iter(new);
+        let is_unambiguous = gone.len() == 1
+            || is_own(file) && new.len() == 1 && kept.iter().filter(has_role).count() == gone.len();
+        new.retain(|other| is_unambiguous || name(other) == name(file));
         match new[..] {
             [only] if gone.contains(&file) => only.clone(),
             _ => file.clone(),
         }
     };
-    kept.iter().map(moved).collect()
+    let mut all = Vec::from_iter(kept.iter().map(moved));
+    all.dedup();
+    all
 }
 
 /// A new root as it must be beside the kept ones. `None` if it is only another reading of one of them.

@@ -170,3 +170,19 @@ fn new_root_does_not_get_the_workspace_of_one_that_may_have_moved() {
         .remove("live/b/")
         .has(&["p-a live/a"]);
 }
+
+#[test]
+fn environment_whose_files_are_merged_keeps_its_terraform_workspace() {
+    let (shared, own) = ("live/environments/prod/global.tfvars", "live/environments/prod/app.tfvars");
+    app(&[("live/app/zone.tf", "variable \"zone\" {}"), (shared, "zone = 1"), (own, "size = 2")])
+        .has(&["p-app-prod live/app ../environments/prod/global.tfvars ../environments/prod/app.tfvars"])
+        .edit(|all| {
+            all.retain(|path, _| !path.ends_with(".tfvars"));
+            let file = |name| (format!("live/environments/{name}.tfvars"), "zone = 1\nsize = 2".into());
+            all.extend(["dev", "prod"].map(file));
+        })
+        .has(&[
+            "p-app-dev live/app ../environments/dev.tfvars @dev",
+            "p-app-prod live/app ../environments/prod.tfvars",
+        ]);
+}

@@ -71,7 +71,7 @@ fn git_workflow_covers_every_directory_or_says_why_not() {
     checkout.write("infra/prod/vendored/.git", "gitdir: elsewhere");
     checkout.write("infra/vendor/main.tf", &s3("vendor"));
     let found = checkout.propose("");
-    found.warns("infra/vendor", "is not searched");
+    found.leaves_out("infra/vendor");
     found.sets("infra", r#"discover = ["infra/**", "!infra/prod/**"]"#);
     found.sets("infra-prod", r#"discover = ["infra/prod/**"]"#);
     found.sets("infra-prod-vendored", "working_directory");
