@@ -236,3 +236,19 @@ def test_an_edited_move_without_a_state_location_needs_a_decision(daemon, reposi
     await_confirmation(daemon.run("prod-acme", "--destroy")).confirm().expect("Applied")
     wait_for("the new workspace", lambda: names(daemon) == ["prod-zenith"])
     assert not any(scratch.iterdir())
+
+
+def test_a_move_to_an_existing_copy_is_planned(daemon, repository, scratch):
+    def code(size):
+        backend = f'terraform {{\nbackend "local" {{ path = "{scratch}/app.tfstate" }}\n}}\n'
+        return backend + f'resource "terraform_data" "x" {{ input = {size} }}\n'
+
+    repository.clone.push({"live/app/main.tf": code(1)})
+    start(daemon, repository, auto_apply=True)
+    await_confirmation(daemon.run("prod-app")).confirm().expect("Applied")
+    repository.clone.push({"live/copy/main.tf": code(2)})
+    daemon.cli("vcs", "sync")
+
+    _, number = propose(repository, "delete", {}, "rm", "-r", "live/app")
+    await_comment(repository.comments, number, "1 to change")
+    await_confirmation(run_of(daemon, "prod-app", repository.merge(number)))

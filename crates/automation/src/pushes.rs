@@ -25,6 +25,9 @@ pub struct Cursor {
     /// The newer code that a rollback replaced.
     #[serde(default)]
     pub replaced: Option<Tip>,
+    /// The directory that a discovered workspace had at the position.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
 }
 
 impl Tracked for Cursor {
@@ -59,7 +62,7 @@ impl Cursor {
     /// Creates the cursor for a workspace that starts tracking a repository.
     pub fn new(target: String, url: String, position: Position) -> Self {
         let decision = "no run: nothing was pushed since the workspace started watching".to_owned();
-        Self { target, url, position, decision, run: None, revision: None, replaced: None }
+        Self { target, url, position, decision, run: None, revision: None, replaced: None, directory: None }
     }
 
     /// Whether the cursor follows the same branch or tags as `target`, however that spells its ref. `resolved` is the

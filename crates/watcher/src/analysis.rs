@@ -6,7 +6,7 @@ use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 use crate::discover;
 use crate::pull_requests::PullRequests;
 use crate::trees::Trees;
-use crate::triggers::Diffs;
+use crate::triggers::{Diffs, MOVED};
 use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
@@ -60,6 +60,9 @@ impl PullRequests<'_> {
             if proposal == Some(&Proposal::Dropped) || watch.is_proposed() && proposal.is_none() {
                 continue;
             }
+            let has_moved = |root: &config::Root| {
+                watch.root.as_ref().is_some_and(|own| own.directory != root.id.directory)
+            };
             let moved = proposal.and_then(Proposal::root).map(|root| with_root(watch, root));
             let watch = moved.as_ref().unwrap_or(watch);
             match (proposal, diffs.impact(watch, from.as_deref(), &to).await?) {
@@ -68,6 +71,9 @@ impl PullRequests<'_> {
                 }
                 (Some(Proposal::Added(_)), Impact::Unaffected(_)) => {
                     drop(analysis.affected.insert(watch.workspace, "its root module is new".to_owned()))
+                }
+                (Some(Proposal::Changed(root)), Impact::Unaffected(_)) if has_moved(root) => {
+                    drop(analysis.affected.insert(watch.workspace, MOVED.to_owned()))
                 }
                 (_, Impact::Affected(reason)) if !diffs.excludes(watch, &to, "plan").await? => {
                     drop(analysis.affected.insert(watch.workspace, reason))

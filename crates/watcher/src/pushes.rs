@@ -14,7 +14,7 @@ use crate::discover;
 use crate::order::{After, queue_in_order};
 use crate::records::SOURCE;
 use crate::trees::Trees;
-use crate::triggers::Diffs;
+use crate::triggers::{Diffs, MOVED};
 use engine::Submission;
 use engine::WatcherPort;
 use engine::repositories::Error;
@@ -57,7 +57,7 @@ pub(crate) async fn follow(
         let stored = cursors.remove(owner);
         let old = observer.cursor(watch, stored.clone(), refs).await?;
         let run = RunId::generate();
-        let new = match old.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
+        let mut new = match old.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
             Movement::None(position) => old.stay(position),
             Movement::Blocked(why) => old.refuse(&why),
             Movement::Push(to) => old.advance(observer.push(watch, &old, to).await?, run),
@@ -66,6 +66,9 @@ pub(crate) async fn follow(
                 old.advance(Push { no_run, ..observer.push(watch, &old, to).await? }, run)
             }
         };
+        if new.directory.is_none() || new.position != old.position {
+            new.directory = discovered_directory(watch).cloned();
+        }
         if new.run == Some(run) {
             due.push(Due { watch, old, new });
         } else if stored.as_ref() != Some(&new) {
@@ -76,6 +79,10 @@ pub(crate) async fn follow(
     context.store().track(writes).await?;
     let _wide = if due.len() > WIDE_PUSH { Some(repository.live.wide_push.write().await) } else { None };
     if due.is_empty() { Ok(()) } else { queue_all(context, repository, &due).await }
+}
+
+fn discovered_directory(watch: &Watch) -> Option<&String> {
+    watch.discovery.as_ref().and(watch.root.as_ref()).map(|root| &root.directory)
 }
 
 /// Collects the facts that [`Cursor::advance`] decides on.
@@ -125,6 +132,16 @@ impl Observer<'_> {
         let impact = match &to.tip {
             Some(tip) if watch.tags.is_some() => {
                 Impact::Affected(format!("the tag {} is new", tip.name.as_str()))
+            }
+            // Its new directory may have existed before, so that no file in it has changed.
+            Some(_)
+                if old
+                    .directory
+                    .as_ref()
+                    .zip(discovered_directory(watch))
+                    .is_some_and(|(old, new)| old != new) =>
+            {
+                Impact::Affected(MOVED.to_owned())
             }
             Some(tip) => {
                 self.diffs

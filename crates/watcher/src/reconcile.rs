@@ -232,6 +232,15 @@ impl PullRequests<'_> {
         pushes.sort_by(|one, other| {
             (one.at, &one.name, one.is_repeat).cmp(&(other.at, &other.name, other.is_repeat))
         });
+        // After a rename, a repeat must still replace the status that the commit has.
+        let mut names = HashMap::new();
+        for push in &mut pushes {
+            let first =
+                names.entry((push.workspace, push.tip.sha.clone())).or_insert_with(|| push.name.clone());
+            if push.is_repeat {
+                push.name.clone_from(first);
+            }
+        }
         let active: Vec<RunId> =
             pushes.iter().filter(|push| !push.followed.ended).map(|push| push.followed.run).collect();
         let (runs, mut writes) = (store.runs_with(&active).await?, Vec::new());

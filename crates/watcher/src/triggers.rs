@@ -9,6 +9,9 @@ use terragrunt::Overrides;
 use crate::trees::Trees;
 use engine::repositories::{Repository, Watch};
 
+/// Why a workspace whose directory has changed is affected.
+pub(crate) const MOVED: &str = "its root module has moved";
+
 /// Caches trees and diffs across workspaces.
 pub(crate) struct Diffs<'r> {
     repository: &'r Repository,

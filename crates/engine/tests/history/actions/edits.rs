@@ -69,14 +69,24 @@ impl World {
     pub fn schedule(&mut self, workspace: Workspace, kind: Kind) -> Option<()> {
         self.ids.get(&workspace)?;
         self.add_schedules(kind, |other| other == workspace);
-        self.advance(Duration::from_mins(7));
+        self.let_pass(Duration::from_mins(7));
         Some(())
     }
 
     /// Takes short steps, so that different delays would show.
     pub fn schedule_all(&mut self, kind: Kind) {
         self.add_schedules(kind, |_| true);
-        (0..7).for_each(|_| self.advance(Duration::from_mins(1)));
+        (0..7).for_each(|_| self.let_pass(Duration::from_mins(1)));
+    }
+
+    /// An agent that is busy must get to renew its lease.
+    fn let_pass(&mut self, mut time: Duration) {
+        while !time.is_zero() {
+            let step =
+                if self.has_claims() { time.min(lifecycle::job::LEASE.unsigned_abs() / 3) } else { time };
+            self.advance(step);
+            time -= step;
+        }
     }
 
     fn add_schedules(&mut self, kind: Kind, is_selected: impl Fn(Workspace) -> bool) {

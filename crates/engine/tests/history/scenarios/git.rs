@@ -342,3 +342,11 @@ fn deleted_tag_retry_needs_confirmation() {
         .after(&[User(Prod, Retry(0))])
         .expect_runs(Prod, &[PlanErrored(Stage::Plan), NeedsConfirmation]);
 }
+
+#[test]
+fn retry_after_a_rename_replaces_the_commits_status() {
+    net(Auto, &[])
+        .after(&[Git(Push(&[(Net, Broken)]))])
+        .after(&[Config(Net, crate::actions::Edit::Rename), User(Net, Retry(0))])
+        .recover_and_verify();
+}

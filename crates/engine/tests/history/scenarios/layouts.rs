@@ -93,3 +93,12 @@ fn moved_root_is_applied_after_its_warning_is_confirmed() {
         .after(&[Git(PushLayout(Write(Cdn))), Git(PushLayout(Write(Cdn))), Git(PushLayout(Move(Cdn, Dns)))])
         .recover_and_verify();
 }
+
+#[test]
+fn first_plan_of_a_root_is_repeated_after_a_long_freeze() {
+    World::new(Setup::discovery())
+        .after(&[Git(PushLayout(Write(Dns))), Control(StartFreeze), CONFIRM])
+        .after(&[Git(OpenLayout(Member, Move(Dns, Cdn))), Control(Day)])
+        .perform(&[Git(Merge(0)), Git(Revert)])
+        .recover_and_verify();
+}
