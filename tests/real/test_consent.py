@@ -452,9 +452,10 @@ def test_a_confirmation_finds_a_revert_that_no_poll_has_seen(daemon, clone):
     daemon.run("live-db").waits_for("first-plan").confirm().ends("Applied")
     clone.git("rm", "-r", "live/db")
     push(daemon, clone, {"live/app/main.tf": server("3")})
-    fetched = time.monotonic()
     destroy = nth_run(daemon, "live-db", 2).expect("Needs Confirmation")
     edit = nth_run(daemon, "live-app", 1).waits_for("first-plan")
+    daemon.cli("vcs", "sync")
+    fetched = time.monotonic()
 
     clone.push({"live/db/main.tf": server("1"), "live/app/main.tf": server("2")})
     wait_for("the last fetch to be too old to share", lambda: time.monotonic() > fetched + 2)

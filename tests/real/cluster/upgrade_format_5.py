@@ -105,7 +105,7 @@ def test_discovered_workspaces_keep_their_names_states_and_inputs(daemon, reposi
         "live/plain/terraform.tfvars": "size = 1",
         "live/single/main.tf": code,
         "live/single/only.tfvars": "size = 2",
-        "live/outside/main.tf": code,
+        "live/outside/main.tf": partial.replace("{}", f'{{ path = "{scratch}/outside.tfstate" }}') + code,
         "live/vars/outside.tfvars": "size = 3",
         "live/app/main.tf": partial + code,
         "live/web/main.tf": shared + code,

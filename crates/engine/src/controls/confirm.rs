@@ -1,5 +1,7 @@
 //! Users' confirmations, withdrawals and overrides of rules and freezes. Each is one transaction.
 
+use std::time::Duration;
+
 use authz::Principal;
 use config::OWNERS;
 use lifecycle::access::Action;
@@ -15,6 +17,9 @@ use super::of_plan;
 use crate::context::Context;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
+
+/// How long a confirmation waits for a fetch.
+const CATCH_UP_LIMIT: Duration = Duration::from_secs(5);
 
 /// The controls that a user overrides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -126,16 +131,24 @@ impl Engine {
         Err(Refusal::Conflict(format!("{who} may override the {kind} {name}")))
     }
 
-    /// Returns the keys of the warnings that the caller could see, and then looks for pushes since the last poll, such as a revert.
-    async fn warnings_before_fetch(&self, caller: Principal<'_>, run: RunId) -> Result<Vec<String>, Refusal> {
-        let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
-        let shown = self.context.readiness_of(&run, &workspace).await?.warnings().map(Reason::key).collect();
-        if run.state.has_waiting_plan()
-            && let Some(live) = self.context.followed_repository(&workspace).await?
-        {
-            live.catch_up().await;
-        }
-        Ok(shown)
+    /// Looks for pushes since the last poll, such as a revert. Refuses if they add a warning, which the caller cannot have seen.
+    pub(crate) async fn catch_up(&self, caller: Principal<'_>, run: RunId) -> Result<(), Refusal> {
+        let (before, workspace) = self.run_for(caller, run, Action::Read).await?;
+        let live = self.context.followed_repository(&workspace).await?;
+        let may_confirm =
+            before.state.has_waiting_plan() && self.access(caller, &workspace).allows(Action::Apply);
+        let Some(live) = live.filter(|live| may_confirm && live.may_be_behind()) else { return Ok(()) };
+        let shown = self.context.readiness_of(&before, &workspace).await?;
+        // An unreachable repository does not keep a user from applying.
+        let _ = live.fetches.complete(CATCH_UP_LIMIT).await;
+        let (after, workspace) = self.run_for(caller, run, Action::Read).await?;
+        let now = self.context.readiness_of(&after, &workspace).await?;
+        let is_new = |one: &&Reason| {
+            after.state.has_waiting_plan() && shown.warnings().all(|old| old.key() != one.key())
+        };
+        now.warnings().find(is_new).map_or(Ok(()), |new| {
+            Err(Refusal::Conflict(format!("the plan has a new warning: {new}; review it, and try again")))
+        })
     }
 
     async fn decide(
@@ -146,17 +159,11 @@ impl Engine {
         overridden: Overridden,
         reason: Option<&str>,
     ) -> Result<Run, Refusal> {
-        let (by, shown) = (caller.name(), self.warnings_before_fetch(caller, run).await?);
+        Box::pin(self.catch_up(caller, run)).await?;
+        let by = caller.name();
         loop {
             let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
             let readiness = self.context.readiness_of(&run, &workspace).await?;
-            if let Some(new) =
-                readiness.warnings().find(|one| run.state.has_waiting_plan() && !shown.contains(&one.key()))
-            {
-                return Err(Refusal::Conflict(format!(
-                    "the plan has a new warning: {new}; review it, and try again"
-                )));
-            }
             let note = |kind, action: &str, text| self.note(caller, &run, &workspace, kind, action, text);
             let mut update = RunUpdate::default();
             if overridden != Overridden::default() {

@@ -291,8 +291,6 @@ pub struct Live {
 const FIRST_FETCH_WAIT: Duration = Duration::from_secs(60);
 /// Confirmations share a fetch that has ended within this time.
 const FRESH_FETCH: Duration = Duration::from_secs(2);
-/// How long a confirmation waits for a fetch.
-const CATCH_UP_LIMIT: Duration = Duration::from_secs(5);
 
 /// The runs of one command share a fetch for this long.
 const COMMAND_FETCH_LIFETIME: Duration = Duration::from_secs(60);
@@ -310,12 +308,10 @@ impl Live {
         self.fetches.ended_at.borrow().is_none() && self.watched_since.elapsed() < FIRST_FETCH_WAIT
     }
 
-    /// Records the pushes since the last poll, unless the repository is slow or unreachable.
-    pub(crate) async fn catch_up(&self) {
-        let is_fresh = self.fetches.ended_at.borrow().is_some_and(|at| at.elapsed() < FRESH_FETCH);
-        if !is_fresh && self.fetches.error().is_none() {
-            let _ = self.fetches.complete(CATCH_UP_LIMIT).await;
-        }
+    /// Whether a fetch could find new pushes: the last one has neither just ended, nor failed.
+    pub(crate) fn may_be_behind(&self) -> bool {
+        self.fetches.ended_at.borrow().is_none_or(|at| at.elapsed() >= FRESH_FETCH)
+            && self.fetches.error().is_none()
     }
 
     /// Waits for a new fetch, unless another run of the same command just has.

@@ -170,6 +170,9 @@ impl Engine {
         comment: Option<String>,
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
+        if action == RunAction::Apply {
+            Box::pin(self.catch_up(caller, run)).await?;
+        }
         loop {
             // Permissions depend on the run's state, so check again if it changed concurrently.
             if let Some(done) = self.try_act(caller, run, action, comment.clone()).await? {

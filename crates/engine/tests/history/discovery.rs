@@ -92,6 +92,7 @@ impl World {
         let status =
             self.call_engine(async |engine| watcher::Watcher::new(engine).discovery_status()).remove(0);
         let (present, proposed) = (self.discovered(), self.with_presence(true));
+        self.check_repeats(&present)?;
         let Outside { repository, forge, .. } = &*self.outside.lock();
         require(status.commit == Some(repository.main.hash()), "the last push was never searched")?;
         let refused = status.conflicts.iter().map(|note| Workspace::discovered_as(&note.directory));
@@ -109,6 +110,18 @@ impl World {
         let is_destroyed =
             self.oracle.unfinished().any(|run| run.is_destroy && present.contains_key(&run.workspace));
         require(!is_destroyed, "an existing root has a destroy run")
+    }
+
+    /// Checks that no workspace's last run was ended in order to be repeated.
+    fn check_repeats(&self, present: &BTreeMap<Workspace, Workspace>) -> Verdict {
+        let last = |workspace| self.oracle.seen_in(workspace).rfind(|run| run.cause != RunCause::PullRequest);
+        let mut needed = DISCOVERED.into_iter().filter_map(last).filter(|run| {
+            matches!(run.state, State::Discarded(_) | State::Canceled(_))
+                && run.is_destroy != present.contains_key(&run.workspace)
+        });
+        let is_due = needed
+            .any(|run| self.find_run(run.id).is_some_and(|run| run.approvals().repeated_because.is_some()));
+        require(!is_due || self.outside.lock().ledger.is_disturbed, "a plan was not repeated")
     }
 
     fn check_infrastructure(&self) -> Verdict {

@@ -98,7 +98,6 @@ fn moved_root_is_applied_after_its_warning_is_confirmed() {
 fn first_plan_of_a_root_is_repeated_after_a_long_freeze() {
     World::new(Setup::discovery())
         .after(&[Git(PushLayout(Write(Dns))), Control(StartFreeze), CONFIRM])
-        .after(&[Git(OpenLayout(Member, Move(Dns, Cdn))), Control(Day)])
-        .perform(&[Git(Merge(0)), Git(Revert)])
+        .after(&[Control(Day)])
         .recover_and_verify();
 }
