@@ -162,7 +162,6 @@ impl Reports<'_> {
     fn expected_of_plan(&self, pull: &PullRequest, run: &RunFacts) -> StatusState {
         let (plans, own) = (&self.outside.plans, self.expected(run));
         let needs_net = run.state == State::PlanErrored(Stage::Plan)
-            && self.outside.settings.ancestors(run.workspace).contains(&Workspace::Net)
             && plans.get(&run.id).is_some_and(|plan| plan.lacks_output && !plan.is_broken);
         if own != Failure || !needs_net {
             return own;
@@ -205,12 +204,11 @@ impl Reports<'_> {
                 .skip_while(|run| run.id != push.id)
                 .any(|run| run.id == shown.id);
             require(
+                // A repeat that was queued during an outage may have no commit.
                 is_later
-                    && !self.outside.repository.affects(
-                        push.workspace,
-                        shown.commit.unwrap(),
-                        push.commit.unwrap(),
-                    ),
+                    && shown.commit.is_none_or(|commit| {
+                        !self.outside.repository.affects(push.workspace, commit, push.commit.unwrap())
+                    }),
                 &format!("{status:?} is not about {}", push.id),
             )?;
             require(status.state == self.expected(&shown), &format!("{status:?} for {:?}", shown.state))?;
