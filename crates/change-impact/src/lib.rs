@@ -9,7 +9,7 @@ mod relative_path;
 mod tree;
 mod triggers;
 
-pub use listing::{is_unit_file, text_of};
+pub use listing::{is_code, is_unit_file, text_of};
 pub use module_calls::ModuleCalls;
 pub use module_reader::is_configuration_file;
 pub use moves::{FileChange, FileVersion, Moves, exchanged};

@@ -24,6 +24,11 @@ fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }
 
+/// Whether a file makes its directory a module or a unit.
+pub fn is_code(path: &str) -> bool {
+    module_reader::is_configuration_file(path) || is_unit_file(path)
+}
+
 /// Whether the file makes its directory a Terragrunt unit or stack.
 pub fn is_unit_file(path: &str) -> bool {
     let (_, name) = split(path);

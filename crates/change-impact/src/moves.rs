@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use module_reader::is_configuration_file;
 use terragrunt::STACK_FILE;
 
-use crate::listing::is_unit_file;
+use crate::listing::is_code;
 use crate::tree::parent;
 
 /// A file at one commit.
@@ -114,7 +113,7 @@ impl Moves {
     }
 
     fn by_files(changes: &[FileChange], removed: &BTreeSet<&str>, added: &BTreeSet<&str>) -> Self {
-        let is_code = |file: &&FileVersion| is_configuration_file(&file.path) || is_unit_file(&file.path);
+        let is_code = |file: &&FileVersion| is_code(&file.path);
         let new = |change: &'_ FileChange| {
             change.new.clone().filter(|file| is_code(&file) && added.contains(parent(&file.path)))
         };

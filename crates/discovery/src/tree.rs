@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::{fs, io};
 
+use change_impact::is_code;
 use module_reader::Values;
 use terragrunt::Entry;
 
@@ -219,10 +220,6 @@ fn is_skipped(name: &str) -> bool {
 /// Whether a tool fills the directory with copies of code.
 fn is_generated(name: &str) -> bool {
     [".git", ".terraform", ".terragrunt-cache", ".terragrunt-stack"].contains(&name)
-}
-
-fn is_code(path: &str) -> bool {
-    change_impact::is_configuration_file(path) || change_impact::is_unit_file(path)
 }
 
 /// Whether a directory has code, at most `depth` directories below it.

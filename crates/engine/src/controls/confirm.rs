@@ -7,7 +7,7 @@ use config::OWNERS;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::confirmation::Reason;
-use lifecycle::id::RunId;
+use lifecycle::id::{ChangeId, RunId};
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Consent, Event, step};
 use store::{Comment, NoteKind, Object, RecordError, Run, RunUpdate, Workspace};
@@ -60,6 +60,7 @@ impl Engine {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let overridden = Overridden { freezes: override_freeze.is_some(), rules: false };
         override_freeze.as_deref().map(|reason| check_reason("/override-freeze", reason)).transpose()?;
+        Box::pin(self.catch_up(caller, run, None)).await?;
         Box::pin(self.decide(caller, run, comment, overridden, override_freeze.as_deref())).await
     }
 
@@ -75,6 +76,7 @@ impl Engine {
         reason: &str,
     ) -> Result<Run, Refusal> {
         check_reason("/reason", reason)?;
+        Box::pin(self.catch_up(caller, run, None)).await?;
         Box::pin(self.decide(caller, run, None, overridden, Some(reason))).await
     }
 
@@ -131,16 +133,22 @@ impl Engine {
         Err(Refusal::Conflict(format!("{who} may override the {kind} {name}")))
     }
 
-    /// Looks for pushes since the last poll, such as a revert. Refuses if they add a warning, which the caller cannot have seen.
-    pub(crate) async fn catch_up(&self, caller: Principal<'_>, run: RunId) -> Result<(), Refusal> {
+    /// Looks for pushes since the last poll, such as a revert. Refuses if they add a warning, which the caller cannot have seen. The
+    /// confirmations of one `change` share a fetch.
+    pub(crate) async fn catch_up(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        change: Option<ChangeId>,
+    ) -> Result<(), Refusal> {
         let (before, workspace) = self.run_for(caller, run, Action::Read).await?;
         let live = self.context.followed_repository(&workspace).await?;
         let may_confirm =
             before.state.has_waiting_plan() && self.access(caller, &workspace).allows(Action::Apply);
-        let Some(live) = live.filter(|live| may_confirm && live.may_be_behind()) else { return Ok(()) };
+        let Some(live) = live.filter(|live| may_confirm && live.may_be_behind(change)) else { return Ok(()) };
         let shown = self.context.readiness_of(&before, &workspace).await?;
         // An unreachable repository does not keep a user from applying.
-        let _ = live.fetches.complete(CATCH_UP_LIMIT).await;
+        let _ = live.fetch_for(change, CATCH_UP_LIMIT).await;
         let (after, workspace) = self.run_for(caller, run, Action::Read).await?;
         let now = self.context.readiness_of(&after, &workspace).await?;
         let is_new = |one: &&Reason| {
@@ -151,7 +159,7 @@ impl Engine {
         })
     }
 
-    async fn decide(
+    pub(crate) async fn decide(
         &self,
         caller: Principal<'_>,
         run: RunId,
@@ -159,7 +167,6 @@ impl Engine {
         overridden: Overridden,
         reason: Option<&str>,
     ) -> Result<Run, Refusal> {
-        Box::pin(self.catch_up(caller, run)).await?;
         let by = caller.name();
         loop {
             let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;

@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::repositories::{Error, ForgeApi, Repository};
 use crate::workspaces::derived::ACCOUNTS;
 
-pub(super) const NO_FORGE: &str = "no forge names its authors";
+pub(super) const NO_FORGE: &str = "the repository has no connection that identifies authors";
 
 /// The ID that a linked login had when it was first looked up. It stays, because a login can pass to another person.
 #[derive(Serialize, Deserialize)]

@@ -308,18 +308,21 @@ impl Live {
         self.fetches.ended_at.borrow().is_none() && self.watched_since.elapsed() < FIRST_FETCH_WAIT
     }
 
-    /// Whether a fetch could find new pushes: the last one has neither just ended, nor failed.
-    pub(crate) fn may_be_behind(&self) -> bool {
+    /// Whether a fetch could find new pushes: the last one has not failed, has not just ended, and was not for this command.
+    pub(crate) fn may_be_behind(&self, command: Option<ChangeId>) -> bool {
         self.fetches.ended_at.borrow().is_none_or(|at| at.elapsed() >= FRESH_FETCH)
             && self.fetches.error().is_none()
+            && self.recent_fetch_for(command).is_none()
+    }
+
+    fn recent_fetch_for(&self, command: Option<ChangeId>) -> Option<CommandFetch> {
+        let last = self.command_fetch.borrow().clone();
+        last.filter(|last| Some(last.change) == command && last.at.elapsed() < COMMAND_FETCH_LIFETIME)
     }
 
     /// Waits for a new fetch, unless another run of the same command just has.
     pub(crate) async fn fetch_for(&self, command: Option<ChangeId>, limit: Duration) -> Result<(), String> {
-        let last = self.command_fetch.borrow().clone();
-        if let Some(last) =
-            last.filter(|last| Some(last.change) == command && last.at.elapsed() < COMMAND_FETCH_LIFETIME)
-        {
+        if let Some(last) = self.recent_fetch_for(command) {
             return last.result;
         }
         let result = self.fetches.complete(limit).await;

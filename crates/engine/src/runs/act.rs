@@ -171,7 +171,7 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         if action == RunAction::Apply {
-            Box::pin(self.catch_up(caller, run)).await?;
+            Box::pin(self.catch_up(caller, run, None)).await?;
         }
         loop {
             // Permissions depend on the run's state, so check again if it changed concurrently.

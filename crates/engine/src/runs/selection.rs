@@ -6,6 +6,8 @@ use lifecycle::id::RunId;
 use lifecycle::readiness::Readiness;
 use store::Run;
 
+use super::request::check_text;
+use crate::controls::Overridden;
 use crate::{Engine, Refusal};
 
 /// A waiting plan's warnings, and a token that detects later changes.
@@ -74,6 +76,8 @@ impl Engine {
                 return refuse("the plan must be selected explicitly, because it is destructive");
             }
         }
-        Box::pin(self.confirm(caller, run.id, comment, None)).await
+        check_text("/comment", comment.as_deref().unwrap_or_default())?;
+        Box::pin(self.catch_up(caller, run.id, run.options.change)).await?;
+        Box::pin(self.decide(caller, run.id, comment, Overridden::default(), None)).await
     }
 }

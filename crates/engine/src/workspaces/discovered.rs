@@ -1,12 +1,12 @@
 //! The settings and requests for runs of discovered workspaces whose roots a commit has changed or deleted.
 
+use std::sync::Arc;
+
 use automation::discovery::Proposal;
 use automation::{Followed, Pushed};
 use config::{Discovered, Presence, Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
-use std::sync::Arc;
-use store::Run;
-use store::{Cause, PinnedCommit, Settings, Tracked as _, Workspace};
+use store::{Cause, PinnedCommit, Run, Settings, Tracked as _, Workspace};
 
 use super::fingerprints::Selection;
 use super::settings::from_config;

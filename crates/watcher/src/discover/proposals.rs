@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use automation::PullRequest;
 use automation::discovery::{Note, Proposal, Proposals, Scanned};
+use change_impact::is_code;
 use config::{DiscoverBlock, Discovered, Known, Presence, Scan};
 use engine::repositories::{Error, Repository};
 use engine::{DerivedChange, SyncError, WatcherPort};
@@ -83,10 +84,6 @@ pub(crate) async fn propose(
 
 fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(directory, _)| directory)
-}
-
-fn is_code(path: &str) -> bool {
-    change_impact::is_configuration_file(path) || change_impact::is_unit_file(path)
 }
 
 struct Proposer<'a> {
