@@ -40,7 +40,11 @@ pub(super) fn objection(
         return Some(Objection::Superseded);
     }
     if verdicts.is_accepted(&commit.key) {
-        return None;
+        // The retry of a run that fetched its own commit has no record of being outdated.
+        let is_unplaced = commit.pinned.is_none() && !run.facts.fetches;
+        let is_behind = tracking.revision.as_ref().is_some_and(|current| current.sha != commit.key)
+            && tracking.tip.as_ref() != Some(&commit.key);
+        return (is_unplaced && is_behind).then_some(Objection::Superseded);
     }
     // A run without a revision was rejected under its commit.
     if commit.pinned.as_ref().is_some_and(|sha| verdicts.is_rejected(sha)) {

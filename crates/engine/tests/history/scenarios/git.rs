@@ -350,3 +350,14 @@ fn retry_after_a_rename_replaces_the_commits_status() {
         .after(&[Config(Net, crate::actions::Edit::Rename), User(Net, Retry(0))])
         .recover_and_verify();
 }
+
+#[test]
+fn outdated_retry_of_a_run_that_fetched_its_own_commit_is_not_auto_applied() {
+    net(Auto, &[])
+        .after(&[PUSH])
+        .after(&[Forge(Outage::GitDown), User(Net, Queue(Kind::Destroy)), Heal])
+        .after(&[User(Net, Confirm)])
+        .after(&[Git(Push(&[(Net, Broken)]))])
+        .after(&[User(Net, Retry(1))])
+        .recover_and_verify();
+}
