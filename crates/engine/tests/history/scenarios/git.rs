@@ -353,11 +353,10 @@ fn retry_after_a_rename_replaces_the_commits_status() {
 
 #[test]
 fn outdated_retry_of_a_run_that_fetched_its_own_commit_is_not_auto_applied() {
-    net(Auto, &[])
-        .after(&[PUSH])
-        .after(&[Forge(Outage::GitDown), User(Net, Queue(Kind::Destroy)), Heal])
-        .after(&[User(Net, Confirm)])
-        .after(&[Git(Push(&[(Net, Broken)]))])
-        .after(&[User(Net, Retry(1))])
+    // The upstream destroy of a teardown is queued without a commit.
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .perform(&[Git(Push(&[(Net, A), (App, NeedsNet)])), ScheduleAll(Kind::Destroy)])
+        .perform(&[User(App, Confirm), User(Net, Confirm)])
+        .perform(&[Git(Push(&[(Net, Broken), (App, A)])), User(Net, Retry(1))])
         .recover_and_verify();
 }
