@@ -235,7 +235,13 @@ impl Rounds {
             return self.maybe(0.95, |this| this.queue(workspace));
         }
         let affects = |edits: &Edits| edits.iter().any(|(other, _)| *other == workspace);
-        self.git(1.0, &Vec::from_iter(EDITS.iter().copied().filter(affects).map(Push)));
+        let edits = self.dice.pick(&Vec::from_iter(EDITS.iter().copied().filter(affects)));
+        if self.on.contains(&Switch::PullRequests) && self.dice.chance(0.25) {
+            self.actions.push(Git(Open(Author::Member, 0, edits)));
+            self.git(1.0, &[Merge(0), Squash(0)]);
+        } else {
+            self.actions.push(Git(Push(edits)));
+        }
         if workspace == Prod {
             self.git(0.9, &[Tag(9, 0), Tag(10, 0)]);
         }
