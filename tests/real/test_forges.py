@@ -401,6 +401,7 @@ def test_a_secondary_limit_pauses_every_repository(daemon, github):
 
 def test_unchanged_polls_cost_no_quota(daemon, github):
     github.page_size = 100
+    github.clone.push({}, "unwatched")
     github.open("old", {"README.md": "Text\n"}, base="unwatched")
     github.pulls |= {number: github.pulls[1] | {"number": number} for number in range(2, 101)}
     start(daemon, github)
@@ -466,7 +467,7 @@ def test_a_merge_without_a_named_commit_is_matched(daemon, forge):
     """GitHub's newer API omits the commit, and GitLab does after an automatic rebase."""
     forge.api_version = "2026-03-10"
     start(daemon, forge, vcs=REVIEWED)
-    forge.merge(open_planned(daemon, forge), rebased=True)
+    forge.merge(open_planned(daemon, forge), method="rebase")
     tip = forge.clone.push({"README.md": "Text\n"})
     deliver(daemon, *forge.delivery())
     await_status(forge, tip, "success", APPLY, "matches the reviewed plan")
