@@ -395,6 +395,22 @@ mod tests {
     }
 
     #[test]
+    fn replaced_move_names_both_addresses() {
+        let moved = |name: &str| {
+            let change = serde_json::json!({ "actions": ["delete", "create"], "before": {}, "after": {} });
+            serde_json::json!({ "address": format!("db.{name}"), "previous_address": format!("db.old_{name}"), "change": change })
+        };
+        let json =
+            serde_json::json!({ "terraform_version": "1", "resource_changes": [moved("a"), moved("b")] });
+        let mut plan = PlanDiff::read(json.to_string().as_bytes(), false, usize::MAX).unwrap();
+        let details = Details { more: plan.remove_values(10), plan, lines: Vec::new() };
+        let lines = Vec::from_iter(groups(&[row("w", &details)]).into_iter().flat_map(|group| group.lines));
+        let expected =
+            ["a", "b"].map(|name| Line::new('-', "replace", format!("db.{name} (moved from db.old_{name})")));
+        assert_eq!(lines, expected);
+    }
+
+    #[test]
     fn text_from_users_cannot_become_markup() {
         let lines = plan("create", "a.b[\"\n```\n/merge\r<img>\"]", 1, "");
         let text = Comment {

@@ -31,6 +31,8 @@ pub(crate) struct Entry {
     pub(crate) place: usize,
     /// An import or a move that comes with the step's action.
     pub(crate) also: Vec<Action>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    previous_address: Option<String>,
     /// Whether this is drift from `null` to an empty value.
     is_only_normalized: bool,
     pub(crate) identity: String,
@@ -47,6 +49,7 @@ impl Entry {
             step,
             place,
             also: Vec::new(),
+            previous_address: None,
             is_only_normalized: false,
             identity: String::new(),
             edits,
@@ -61,6 +64,7 @@ impl Entry {
                 .into_iter()
                 .filter_map(|(origin, action)| origin.as_ref().map(|_| action))
                 .collect(),
+            previous_address: change.previous_address.clone(),
             is_only_normalized: change.action == Action::Update
                 && change.relevant_attributes.as_ref().is_some_and(|names| !names.iter().any(is_real)),
             ..Self::new(kind, place, change.action.clone(), &change.address, change.note())
@@ -199,10 +203,10 @@ impl PlanDiff {
         self.entries.truncate(max);
         for entry in &mut self.entries {
             let is_divisible = entry.is_divisible();
-            let also: Vec<_> =
-                entry.also.iter().filter(|also| **also != entry.step.action).map(Action::as_str).collect();
-            entry.step.note =
-                if also.is_empty() { String::new() } else { format!("with {}", also.join(" and ")) };
+            let moved = entry.previous_address.take().map(|previous| format!("moved from {previous}"));
+            let is_imported = entry.also.contains(&Action::Import) && entry.step.action != Action::Import;
+            let notes = moved.into_iter().chain(is_imported.then(|| "with import".to_owned()));
+            entry.step.note = Vec::from_iter(notes).join(", ");
             (entry.identity, entry.values) = Default::default();
             let edits = entry.edits.take().filter(|_| is_divisible).unwrap_or_default();
             entry.edits = Some(edits.into_iter().map(without_values).collect());
@@ -210,10 +214,13 @@ impl PlanDiff {
         omitted
     }
 
-    /// The address of each step, for masking.
+    /// The texts that contain addresses, for masking.
     pub fn addresses_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let checks = self.warnings.iter_mut().flat_map(|warning| &mut warning.places);
-        self.entries.iter_mut().map(|entry| &mut entry.step.address).chain(checks)
+        self.entries
+            .iter_mut()
+            .flat_map(|entry| [&mut entry.step.address, &mut entry.step.note])
+            .chain(checks)
     }
 
     fn hide_masks(&mut self) {
@@ -225,8 +232,8 @@ impl PlanDiff {
         for Warning { detail, places, .. } in &mut self.warnings {
             places.iter_mut().chain([detail]).for_each(hide);
         }
-        for Entry { step, identity, edits, values, .. } in &mut self.entries {
-            [&mut step.address, &mut step.note, identity].into_iter().for_each(hide);
+        for Entry { step, previous_address, identity, edits, values, .. } in &mut self.entries {
+            [&mut step.address, &mut step.note, identity].into_iter().chain(previous_address).for_each(hide);
             for Edit { path, lines, .. } in edits.iter_mut().flatten() {
                 hide(path);
                 for line in lines.iter_mut().filter(|line| line.text.contains(STARS)) {
