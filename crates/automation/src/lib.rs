@@ -6,6 +6,7 @@
 //! | Decision | Function |
 //! |---|---|
 //! | The run and revision that follow a push | [`Cursor::advance`] |
+//! | The branch that a pull request is planned against | [`stacks::destination`] |
 //! | The plans that a pull request needs | [`PullRequest::reconcile`] |
 //! | Whether a plan depends on the pull request's other plans | [`PullRequest::mark_provisional`] |
 //! | Whether a pull request's code may run | [`Provenance::hold`] |
@@ -27,6 +28,7 @@ mod pull_requests;
 mod pushes;
 mod records;
 pub mod releases;
+pub mod stacks;
 pub mod statuses;
 mod trust;
 
@@ -35,7 +37,7 @@ pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
-    Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, Progress, Provisional, PullRequest,
-    Pushed, Retried, Start,
+    Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress, Provisional,
+    PullRequest, Pushed, Retried, Start,
 };
 pub use trust::Provenance;

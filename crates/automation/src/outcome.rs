@@ -91,7 +91,7 @@ impl Entry {
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
-        let outcome = match (self.provisional, plan.failure) {
+        let mut outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
             }
@@ -105,10 +105,13 @@ impl Entry {
             ),
             _ => plan.outcome.clone(),
         };
-        match self.forecast.words().filter(|_| plan.has_changes && outcome.state == Success) {
-            Some(words) => Outcome::new(Success, format!("{}; {words}", outcome.description)),
-            None => outcome,
+        if let Some(words) = self.forecast.words().filter(|_| plan.has_changes && outcome.state == Success) {
+            outcome.description += &format!("; {words}");
         }
+        if let Some(head) = &self.kept_from {
+            outcome.description += &format!("; planned at {head:.7}");
+        }
+        outcome
     }
 }
 
@@ -125,6 +128,9 @@ impl Progress {
             Self::Held(Hold::Dormant) => {
                 Outcome::new(Pending, "Not planned: opened before the repository was watched")
             }
+            Self::Held(Hold::AwaitsApply) => {
+                Outcome::new(Pending, "Waiting for the apply of the target branch")
+            }
             Self::Held(Hold::Closed) => Outcome::new(Canceled, "Closed without a plan"),
             Self::Held(Hold::Conflict) => {
                 Outcome::new(Failure, "Not planned: it conflicts with the target branch")
@@ -138,7 +144,7 @@ impl Progress {
     pub const fn command(&self) -> Option<&'static str> {
         match self {
             Self::Held(Hold::NeedsApproval) => Some("approve"),
-            Self::Held(Hold::Draft | Hold::Dormant | Hold::Refused) => Some("plan"),
+            Self::Held(Hold::Draft | Hold::Dormant | Hold::Refused | Hold::AwaitsApply) => Some("plan"),
             _ => None,
         }
     }

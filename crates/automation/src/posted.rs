@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 use store::{Digest, Tracked};
 use vcs::{Outcome, Pipeline, StatusState};
 
+/// The end of the contexts of a push's statuses.
+pub(crate) const PUSH_SUFFIX: &str = " (apply)";
+
 /// A commit status that was sent to the forge, and may be unconfirmed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostedStatus {
@@ -16,6 +19,9 @@ pub struct PostedStatus {
     /// The GitLab pipeline of a merge request's status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pipeline: Option<Pipeline>,
+    /// The ID of the GitLab pipeline that received it. Without one, GitLab would put the next update in the newest pipeline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub job_of: Option<u64>,
     /// The status's target URL.
     pub url: String,
     /// `None` while the forge has not confirmed the last request.
@@ -30,11 +36,27 @@ impl PostedStatus {
 
     /// Whether this is a push's status. Workspace names contain no spaces, so the suffix is unambiguous.
     pub(crate) fn is_push_status(&self) -> bool {
-        self.context.ends_with(" (apply)")
+        self.context.ends_with(PUSH_SUFFIX)
+    }
+
+    /// Whether this is the summary of a pull request or a push. Only the contexts of workspaces have a slash.
+    pub fn is_summary(&self) -> bool {
+        !self.context.contains('/')
+    }
+
+    /// The record name of the summary that covers this status.
+    pub(crate) fn name_of_summary(&self) -> String {
+        match self.context.split_once('/') {
+            Some((summary, _)) if self.is_push_status() => {
+                self.name_of_sibling(&format!("{summary}{PUSH_SUFFIX}"))
+            }
+            Some((summary, _)) => self.name_of_sibling(summary),
+            None => self.name(),
+        }
     }
 
     /// The record name of the status with this context, on the same commit and pipeline.
-    pub(crate) fn name_of_sibling(&self, context: &str) -> String {
+    fn name_of_sibling(&self, context: &str) -> String {
         let commit = &self.commit;
         match &self.pipeline {
             None => format!("{commit} {context}"),

@@ -12,7 +12,8 @@ use crate::dataflow::Dataflow;
 use crate::dependencies::Dependencies;
 use crate::discovery::Proposals;
 use crate::records::{
-    Closed, Entry, Failure, Followed, Hold, Merge, Progress, Provisional, PullRequest, Pushed, Retried, Start,
+    Closed, Entry, Failure, Followed, Hold, Merge, PreviousHead, Progress, Provisional, PullRequest, Pushed,
+    Retried, Start,
 };
 
 /// How many earlier plans of a head can count as reviewed.
@@ -31,6 +32,8 @@ pub struct PlanningWorkspace<'a> {
     pub inputs: Digest,
     /// Whether the tracked branch has unapplied changes for the workspace.
     pub has_unapplied_base: bool,
+    /// Whether a recent push has an unfinished run in the workspace or its direct dependencies.
+    pub expects_apply: bool,
 }
 
 /// The facts that all pull requests of a repository share.
@@ -53,6 +56,8 @@ pub struct Analysis {
     pub affected: BTreeMap<WorkspaceId, String>,
     /// The workspaces whose code differs between this merge and the one that was planned.
     pub changed: HashSet<WorkspaceId>,
+    /// The workspaces for which the previous head's plan is also that of this merge's code.
+    pub unchanged: HashSet<WorkspaceId>,
     /// The workspaces that the merge changes and that plan no pull requests, with their names.
     pub unplanned: BTreeMap<WorkspaceId, String>,
     /// The roots that the merge adds, moves and deletes.
@@ -73,9 +78,11 @@ impl PullRequest {
             (self.merge, self.roots) = (analysis.merge.clone(), analysis.roots.clone());
             let start = |name: &String| Start { workspace: name.clone(), is_triggered: false };
             self.starts = analysis.unplanned.iter().map(|(id, name)| (*id, start(name))).collect();
+            let mut kept = self.keep_plans(observed, analysis);
             for (id, reason) in &analysis.affected {
-                let entry =
-                    plans.entry(*id).or_insert_with(|| Entry::new("", Progress::Held(Hold::Unaffected)));
+                let entry = plans.entry(*id).or_insert_with(|| {
+                    kept.remove(id).unwrap_or_else(|| Entry::new("", Progress::Held(Hold::Unaffected)))
+                });
                 if !entry.is_requested {
                     entry.reason.clone_from(reason);
                 }
@@ -115,6 +122,20 @@ impl PullRequest {
         self.mark_provisional(observed.dependencies);
     }
 
+    /// Takes the plans of the previous head that are still current, once the merge result is known.
+    fn keep_plans(&mut self, observed: &Observed<'_>, analysis: &Analysis) -> BTreeMap<WorkspaceId, Entry> {
+        let previous = self.previous.take_if(|_| analysis.merge != Merge::Unknown);
+        let mut plans = previous.map(|previous| previous.plans).unwrap_or_default();
+        plans.retain(|id, entry| {
+            analysis.unchanged.contains(id)
+                && observed.workspaces.get(id).is_some_and(|planning| {
+                    entry.inputs == Some(planning.inputs)
+                        && self.provenance().hold(planning.config, false).is_none()
+                })
+        });
+        plans
+    }
+
     fn reconcile_entry(
         &mut self,
         entry: &mut Entry,
@@ -123,6 +144,7 @@ impl PullRequest {
         new_id: impl FnOnce() -> RunId,
     ) {
         let untrusted = self.provenance().hold(planning.config, entry.is_approved);
+        let was_held = entry.progress == Progress::Held(Hold::AwaitsApply);
         let progress = match (&self.merge, untrusted) {
             (Merge::Conflict, _) => Progress::Held(Hold::Conflict),
             // Lost trust stops a running plan and prevents new ones. A finished plan of the same code executes nothing more.
@@ -132,12 +154,15 @@ impl PullRequest {
             _ if is_current => return,
             _ if self.dormant => Progress::Held(Hold::Dormant),
             _ if self.draft && !planning.config.drafts && !entry.is_requested => Progress::Held(Hold::Draft),
+            _ if planning.expects_apply && (was_held || entry.ended().is_some()) => {
+                Progress::Held(Hold::AwaitsApply)
+            }
             (Merge::Clean { commit, .. }, _) => {
                 (entry.commit, entry.inputs) = (Some(commit.clone()), Some(planning.inputs));
                 Progress::Requested {
                     run: new_id(),
                     by: DAEMON.to_owned(),
-                    is_replan: entry.progress.run().is_some(),
+                    is_replan: was_held || entry.progress.run().is_some(),
                 }
             }
         };
@@ -251,6 +276,9 @@ impl PullRequest {
     /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
     pub fn supersede(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
         let Some(old) = old else { return self };
+        if old.head != self.head && old.base == self.base {
+            self.previous = old.finished_plans();
+        }
         // The proposed workspaces stay until the new head has been analyzed.
         (self.outdated, self.roots.workspaces) = (old.outdated, old.roots.workspaces);
         for (id, mut entry) in old.plans {
@@ -268,6 +296,24 @@ impl PullRequest {
             }
         }
         self
+    }
+
+    /// The successful plans, without the requests and approvals of their head.
+    fn finished_plans(&self) -> Option<PreviousHead> {
+        let plans = self.plans.iter().filter_map(|(id, entry)| {
+            let plan = entry.ended().filter(|plan| plan.outcome.state == StatusState::Success)?;
+            let kept = Entry {
+                commit: entry.commit.clone(),
+                inputs: entry.inputs,
+                kept_from: Some(entry.kept_from.as_ref().unwrap_or(&self.head).clone()),
+                forecast: entry.forecast,
+                ..Entry::new(&entry.workspace, Progress::Started(plan.clone()))
+            };
+            Some((*id, kept))
+        });
+        let previous =
+            PreviousHead { head: self.head.clone(), plans: plans.collect(), roots: self.roots.clone() };
+        Some(previous).filter(|previous| !previous.plans.is_empty())
     }
 
     /// Links a merged pull request to the runs that cover its merge, which are given oldest first.
@@ -310,7 +356,7 @@ impl PullRequest {
         }
         let merge =
             if closed.merged_as.is_some() && !self.plans.is_empty() { Merge::Skipped } else { self.merge };
-        Self { closed: Some(closed), merge, ..self }
+        Self { closed: Some(closed), merge, previous: None, ..self }
     }
 }
 
@@ -331,6 +377,7 @@ impl Entry {
 
     /// Returns the run that is no longer needed.
     fn replace(&mut self, progress: Progress) -> Option<RunId> {
+        self.kept_from = None;
         match std::mem::replace(&mut self.progress, progress) {
             Progress::Started(plan)
                 if plan.outcome.state == StatusState::Success || plan.failure.is_some() =>
@@ -348,7 +395,9 @@ impl Entry {
         let has_ended =
             matches!(&self.progress, Progress::Started(plan) if plan.ended && plan.run != retry.run);
         if has_ended && self.commit.as_ref() == Some(&retry.commit) {
+            let kept_from = self.kept_from.take();
             self.replace(Progress::Started(Followed::planning(retry.run)));
+            self.kept_from = kept_from;
         }
     }
 }

@@ -97,14 +97,14 @@ pub struct PullRequest {
     pub head: String,
     /// The source branch.
     pub head_branch: String,
-    /// The target branch.
+    /// The branch that it is planned against: its target, or that of its [stack](crate::stacks).
     pub base: String,
     /// Whether the pull request is a draft.
     pub draft: bool,
     /// Whether the head was the tip of a branch in the repository itself.
     pub trusted: bool,
-    /// Whether the pull request predates Signalbox's first poll. If so, it is ignored until it changes or a user
-    /// requests a plan.
+    /// Whether the pull request predates Signalbox's first poll. If so, it gets only its summary status until it changes
+    /// or a user requests a plan.
     pub dormant: bool,
     /// The merge result.
     #[serde(default)]
@@ -132,6 +132,20 @@ pub struct PullRequest {
     pub roots: Proposals,
     /// Runs that are still to be canceled.
     pub outdated: Vec<RunId>,
+    /// The plans of the previous head, until this head has been analyzed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous: Option<PreviousHead>,
+}
+
+/// The plans that a new head may keep.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PreviousHead {
+    /// The previous head commit.
+    pub head: String,
+    /// Its finished, successful plans.
+    pub plans: BTreeMap<WorkspaceId, Entry>,
+    /// The roots that its merge added, moved and deleted.
+    pub roots: Proposals,
 }
 
 impl Tracked for PullRequest {
@@ -202,7 +216,7 @@ pub struct Closed {
     /// The merge time, if the forge reported it.
     #[serde(default)]
     pub merged_at: Option<Timestamp>,
-    /// Whether the final head commit was planned.
+    /// Whether the final head commit was planned against the branch that it was merged into.
     pub head_was_planned: bool,
 }
 
@@ -246,6 +260,9 @@ pub struct Entry {
     /// What the plan would wait for after the merge.
     #[serde(default)]
     pub forecast: Forecast,
+    /// The earlier head that the current plan was made for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_from: Option<String>,
 }
 
 /// What a pull request's plan would wait for if it were merged now.
@@ -272,6 +289,7 @@ impl Entry {
             provisional: None,
             has_unapplied_base: false,
             forecast: Forecast::default(),
+            kept_from: None,
         }
     }
 
@@ -346,6 +364,8 @@ pub enum Hold {
     Refused,
     /// The head cannot be merged.
     Conflict,
+    /// The plan is outdated, and the apply of a push is about to outdate its replacement.
+    AwaitsApply,
     /// The merge no longer changes the workspace.
     Unaffected,
 }

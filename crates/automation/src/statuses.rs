@@ -1,41 +1,61 @@
 //! The commit statuses that a repository should have.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use lifecycle::id::{RunId, WorkspaceId};
 use store::Tracked as _;
-use vcs::{Outcome, StatusState};
+use vcs::Outcome;
+use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
-use crate::posted::PostedStatus;
-use crate::records::{Entry, PullRequest, Pushed};
+use crate::posted::{PUSH_SUFFIX, PostedStatus};
+use crate::records::{Entry, Merge, PullRequest, Pushed};
 
-/// How many workspaces get a status of their own on one commit. The summary covers all.
+/// How many workspaces get a status of their own on one commit. As many more get one if they fail. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
+
+/// Statuses keyed by record name.
+pub type Statuses = BTreeMap<String, PostedStatus>;
 
 /// Builds the web UI URL of a workspace, or of one of its runs.
 pub type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync + 'a;
 
-/// Computes the desired statuses, keyed by record name. `context` names the summary status, which links to `home` if it
-/// covers several workspaces.
+/// How a repository's statuses are named and linked.
+#[derive(Clone, Copy)]
+pub struct Naming<'a> {
+    /// The context of a pull request's summary, with which all others begin.
+    pub context: &'a str,
+    /// The link of a summary that covers several workspaces.
+    pub home: &'a str,
+    /// The links of all others.
+    pub pages: &'a Pages<'a>,
+}
+
+/// Computes the desired statuses.
 pub fn wanted(
-    context: &str,
-    home: &str,
-    pages: &Pages<'_>,
+    naming: Naming<'_>,
     pull_requests: &[PullRequest],
     pushes: &[Pushed],
-) -> BTreeMap<String, PostedStatus> {
+    posted: &Statuses,
+) -> Statuses {
+    let mut all = of_pull_requests(naming, pull_requests);
+    all.extend(of_pushes(naming, pushes));
+    within_limit(all, posted)
+}
+
+fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: &[PullRequest]) -> Statuses {
     let mut ranked: BTreeMap<String, (_, PostedStatus)> = BTreeMap::new();
     let mut queued = Vec::new();
-    for record in pull_requests.iter().filter(|record| !record.dormant) {
+    for record in pull_requests.iter().filter(|record| !(record.dormant && record.closed.is_some())) {
         let status = |context: String, url: String, outcome: Outcome| PostedStatus {
             commit: record.head.clone(),
             reference: record.head_branch.clone(),
             context,
             url,
             pipeline: None,
+            job_of: None,
             outcome: Some(outcome),
         };
-        let own = record.plans.iter().map(|(id, entry)| {
+        let own = record.plans.iter().filter(|_| !record.dormant).map(|(id, entry)| {
             status(
                 format!("{context}/{}", entry.workspace),
                 pages(*id, &entry.workspace, entry.progress.run()),
@@ -43,27 +63,8 @@ pub fn wanted(
             )
         });
         let mut statuses: Vec<PostedStatus> = own.collect();
-        let outcomes: Vec<_> =
-            record.plans.values().filter(|entry| entry.is_affected()).map(Entry::outcome).collect();
-        let mut summary =
-            record.obstacle().unwrap_or_else(|| Outcome::summary(&outcomes.iter().collect::<Vec<_>>()));
-        if summary.state == StatusState::Success && !outcomes.is_empty() && !record.starts.is_empty() {
-            summary.description += &format!("; the merge starts runs in {} more", record.starts.len());
-        }
-        match (&record.roots.errors[..], record.roots.warnings.len()) {
-            ([], 0) => {}
-            ([], count) => summary.description += &format!("; {}", text::count(count, "warning")),
-            ([first, ..], _) => {
-                summary = Outcome::new(
-                    StatusState::Failure,
-                    format!("Not planned: {:.80}; see the comment", first.directory),
-                )
-            }
-        }
         let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
-        statuses.sort_by(|one, other| one.context.cmp(&other.context));
-        statuses.truncate(MAX_PER_COMMIT);
-        let summary = status(context.to_owned(), url, summary);
+        let summary = status(context.to_owned(), url, record.summary());
         queued.extend(record.merge_queue.iter().map(|(branch, commit)| PostedStatus {
             commit: commit.clone(),
             reference: branch.clone(),
@@ -72,43 +73,195 @@ pub fn wanted(
         statuses.push(summary);
         // Pull requests can share a head commit. One that affects no workspace must not turn another's status green,
         // and an untrusted copy of a branch must not block the original.
-        let is_open = record.closed.is_none();
+        let has_effect = record.plans.values().any(Entry::is_affected)
+            || record.obstacle().is_some()
+            || record.roots.has_notes();
         for status in statuses {
-            let state = status.outcome.as_ref().map_or(StatusState::Pending, |outcome| outcome.state);
-            let rank = (
-                is_open,
-                record.trusted
-                    && (!outcomes.is_empty() || record.obstacle().is_some() || record.roots.has_notes()),
-                state,
-            );
+            let rank = (record.closed.is_none(), record.trusted && has_effect, status.state());
             if ranked.get(&status.name()).is_none_or(|(other, _)| *other < rank) {
                 ranked.insert(status.name(), (rank, status));
             }
         }
     }
-    let mut all: BTreeMap<_, _> = ranked.into_iter().map(|(name, (_, status))| (name, status)).collect();
+    let mut all: Statuses = ranked.into_iter().map(|(name, (_, status))| (name, status)).collect();
     // A branch that imitates a merge queue branch must not turn another pull request's status green.
     for status in
         queued.into_iter().filter(|status| pull_requests.iter().all(|record| record.head != status.commit))
     {
         all.entry(status.name()).or_insert(status);
     }
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    all
+}
+
+impl PullRequest {
+    /// The outcome that decides whether it can be merged.
+    fn summary(&self) -> Outcome {
+        if let Some(first) = self.roots.errors.first() {
+            let remedy = if self.dormant { "push a commit for details" } else { "see the comment" };
+            return Outcome::new(Failure, format!("Not planned: {:.80}; {remedy}", first.directory));
+        }
+        let affected = Vec::from_iter(self.plans.values().filter(|entry| entry.is_affected()));
+        let (count, starts) = (text::count(affected.len(), "workspace"), self.starts.len());
+        let worst =
+            affected.iter().map(|entry| (entry.outcome(), entry)).max_by_key(|(outcome, _)| outcome.state);
+        let mut summary = self.obstacle().unwrap_or_else(|| match worst {
+            None if starts > 0 => Outcome::new(
+                Success,
+                format!("Not planned: the merge starts runs in {}", text::count(starts, "workspace")),
+            ),
+            None if self.merge == Merge::Skipped && self.plans.is_empty() => {
+                Outcome::new(Success, "No workspace follows the target branch")
+            }
+            None => Outcome::new(Success, "No workspace is affected"),
+            // It has no comment that could name the command.
+            Some((outcome, entry)) if self.dormant => Outcome::new(
+                outcome.state,
+                format!(
+                    "Not planned yet: push a commit, or run `signalbox vcs plan {} {}`",
+                    entry.workspace, self.link.number
+                ),
+            ),
+            Some((Outcome { state: Success, .. }, _)) if starts > 0 => {
+                Outcome::new(Success, format!("Planned {count}; the merge starts runs in {starts} more"))
+            }
+            Some((Outcome { state: Success, .. }, _)) => Outcome::new(Success, format!("Planned {count}")),
+            Some((Outcome { state, description }, _)) => {
+                Outcome::new(state, format!("{description} ({count} affected)"))
+            }
+        });
+        if !self.roots.warnings.is_empty() {
+            summary.description += &format!("; {}", text::count(self.roots.warnings.len(), "warning"));
+        }
+        summary
+    }
+}
+
+/// For each commit and workspace, the push whose run the status shows. `pushes` are oldest first.
+fn shown(pushes: &[Pushed]) -> BTreeMap<&str, BTreeMap<&str, &Pushed>> {
+    let mut all: BTreeMap<&str, BTreeMap<&str, &Pushed>> = BTreeMap::new();
     for push in pushes {
-        let status = PostedStatus {
-            commit: push.tip.sha.clone(),
-            context: format!("{context}/{} (apply)", push.name),
-            reference: push.tip.name.as_str().to_owned(),
-            url: pages(push.workspace, &push.name, Some(push.followed.run)),
-            pipeline: None,
-            outcome: Some(push.followed.outcome.clone()),
-        };
-        let count = counts.entry(&push.tip.sha).or_default();
-        let earlier = all.get(&status.name()).and_then(|status| status.outcome.as_ref());
-        *count += usize::from(earlier.is_none());
-        if earlier.map_or(*count <= MAX_PER_COMMIT, |earlier| push.replaces(earlier)) {
-            all.insert(status.name(), status);
+        let earlier = all.entry(&push.tip.sha).or_default().entry(&push.name).or_insert(push);
+        if push.replaces(&earlier.followed.outcome) {
+            *earlier = push;
         }
     }
     all
+}
+
+fn of_pushes(Naming { context, home, pages }: Naming<'_>, pushes: &[Pushed]) -> Statuses {
+    let mut all = Vec::new();
+    for workspaces in shown(pushes).into_values() {
+        let own = Vec::from_iter(workspaces.into_values().map(|push| PostedStatus {
+            commit: push.tip.sha.clone(),
+            context: format!("{context}/{}{PUSH_SUFFIX}", push.name),
+            reference: push.tip.name.as_str().to_owned(),
+            url: pages(push.workspace, &push.name, Some(push.followed.run)),
+            pipeline: None,
+            job_of: None,
+            outcome: Some(push.followed.outcome.clone()),
+        }));
+        let (Some(first), Some(state)) = (own.first(), own.iter().filter_map(PostedStatus::state).max())
+        else {
+            continue;
+        };
+        let worst = Vec::from_iter(own.iter().filter(|status| status.state() == Some(state)));
+        let count = text::count(worst.len(), "workspace");
+        // A pending description stays the same, which saves forge requests.
+        let (description, subject) = match state {
+            Success => (format!("Succeeded in {count}"), &worst[..]),
+            Pending => ("Not all runs have finished".to_owned(), &worst[..usize::from(own.len() == 1)]),
+            Canceled => (format!("Discarded or canceled in {count}"), &worst[..]),
+            Failure => (format!("Failed in {count}"), &worst[..]),
+        };
+        all.push(PostedStatus {
+            context: format!("{context}{PUSH_SUFFIX}"),
+            url: if let [only] = subject { only.url.clone() } else { home.to_owned() },
+            outcome: Some(Outcome::new(state, description)),
+            ..first.clone()
+        });
+        all.extend(own);
+    }
+    all.into_iter().map(|status| (status.name(), status)).collect()
+}
+
+/// The workspaces whose newest push has not succeeded, each with that commit. A retry can still change its summary, so these
+/// records must stay.
+pub fn unresolved(pushes: &[Pushed]) -> HashSet<(WorkspaceId, &str)> {
+    let newest: HashMap<_, _> = pushes.iter().map(|push| (push.workspace, push.tip.sha.as_str())).collect();
+    let all = shown(pushes).into_values().flat_map(BTreeMap::into_values);
+    all.filter(|push| push.followed.outcome.state != Success)
+        .map(|push| (push.workspace, push.tip.sha.as_str()))
+        .filter(|(id, commit)| newest.get(id) == Some(commit))
+        .collect()
+}
+
+/// Leaves out the statuses of single workspaces beyond the limit. One that has been posted is always kept up to date.
+fn within_limit(wanted: Statuses, posted: &Statuses) -> Statuses {
+    let posted: HashSet<_> =
+        posted.values().map(|status| (status.commit.clone(), status.context.clone())).collect();
+    let limit = |status: &PostedStatus| match status.state() {
+        _ if status.is_summary() || posted.contains(&(status.commit.clone(), status.context.clone())) => {
+            usize::MAX
+        }
+        Some(Failure) => 2 * MAX_PER_COMMIT,
+        _ => MAX_PER_COMMIT,
+    };
+    let mut all = Vec::from_iter(wanted.into_iter().map(|(name, status)| (limit(&status), name, status)));
+    all.sort_by_key(|(limit, ..)| std::cmp::Reverse(*limit));
+    let mut counts: HashMap<String, usize> = HashMap::new();
+    all.retain(|(limit, _, status)| {
+        let count = counts.entry(status.name_of_summary()).or_default();
+        *count += usize::from(!status.is_summary());
+        *count <= *limit
+    });
+    all.into_iter().map(|(_, name, status)| (name, status)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use vcs::{GitName, StatusState, Tip};
+
+    use super::*;
+    use crate::records::Followed;
+
+    fn push(number: usize, commit: &str, state: StatusState) -> Pushed {
+        Pushed {
+            workspace: WorkspaceId::generate(),
+            name: format!("w{number:03}"),
+            tip: Tip { name: GitName::Branch("main".to_owned()), sha: commit.to_owned() },
+            previous: None,
+            at: jiff::Timestamp::UNIX_EPOCH,
+            followed: Followed { outcome: Outcome::new(state, ""), ..Followed::queued(RunId::generate()) },
+            is_repeat: false,
+            is_triggered: false,
+        }
+    }
+
+    fn statuses(pushes: &[Pushed], posted: &Statuses) -> Statuses {
+        wanted(Naming { context: "s", home: "", pages: &|_, _, _| String::new() }, &[], pushes, posted)
+    }
+
+    #[test]
+    fn failure_beyond_the_limit_is_reported_and_cleared() {
+        let mut pushes = Vec::from_iter((0..60).map(|number| push(number, "c", Pending)));
+        let queued = statuses(&pushes, &Statuses::new());
+        assert_eq!(queued.len(), MAX_PER_COMMIT + 1);
+        pushes.iter_mut().for_each(|push| push.followed.outcome.state = Success);
+        pushes[59].followed.outcome.state = Failure;
+        let failed = statuses(&pushes, &queued);
+        pushes.push(Pushed { is_repeat: true, ..push(59, "c", Success) });
+        let retried = statuses(&pushes, &failed);
+        for (all, state) in [(failed, Failure), (retried, Success)] {
+            assert_eq!(all.len(), MAX_PER_COMMIT + 2);
+            assert_eq!(["c s (apply)", "c s/w059 (apply)"].map(|name| all[name].state()), [Some(state); 2]);
+        }
+    }
+
+    #[test]
+    fn only_the_newest_push_of_a_workspace_is_unresolved() {
+        let (fixed, failed) = (push(1, "c", Failure), push(2, "c", Failure));
+        let fix = Pushed { workspace: fixed.workspace, ..push(1, "d", Success) };
+        let id = failed.workspace;
+        assert_eq!(unresolved(&[fixed, failed, push(3, "c", Success), fix]), [(id, "c")].into());
+    }
 }

@@ -37,6 +37,8 @@ pub(crate) struct Client {
     moved: Mutex<Option<(String, Instant)>>,
     pub(crate) login: Login,
     transport: Transport,
+    /// The hosts of this forge and of its public service.
+    hosts: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -70,11 +72,23 @@ impl Client {
                 Login::App(Box::new(Installation::new(app.clone(), identifier, transport)))
             }
         };
-        Self { paging, root, moved: Mutex::default(), login, transport }
+        let hosted =
+            connection.site.kind.profile().hosted.and_then(|hosted| hosted.url.strip_prefix("https://"));
+        let hosts = connection.site.url.host_str().into_iter().chain(hosted).map(str::to_owned).collect();
+        Self { paging, root, moved: Mutex::default(), login, transport, hosts }
     }
 
-    pub(crate) fn low_priority_delay(&self) -> Duration {
-        self.transport.quota.low_priority_delay()
+    pub(crate) fn write_delay(&self, allowance: usize) -> Duration {
+        self.transport.quota.write_delay(allowance)
+    }
+
+    /// Whether the forge commits with this address what users do in its web interface.
+    pub(crate) fn is_own_address(&self, address: &str) -> bool {
+        let domain = address.strip_prefix("noreply@").or_else(|| address.strip_prefix("no-reply@"));
+        let is_within = |host: &str, domain| {
+            host.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+        };
+        domain.is_some_and(|domain| self.hosts.iter().any(|host| is_within(host, domain)))
     }
 
     pub(crate) async fn token(&self, purpose: Purpose) -> Result<Secret, Error> {

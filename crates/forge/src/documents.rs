@@ -23,7 +23,7 @@ pub struct PullRequest {
     pub head: String,
     /// The source branch.
     pub head_branch: String,
-    /// The target branch.
+    /// The target branch. For a pull request in a GitHub stack, that of the whole stack.
     pub base: String,
     /// Whether the forge reports that the source branch is in the same repository. Not sufficient on its own for trust.
     pub same_repository: bool,
@@ -76,6 +76,19 @@ pub struct Permissions {
     pub refused_branch: Option<String>,
     /// Whether the repository was reached through a redirect.
     pub is_renamed: bool,
+    /// When the token expires, if the forge reports that.
+    pub expires_at: Option<jiff::Timestamp>,
+}
+
+/// The newest pipelines of a repository. Those in forks are not listed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RecentPipelines {
+    /// The pipelines that CI has started.
+    pub started: Vec<Pipeline>,
+    /// The highest ID of any pipeline.
+    pub newest: u64,
+    /// Pipelines with a lower ID than this are not listed.
+    pub oldest: u64,
 }
 
 /// A commit status.

@@ -12,8 +12,9 @@ use webhooks::EgressPolicy;
 
 use crate::client::{Client, Login, Page};
 use crate::dialects::{self, Dialect};
-use crate::documents::{Contributors, Permissions, PullRequest, PullRequestState, Status};
+use crate::documents::{Contributors, Permissions, PullRequest, PullRequestState, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
+use crate::recent::Recent;
 use crate::tokens::Purpose;
 use crate::transport::Request;
 
@@ -25,6 +26,8 @@ pub struct Forge {
     git_user: &'static str,
     /// The last list of open pull requests.
     open: Mutex<Vec<Page<PullRequest>>>,
+    contributors: Recent<Option<Contributors>>,
+    accounts: Recent<Option<i64>>,
 }
 
 #[derive(Clone, Deserialize)]
@@ -40,7 +43,14 @@ impl Forge {
         let dialect = dialects::of(connection.site.kind);
         let client =
             Client::new(connection, identifier, reach, dialect.repository_path(identifier), dialect.paging());
-        Self { dialect, client, git_user: connection.site.kind.profile().git_user, open: Mutex::default() }
+        Self {
+            dialect,
+            client,
+            git_user: connection.site.kind.profile().git_user,
+            open: Mutex::default(),
+            contributors: Recent::default(),
+            accounts: Recent::default(),
+        }
     }
 
     /// The user name and password for git over HTTP.
@@ -68,9 +78,10 @@ impl Forge {
         }
     }
 
-    /// Returns how long to defer a low-priority write, to reserve quota for essential ones.
-    pub fn low_priority_delay(&self) -> Duration {
-        self.client.low_priority_delay()
+    /// Returns how long to defer a write that may be sent only while the last hour has fewer than `allowance`. Zero on a forge
+    /// that does not limit writes.
+    pub fn write_delay(&self, allowance: usize) -> Duration {
+        self.client.write_delay(allowance)
     }
 
     /// The open pull requests.
@@ -94,23 +105,33 @@ impl Forge {
     }
 
     /// The pipeline that the statuses of a pull request belong in. `None` if `head` is outdated, its fork was deleted, or the
-    /// forge has no pipelines.
-    pub async fn head_pipeline(&self, number: u64, head: &str) -> Result<Option<Pipeline>, Error> {
-        self.dialect.head_pipeline(&self.client, number, head).await
+    /// forge has no pipelines. `known` is the last result for this head.
+    pub async fn head_pipeline(
+        &self,
+        number: u64,
+        head: &str,
+        known: Option<&Pipeline>,
+    ) -> Result<Option<Pipeline>, Error> {
+        self.dialect.head_pipeline(&self.client, number, head, known).await
+    }
+
+    /// The newest pipelines, with one request.
+    pub async fn recent_pipelines(&self) -> Result<RecentPipelines, Error> {
+        self.dialect.recent_pipelines(&self.client).await
     }
 
     /// The contributors of the pull request that was merged as this commit. `None` for a direct push.
     pub async fn contributors(&self, commit: &str) -> Result<Option<Contributors>, Error> {
-        self.dialect.contributors(&self.client, commit).await
+        self.contributors.get(commit, self.dialect.contributors(&self.client, commit)).await
     }
 
     /// The ID of the account that has this login now.
     pub async fn account_id(&self, login: &str) -> Result<Option<i64>, Error> {
-        or_absent(self.dialect.account_id(&self.client, login).await)
+        or_absent(self.accounts.get(login, self.dialect.account_id(&self.client, login)).await)
     }
 
-    /// Sets a commit status. Repeating this is harmless.
-    pub async fn set_status(&self, status: Status<'_>) -> Result<(), Error> {
+    /// Sets a commit status. Repeating this is harmless. Returns the ID of the pipeline that has it, if the forge has pipelines.
+    pub async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, Error> {
         self.dialect.set_status(&self.client, status).await
     }
 
@@ -161,7 +182,11 @@ impl Forge {
             self.check_scope().await?;
         }
         let refused_branch = self.dialect.refused_branch(&self.client, &repository, branches).await?;
-        Ok(Permissions { can_report, refused_branch, is_renamed: response.moved_to.is_some() })
+        let expires_at = match self.client.login {
+            Login::App(_) => None,
+            Login::Token(_) => self.dialect.token_expiry(&self.client, &response).await,
+        };
+        Ok(Permissions { can_report, refused_branch, is_renamed: response.moved_to.is_some(), expires_at })
     }
 
     /// A token can allow less than its user's role, and not every kind can be inspected. This sets a status on a commit that
@@ -177,7 +202,7 @@ impl Forge {
         };
         match self.set_status(status).await {
             Err(Error::Status { status, .. }) if !self.dialect.refuses_token(status) => Ok(()),
-            other => other,
+            other => other.map(drop),
         }
     }
 }

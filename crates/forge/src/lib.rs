@@ -14,9 +14,10 @@ mod documents;
 mod error;
 mod forge;
 mod quota;
+mod recent;
 mod tokens;
 mod transport;
 
-pub use documents::{Contributors, Permissions, PullRequest, PullRequestState, Status};
+pub use documents::{Contributors, Permissions, PullRequest, PullRequestState, RecentPipelines, Status};
 pub use error::Error;
 pub use forge::Forge;

@@ -17,8 +17,8 @@ const DEFAULT_PAUSE: SignedDuration = SignedDuration::from_mins(1);
 const MAX_PAUSE: SignedDuration = SignedDuration::from_hours(1);
 /// GitHub requires this much time between writes.
 const WRITE_GAP: Duration = Duration::from_secs(1);
-/// GitHub allows 500 content-creating requests an hour. The last 100 are reserved for essential reports.
-const SPARE_WRITES: usize = 400;
+/// GitHub allows this many content-creating requests an hour.
+const MAX_WRITES: usize = 500;
 const HOUR: Duration = Duration::from_hours(1);
 
 /// The identity that a forge rate-limits.
@@ -93,7 +93,7 @@ impl Quota {
         }
         self.check()?;
         let response = request.await;
-        if writes.len() == SPARE_WRITES {
+        if writes.len() == MAX_WRITES {
             writes.pop_front();
         }
         writes.push_back(Instant::now());
@@ -120,10 +120,10 @@ impl Quota {
         pause.0
     }
 
-    /// Returns how long to defer a low-priority write.
-    pub(crate) fn low_priority_delay(&self) -> Duration {
+    /// Returns how long it takes until the last hour has fewer paced writes than `allowance`.
+    pub(crate) fn write_delay(&self, allowance: usize) -> Duration {
         let Ok(writes) = self.writes.try_lock() else { return WRITE_GAP };
-        let oldest = writes.front().filter(|_| writes.len() == SPARE_WRITES);
+        let oldest = writes.len().checked_sub(allowance).and_then(|index| writes.get(index));
         oldest.map_or(Duration::ZERO, |oldest| HOUR.saturating_sub(oldest.elapsed()))
     }
 }
@@ -193,13 +193,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn writes_are_paced_and_leave_reserve() {
         let (quota, began) = (Quota { is_paced: true, ..Quota::default() }, Instant::now());
-        for _ in 0..SPARE_WRITES {
-            assert_eq!(quota.low_priority_delay(), Duration::ZERO);
+        for _ in 0..400 {
+            assert_eq!(quota.write_delay(400), Duration::ZERO);
             for is_write in [true, false] {
                 quota.spend(is_write, async { Ok(()) }).await.unwrap();
             }
         }
         assert_eq!(began.elapsed().as_secs(), 399);
-        assert_eq!(began.elapsed() + quota.low_priority_delay(), HOUR);
+        assert_eq!(began.elapsed() + quota.write_delay(400), HOUR);
+        assert_eq!(quota.write_delay(1), HOUR);
     }
 }

@@ -59,6 +59,10 @@ impl Response {
         self.headers.get(ETAG).cloned()
     }
 
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+
     pub(crate) fn has_next_page(&self) -> bool {
         let is_next = |link: &HeaderValue| link.to_str().is_ok_and(|link| link.contains("rel=\"next\""));
         self.headers.get_all(LINK).iter().any(is_next)

@@ -43,17 +43,4 @@ impl Outcome {
     pub fn new(state: StatusState, description: impl Into<String>) -> Self {
         Self { state, description: description.into() }
     }
-
-    /// The summary status of a pull request, from the outcomes of its workspaces.
-    pub fn summary(outcomes: &[&Self]) -> Self {
-        let Some(worst) = outcomes.iter().max_by_key(|outcome| outcome.state) else {
-            return Self::new(StatusState::Success, "No workspace is affected");
-        };
-        let all = text::count(outcomes.len(), "workspace");
-        let description = match worst.state {
-            StatusState::Success => format!("Planned {all}"),
-            _ => format!("{} ({all} affected)", worst.description),
-        };
-        Self::new(worst.state, description)
-    }
 }

@@ -4,6 +4,7 @@ use automation::discovery::Proposal;
 use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 
 use crate::discover;
+use crate::kept_plans::{holds_for_any_commit, previous_head};
 use crate::pull_requests::PullRequests;
 use crate::trees::Trees;
 use crate::triggers::{Diffs, MOVED};
@@ -11,7 +12,7 @@ use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
     /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces. The merge
-    /// stays unknown while a workspace that it adds is not watched yet.
+    /// stays unknown while that branch has not been fetched, or a workspace that it adds is not watched yet.
     pub(crate) async fn analyze(
         &self,
         record: &PullRequest,
@@ -22,9 +23,16 @@ impl PullRequests<'_> {
             |id| observed.workspaces.get(id).is_some_and(|planning| planning.branch == record.base);
         let watches: Vec<_> =
             self.repository.watches.values().filter(|watch| follows_base(&watch.workspace)).collect();
-        let Some(base) = base.filter(|_| !watches.is_empty() || !self.repository.blocks.is_empty()) else {
-            return Ok(Analysis::default());
+        let Some((base, refs)) = base.zip(self.repository.live.refs()) else {
+            return Ok(Analysis {
+                merge: Merge::Unknown,
+                roots: record.roots.clone(),
+                ..Analysis::default()
+            });
         };
+        if !self.followed_branches(&refs).contains(&record.base) {
+            return Ok(Analysis::default());
+        }
         let (merge, from, to) =
             match self.context.merge(self.repository, record.link.number, base, &record.head).await? {
                 Some(commit) => (
@@ -55,6 +63,7 @@ impl PullRequests<'_> {
             }
         }
         let mut diffs = Diffs::new(self.repository, trees);
+        let previous = previous_head(self.repository, record).await;
         for watch in watches {
             let proposal = analysis.roots.workspaces.get(&watch.name);
             if proposal == Some(&Proposal::Dropped) || watch.is_proposed() && proposal.is_none() {
@@ -87,11 +96,18 @@ impl PullRequests<'_> {
             {
                 analysis.changed.insert(watch.workspace);
             }
+            if let Some(previous) =
+                previous.filter(|previous| previous.roots.workspaces.get(&watch.name) == proposal)
+                && let Some(entry) = previous.plans.get(&watch.workspace)
+                && let Impact::Unaffected(_) = diffs.impact(watch, entry.commit.as_deref(), &to).await?
+                && holds_for_any_commit(self.context, entry).await?
+            {
+                analysis.unchanged.insert(watch.workspace);
+            }
             tokio::task::coop::consume_budget().await;
         }
-        let refs = self.repository.live.refs();
         let is_pushed = |watch: &&Watch| {
-            let tip = refs.as_ref().and_then(|refs| refs.resolve(&watch.reference));
+            let tip = refs.resolve(&watch.reference);
             (watch.pull_requests.is_none() && watch.tags.is_none() && watch.push != OnPush::Never)
                 && tip.is_some_and(|tip| tip.name.branch() == Some(&record.base))
         };

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use automation::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
-use automation::statuses::{Pages, wanted};
+use automation::statuses::{Naming, Pages, unresolved, wanted};
 use automation::{PostedComment, PostedStatus, PullRequest, Pushed};
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
@@ -72,9 +72,10 @@ impl Reporter {
             let name = of.repository.watches.get(&id).map_or(name, |watch| &watch.name);
             run.map_or_else(|| format!("{home}/{name}"), |run| format!("{home}/{name}/runs/{run}"))
         };
-        let mut wanted = wanted(&summary, &home, &pages, &settled.records, &settled.pushes);
         let posted = context.store().tracked::<PostedStatus>(key).await?;
         let posted: BTreeMap<_, _> = posted.into_iter().map(|status| (status.name(), status)).collect();
+        let naming = Naming { context: &summary, home: &home, pages: &pages };
+        let mut wanted = wanted(naming, &settled.records, &settled.pushes, &posted);
         let mut next_lookup = None;
         if of.link.connection.site.kind.profile().has_pipelines {
             let listing = settled.listed.map_or(0, |(round, _)| round);
@@ -82,13 +83,13 @@ impl Reporter {
                 self.pipelines.refresh(of, &settled.records, listing, Instant::now() + PASS).await?;
             wanted = into_pipelines(wanted, &posted, self.pipelines.heads());
         }
-        let changes = Changes::between(&wanted, &posted, &summary);
+        let changes = Changes::between(&wanted, &posted);
         self.forget(of, settled, &changes).await?;
         let mut unsent = outdated_comments(of, &settled.records).await?;
         unsent.extend(changes.send.iter().map(|change| (change.report(), Write::Status(change))));
 
         let is_result = |status: &&PostedStatus| {
-            status.context == summary && status.state().is_some_and(|state| state != StatusState::Pending)
+            status.is_summary() && status.state().is_some_and(|state| state != StatusState::Pending)
         };
         let finished = posted.values().filter(is_result).map(|status| status.commit.as_str()).collect();
         let reports: Vec<&Report> = unsent.iter().map(|(report, _)| report).collect();
@@ -133,9 +134,15 @@ impl Reporter {
             push.followed.ended
                 && settled.listed.is_some_and(|(_, at)| at.duration_since(push.at) > PUSH_RETENTION)
         };
-        // All runs of one push go together, so that the same workspaces keep their statuses.
+        // The summary of a push needs all of its runs while one is unfinished, and afterwards those that a retry can replace.
         needed.extend(settled.pushes.iter().filter(|push| !is_old(push)).map(|push| &push.tip.sha));
-        for push in settled.pushes.iter().filter(|push| !needed.contains(&push.tip.sha)) {
+        let unresolved = unresolved(&settled.pushes);
+        let is_needed = |push: &Pushed| {
+            needed.contains(&push.tip.sha)
+                || of.repository.watches.contains_key(&push.workspace)
+                    && unresolved.contains(&(push.workspace, push.tip.sha.as_str()))
+        };
+        for push in settled.pushes.iter().filter(|push| !is_needed(push)) {
             writes.push(push.removed(key));
             of.repository.live.report.notify_one();
         }
@@ -172,15 +179,17 @@ impl Reporter {
 
     /// How long a write waits in order to save quota.
     fn quota_delay(&self, of: &PullRequests<'_>, write: &Write<'_>) -> Duration {
+        let of_kind =
+            |kind: Kind| kind.allowance().map_or(Duration::ZERO, |writes| of.forge.write_delay(writes));
         match write {
-            Write::Status(change) if !change.kind.is_essential() => of.forge.low_priority_delay(),
+            Write::Status(change) => of_kind(change.kind),
             Write::Comment(record, _) if is_throttled(of, record) => {
                 match self.edits.get(&record.link.number) {
                     Some((since, MAX_EDITS..)) => EDIT_PERIOD.saturating_sub(since.elapsed()),
-                    _ => Duration::ZERO,
+                    _ => of_kind(Kind::Progress),
                 }
             }
-            _ => Duration::ZERO,
+            Write::Comment(..) => Duration::ZERO,
         }
     }
 

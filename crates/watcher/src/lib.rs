@@ -26,6 +26,7 @@ mod explain;
 mod follow;
 mod follow_up;
 mod head_pipelines;
+mod kept_plans;
 mod measure;
 mod modules;
 mod order;

@@ -5,6 +5,7 @@ use automation::comment::marker;
 use automation::outbox::{Change, Kind};
 use automation::{PostedComment, PostedStatus, PullRequest};
 use store::{Digest, Tracked as _};
+use vcs::Pipeline;
 
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
@@ -12,24 +13,36 @@ use engine::repositories::ForgeApi;
 
 pub(crate) async fn post_status(of: &PullRequests<'_>, change: &Change<'_>) -> Result<(), Error> {
     let (store, key, status) = (of.context.store(), &of.repository.key, &change.status);
-    let PostedStatus { commit, context, reference, pipeline, url, outcome: Some(outcome) } = status else {
+    let PostedStatus { commit, context, reference, pipeline, job_of, url, outcome: Some(outcome) } = status
+    else {
         return Ok(());
     };
     if change.before.is_none_or(|before| before.outcome.is_some()) {
         store.track(vec![PostedStatus { outcome: None, ..status.clone() }.saved(key)]).await?;
     }
+    let mut pipeline = pipeline.clone();
+    if let Some(id) = *job_of {
+        let own = || Pipeline { fork: None, id: None, commit: commit.clone(), reference: reference.clone() };
+        pipeline.get_or_insert_with(own).id.get_or_insert(id);
+    }
     let request = forge::Status { commit, reference, pipeline: pipeline.as_ref(), context, outcome, url };
     let is_obsolete = change.kind == Kind::Obsolete;
-    match of.forge.set_status(request).await {
+    let mut posted = of.forge.set_status(request).await;
+    // Its pipeline has been deleted.
+    if job_of.is_some() && !is_obsolete && posted.as_ref().is_err_and(|error| error.has_status(404)) {
+        posted = of.forge.set_status(forge::Status { pipeline: status.pipeline.as_ref(), ..request }).await;
+    }
+    let job_of = match posted {
         // The commit or the pipeline is gone.
-        Err(error) if is_obsolete && (error.has_status(404) || error.has_status(422)) => {}
+        Err(error) if is_obsolete && (error.has_status(404) || error.has_status(422)) => None,
         // The forge has no such status, so none will need to be superseded.
         Err(error) if error.is_permanent() && change.before.is_none() => {
             store.track(vec![status.removed(key)]).await?;
             return Err(error.into());
         }
         posted => posted?,
-    }
+    };
+    let status = PostedStatus { job_of, ..status.clone() };
     Ok(store.track(vec![if is_obsolete { status.removed(key) } else { status.saved(key) }]).await?)
 }
 

@@ -1,15 +1,16 @@
 //! Syncs pull request records with the forge.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
-use automation::{Closed, Listed, Merge, PullRequest};
+use automation::{Closed, Listed, Merge, PullRequest, stacks};
 use forge::PullRequestState;
 use jiff::SignedDuration;
 use store::{PullRequestLink, Tracked as _};
 use vcs::Refs;
 
 use crate::pushes::one_line;
+use crate::trees::tip_of;
 use engine::WatcherPort;
 use engine::repositories::Error;
 use engine::repositories::ForgeApi;
@@ -61,12 +62,16 @@ impl<'a> PullRequests<'a> {
                 .track(known.values().map(|record| record.removed(key)).chain(marker).collect())
                 .await?);
         }
-        self.refs()?;
+        let followed = self.followed_branches(&*self.refs()?);
         self.link.check_reach().await?;
-        let mut result = Ok(());
-        for listed in self.forge.open_pull_requests().await? {
+        let (open, mut result) = (self.forge.open_pull_requests().await?, Ok(()));
+        let stacked = |one: &forge::PullRequest| forge::PullRequest {
+            base: stacks::destination(one, &open, |branch| followed.contains(branch)).to_owned(),
+            ..one.clone()
+        };
+        for listed in &open {
             let old = known.remove(&listed.number);
-            result = result.and(self.update(&listed, old.as_ref(), is_first).await);
+            result = result.and(self.update(&stacked(listed), old.as_ref(), is_first).await);
         }
         for old in known.into_values() {
             match &old.closed {
@@ -76,7 +81,7 @@ impl<'a> PullRequests<'a> {
                 Some(closed)
                     if !closed.lacks_merge_time()
                         || self.context.now().duration_since(closed.at) > MERGE_TIME_AWAITED => {}
-                _ => result = result.and(self.look_up(&old).await),
+                _ => result = result.and(self.look_up(&old, &stacked).await),
             }
         }
         if is_first {
@@ -85,16 +90,35 @@ impl<'a> PullRequests<'a> {
         result
     }
 
+    /// The branches that the repository's workspaces and `discover` blocks follow.
+    pub(crate) fn followed_branches(&self, refs: &Refs) -> HashSet<String> {
+        let watches = self
+            .repository
+            .watches
+            .values()
+            .filter(|watch| watch.tags.is_none() || watch.pull_requests.is_some());
+        let references = HashSet::<_>::from_iter(watches.map(|watch| &watch.reference));
+        let of_blocks = self.repository.blocks.iter().filter_map(|block| Some(tip_of(block, refs)?.0));
+        let tips = references.into_iter().filter_map(|reference| refs.resolve(reference)).chain(of_blocks);
+        tips.filter_map(|tip| Some(tip.name.branch()?.to_owned())).collect()
+    }
+
     /// Handles a pull request that is missing from the list of open ones.
-    async fn look_up(&self, old: &PullRequest) -> Result<(), Error> {
+    async fn look_up(
+        &self,
+        old: &PullRequest,
+        stacked: impl Fn(&forge::PullRequest) -> forge::PullRequest,
+    ) -> Result<(), Error> {
         let found = self.forge.pull_request(old.link.number).await?;
         let (merged_as, merged_at, head_was_planned) = match found {
             // Pages shift while they are read.
             Some(open) if open.state == PullRequestState::Open => {
-                return self.update(&open, Some(old), false).await;
+                return self.update(&stacked(&open), Some(old), false).await;
             }
-            Some(forge::PullRequest { state: PullRequestState::Merged { commit, at }, head, .. }) => {
-                let is_same = head == old.head;
+            Some(forge::PullRequest {
+                state: PullRequestState::Merged { commit, at }, head, base, ..
+            }) => {
+                let is_same = head == old.head && base == old.base;
                 (Some(commit.unwrap_or(head)), at, is_same)
             }
             _ => (None, None, false),
@@ -145,6 +169,7 @@ impl<'a> PullRequests<'a> {
             applies: BTreeMap::new(),
             roots: Default::default(),
             outdated: Vec::new(),
+            previous: None,
         };
 
         let cancels =

@@ -6,6 +6,7 @@ use automation::{
     Dependencies, Failure, Followed, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed,
     Retried,
 };
+use jiff::SignedDuration;
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Tracked as _, Waiver};
 use vcs::{Refs, StatusState};
@@ -15,6 +16,9 @@ use crate::{dataflow, discover};
 use engine::repositories::Error;
 use engine::repositories::Ranges;
 
+/// How long after a push an outdated plan waits for that push's run, so that it is repeated only once.
+const APPLY_AWAITED: SignedDuration = SignedDuration::from_mins(15);
+
 impl PullRequests<'_> {
     /// Returns the records to report. It needs no forge API. With `analyzes_new`, it also merges new heads, and returns the
     /// first error of git after all other pull requests have been handled.
@@ -23,7 +27,10 @@ impl PullRequests<'_> {
         analyzes_new: bool,
     ) -> Result<(Vec<PullRequest>, Vec<Pushed>), Error> {
         let (store, key) = (self.context.store(), &self.repository.key);
+        // The pushes of these refs have been recorded.
+        drop(self.repository.live.cursors.lock().await);
         let mut ranges = self.repository.live.pull_requests.lock().await;
+        let refs = self.repository.live.refs();
         let pushes = self.follow_pushes(&mut ranges).await?;
         let retries: Vec<Retried> = store.tracked(key).await?;
         // Runs are read first. Whatever state a finished plan has seen, the facts below are at least as new.
@@ -33,8 +40,7 @@ impl PullRequests<'_> {
         }
         pairs.sort_by_key(|(record, _)| record.merge != Merge::Unknown);
         let registry = self.context.registry().await?;
-        let refs =
-            self.repository.live.refs().filter(|_| pairs.iter().any(|(record, _)| record.closed.is_none()));
+        let refs = refs.filter(|_| pairs.iter().any(|(record, _)| record.closed.is_none()));
         let workspaces = match &refs {
             Some(refs) => self.planning_workspaces(refs, &registry.dependencies, &pushes).await?,
             None => HashMap::new(),
@@ -89,7 +95,7 @@ impl PullRequests<'_> {
         let base = refs.branches.get(&record.base).map(String::as_str);
         let key = digest(&(base, settings));
         let analysis = match record.analyzed {
-            Some(analyzed) if analyzed == key || record.dormant => None,
+            Some(analyzed) if analyzed == key => None,
             _ => {
                 // If git fails, the previous result must not stay green.
                 (record.merge, record.analyzed) = (Merge::Unknown, None);
@@ -147,6 +153,9 @@ impl PullRequests<'_> {
             .filter(|push| !(push.followed.ended || push.is_repeat || push.is_triggered))
             .map(|push| push.workspace)
             .collect();
+        let now = self.context.now();
+        let is_recent = |push: &&Pushed| !push.followed.ended && now.duration_since(push.at) < APPLY_AWAITED;
+        let applying: HashSet<_> = pushes.iter().filter(is_recent).map(|push| push.workspace).collect();
         let workspaces = self.repository.planning_workspaces().filter_map(|(watch, config)| {
             let id = watch.workspace;
             let states: Vec<_> = with_parents(id)
@@ -160,6 +169,7 @@ impl PullRequests<'_> {
                 inputs: digest(&(states, watch.root.as_ref().map(|root| (&root.directory, &root.files)))),
                 has_unapplied_base: unfinished.contains(&id)
                     || standings.get(&id)?.baseline.rollout.has_failed_push(),
+                expects_apply: with_parents(id).any(|id| applying.contains(&id)),
             };
             Some((id, planning))
         });

@@ -1,16 +1,14 @@
 //! The difference between the statuses that a forge should have and those that it has.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use store::Tracked as _;
-use vcs::StatusState::{Canceled, Pending, Success};
+use vcs::StatusState::{Canceled, Failure, Pending, Success};
 use vcs::{Outcome, Pipeline};
 
 use super::order::{Kind, Report};
 use crate::posted::PostedStatus;
-
-/// Statuses keyed by record name.
-type Statuses = BTreeMap<String, PostedStatus>;
+use crate::statuses::Statuses;
 
 /// A status to send.
 #[derive(Debug)]
@@ -46,29 +44,45 @@ pub struct Changes<'a> {
 }
 
 impl<'a> Changes<'a> {
-    /// Compares desired and posted statuses. `summary` is the summary status's context.
-    pub fn between(wanted: &Statuses, posted: &'a Statuses, summary: &str) -> Self {
-        let summary_in = |all: &Statuses, of: &PostedStatus| all.get(&of.name_of_sibling(summary))?.state();
+    /// Compares desired and posted statuses.
+    pub fn between(wanted: &Statuses, posted: &'a Statuses) -> Self {
+        let summary_in = |all: &Statuses, of: &PostedStatus| all.get(&of.name_of_summary())?.state();
         let mut changes = Self::default();
-        for (name, status) in wanted.iter().filter(|(name, status)| posted.get(*name) != Some(status)) {
+        for (name, status) in wanted {
             let before = posted.get(name);
-            let may_be_green =
-                before.is_some_and(|before| before.state().is_none_or(|state| state == Success));
-            let kind = match (status.context == summary, status.state()) {
-                (true, state) if may_be_green && state != Some(Success) => Kind::Withdrawal,
-                (true, _) => Kind::Summary,
-                // Without the summary, one workspace's success would pass a GitLab pipeline.
-                _ if status.pipeline.is_some() && summary_in(posted, status).is_none() => continue,
-                (false, Some(Pending)) if !may_be_green => Kind::Progress,
-                (false, _) => Kind::Detail,
+            let job_of = before.or_else(|| posted.get(&status.name_of_summary())).and_then(|one| one.job_of);
+            let status = PostedStatus { job_of, ..status.clone() };
+            let (earlier, state) = (before.and_then(PostedStatus::state), status.state());
+            let may_be_green = before.is_some() && earlier.is_none_or(|state| state == Success);
+            let kind = match state {
+                _ if before == Some(&status) => continue,
+                Some(Pending) if earlier == state => Kind::Progress,
+                _ if earlier == state => Kind::Detail,
+                _ if status.is_summary() && may_be_green && state != Some(Success) => Kind::Withdrawal,
+                _ if status.is_summary() => Kind::Summary,
+                // Without the summary, one workspace's success would pass a GitLab pipeline or a pushed commit.
+                _ if (status.pipeline.is_some() || status.is_push_status())
+                    && summary_in(posted, &status).is_none() =>
+                {
+                    continue;
+                }
+                Some(Failure) => Kind::Failure,
+                Some(Pending) if !may_be_green => Kind::Progress,
+                _ => Kind::Detail,
             };
-            changes.send.push(Change { status: status.clone(), before, kind });
+            changes.send.push(Change { status, before, kind });
         }
-        let checks: HashSet<_> = wanted.values().map(|status| (&status.commit, &status.context)).collect();
+        let mut pipelines: HashMap<_, HashSet<_>> = HashMap::new();
+        for (name, status) in wanted {
+            let id = status.pipeline.as_ref().and_then(|one| one.id).or_else(|| posted.get(name)?.job_of);
+            pipelines.entry((&status.commit, &status.context)).or_default().insert(id);
+        }
         for (_, old) in posted.iter().filter(|(name, _)| !wanted.contains_key(*name)) {
-            // A status without a pipeline ID goes to the newest pipeline, where it could overwrite its successor.
-            let is_replaced = old.pipeline.as_ref().is_none_or(|pipeline| pipeline.id.is_none())
-                && checks.contains(&(&old.commit, &old.context));
+            // Ending it would overwrite a successor in the same pipeline. Without an ID, that could be any.
+            let id = old.pipeline.as_ref().and_then(|pipeline| pipeline.id).or(old.job_of);
+            let is_replaced = pipelines
+                .get(&(&old.commit, &old.context))
+                .is_some_and(|ids| id.is_none() || ids.contains(&id));
             let is_open = old.state().is_none_or(|state| state == Pending);
             let ending = match summary_in(wanted, old).filter(|_| !old.is_push_status()) {
                 _ if is_replaced || old.state() == Some(Success) => None,
@@ -124,7 +138,7 @@ pub fn into_pipelines<'a>(
 
 #[cfg(test)]
 mod tests {
-    use vcs::StatusState::{self, Failure};
+    use vcs::StatusState;
 
     use super::*;
 
@@ -134,6 +148,7 @@ mod tests {
             context: (*context).to_owned(),
             reference: "topic".to_owned(),
             pipeline: None,
+            job_of: None,
             url: String::new(),
             outcome: Some(Outcome::new(*state, "")),
         });
@@ -149,7 +164,7 @@ mod tests {
 
     fn sent(wanted: &Statuses, posted: &Statuses) -> Vec<String> {
         let line = |one: &Change<'_>| format!("{} {:?}", one.status.name(), one.status.state().unwrap());
-        Changes::between(wanted, posted, "s").send.iter().map(line).collect()
+        Changes::between(wanted, posted).send.iter().map(line).collect()
     }
 
     #[test]
@@ -165,9 +180,35 @@ mod tests {
     }
 
     #[test]
+    fn status_stays_in_the_pipeline_that_received_it() {
+        let (wanted, none) = (statuses(&[("s", Pending)]), Statuses::new());
+        let received_by = |mut all: Statuses, id| {
+            all.values_mut().for_each(|status| status.job_of = Some(id));
+            all
+        };
+        let external = received_by(routed(&wanted, &none, &[None]), 1);
+        assert_eq!(
+            sent(&routed(&wanted, &none, &[Some(2)]), &external),
+            ["c s #2 Pending", "c s 0:topic Canceled"]
+        );
+        assert_eq!(sent(&routed(&wanted, &none, &[Some(1)]), &external), ["c s #1 Pending"]);
+
+        let posted = received_by(statuses(&[("s (apply)", Pending)]), 7);
+        let changes =
+            Changes::between(&statuses(&[("s (apply)", Success), ("s/a (apply)", Success)]), &posted);
+        assert_eq!(Vec::from_iter(changes.send.iter().map(|one| one.status.job_of)), [Some(7); 2]);
+    }
+
+    #[test]
+    fn summary_of_a_push_is_sent_first() {
+        let wanted = statuses(&[("s (apply)", Pending), ("s/a (apply)", Success)]);
+        assert_eq!(sent(&wanted, &Statuses::new()), ["c s (apply) Pending"]);
+    }
+
+    #[test]
     fn unaffected_workspace_stops_blocking() {
         let posted = statuses(&[("s", Pending), ("s/a", Failure), ("s/a (apply)", Failure)]);
-        let pending = Changes::between(&statuses(&[("s", Pending)]), &posted, "s");
+        let pending = Changes::between(&statuses(&[("s", Pending)]), &posted);
         assert_eq!((pending.send.len(), pending.forget), (0, vec![&posted["c s/a (apply)"]]));
         assert_eq!(sent(&statuses(&[("s", Success)]), &posted), ["c s Success", "c s/a Success"]);
     }

@@ -12,9 +12,11 @@ pub enum Kind {
     Summary,
     /// A pull request's comment.
     Comment,
-    /// A workspace's status that reports or withdraws a result.
+    /// The status of a workspace that has failed.
+    Failure,
+    /// Any other status that reports, rewords or withdraws a result.
     Detail,
-    /// Any other status of a workspace.
+    /// A status that only says that work is in progress.
     Progress,
     /// The last update of a status that is no longer wanted.
     Obsolete,
@@ -24,6 +26,16 @@ impl Kind {
     /// Whether reviewing or merging a pull request requires this report.
     pub fn is_essential(self) -> bool {
         self <= Self::Comment
+    }
+
+    /// On a forge that limits writes, the report waits while the last hour has this many. GitHub allows 500.
+    pub const fn allowance(self) -> Option<usize> {
+        match self {
+            Self::Withdrawal | Self::Summary | Self::Comment => None,
+            Self::Failure => Some(400),
+            Self::Detail | Self::Obsolete => Some(120),
+            Self::Progress => Some(60),
+        }
     }
 }
 

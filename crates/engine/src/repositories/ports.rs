@@ -191,13 +191,22 @@ pub trait ForgeApi: Send + Sync {
     async fn submodule_login(&self) -> Result<(&'static str, Secret), forge::Error> {
         self.git_login().await
     }
-    /// See [`Forge::low_priority_delay`].
-    fn low_priority_delay(&self) -> Duration {
+    /// See [`Forge::write_delay`].
+    fn write_delay(&self, _allowance: usize) -> Duration {
         Duration::ZERO
     }
     /// See [`Forge::head_pipeline`]. Only GitLab has pipelines.
-    async fn head_pipeline(&self, _number: u64, _head: &str) -> Result<Option<Pipeline>, forge::Error> {
+    async fn head_pipeline(
+        &self,
+        _number: u64,
+        _head: &str,
+        _known: Option<&Pipeline>,
+    ) -> Result<Option<Pipeline>, forge::Error> {
         Ok(None)
+    }
+    /// See [`Forge::recent_pipelines`].
+    async fn recent_pipelines(&self) -> Result<forge::RecentPipelines, forge::Error> {
+        Ok(forge::RecentPipelines::default())
     }
     /// See [`Forge::forget_git_login`].
     async fn forget_git_login(&self);
@@ -210,7 +219,7 @@ pub trait ForgeApi: Send + Sync {
     /// See [`Forge::account_id`].
     async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error>;
     /// See [`Forge::set_status`].
-    async fn set_status(&self, status: Status<'_>) -> Result<(), forge::Error>;
+    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge::Error>;
     /// See [`Forge::find_comment`].
     async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error>;
     /// See [`Forge::create_comment`].
@@ -229,12 +238,21 @@ impl ForgeApi for Forge {
         Self::submodule_login(self).await
     }
 
-    fn low_priority_delay(&self) -> Duration {
-        Self::low_priority_delay(self)
+    fn write_delay(&self, allowance: usize) -> Duration {
+        Self::write_delay(self, allowance)
     }
 
-    async fn head_pipeline(&self, number: u64, head: &str) -> Result<Option<Pipeline>, forge::Error> {
-        Self::head_pipeline(self, number, head).await
+    async fn head_pipeline(
+        &self,
+        number: u64,
+        head: &str,
+        known: Option<&Pipeline>,
+    ) -> Result<Option<Pipeline>, forge::Error> {
+        Self::head_pipeline(self, number, head, known).await
+    }
+
+    async fn recent_pipelines(&self) -> Result<forge::RecentPipelines, forge::Error> {
+        Self::recent_pipelines(self).await
     }
 
     async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
@@ -257,7 +275,7 @@ impl ForgeApi for Forge {
         Self::pull_request(self, number).await
     }
 
-    async fn set_status(&self, status: Status<'_>) -> Result<(), forge::Error> {
+    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge::Error> {
         Self::set_status(self, status).await
     }
 

@@ -164,6 +164,8 @@ impl World {
             self.oracle.count(match status.description.to_lowercase() {
                 text if text.contains("conflict") => "statuses: conflict",
                 text if text.contains("provisional") => "statuses: provisional",
+                text if text.contains("planned at") => "statuses: kept plan",
+                text if text.contains("waiting for the apply") => "statuses: waiting for an apply",
                 text if text.contains("waived") => "statuses: waived",
                 text if text.contains("approval") => "statuses: waiting for approval",
                 _ => "statuses: other",

@@ -10,8 +10,9 @@ use serde_json::Value;
 use vcs::Pipeline;
 
 use crate::client::{Client, Page, Paging};
-use crate::documents::{Contributors, PullRequest, Status};
+use crate::documents::{Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::Error;
+use crate::transport::Response;
 
 /// A forge's API. No method has a default, so a new forge must decide each. Paths are relative to the repository's.
 #[async_trait]
@@ -45,14 +46,21 @@ pub(crate) trait Dialect: Debug + Sync {
         client: &Client,
         number: u64,
         head: &str,
+        known: Option<&Pipeline>,
     ) -> Result<Option<Pipeline>, Error>;
+
+    async fn recent_pipelines(&self, client: &Client) -> Result<RecentPipelines, Error>;
 
     /// Finds the contributors of the pull requests that were merged as this commit. `None` if there are none.
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error>;
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error>;
 
-    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<(), Error>;
+    /// Returns the ID of the pipeline that has the status.
+    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error>;
+
+    /// When the token expires. `response` is any response to a request with it.
+    async fn token_expiry(&self, client: &Client, response: &Response) -> Option<Timestamp>;
 
     /// The path that lists and creates a pull request's comments.
     fn comments_path(&self, number: u64) -> String;

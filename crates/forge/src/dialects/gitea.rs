@@ -11,8 +11,9 @@ use vcs::Pipeline;
 use super::dialect::Dialect;
 use super::pulls;
 use crate::client::{Client, Page, Paging};
-use crate::documents::{Contributors, PullRequest, Status};
+use crate::documents::{Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
+use crate::transport::Response;
 
 #[derive(Debug)]
 pub(super) struct Gitea;
@@ -48,21 +49,35 @@ impl Dialect for Gitea {
         Ok(None)
     }
 
-    async fn head_pipeline(&self, _: &Client, _: u64, _: &str) -> Result<Option<Pipeline>, Error> {
+    async fn head_pipeline(
+        &self,
+        _: &Client,
+        _: u64,
+        _: &str,
+        _: Option<&Pipeline>,
+    ) -> Result<Option<Pipeline>, Error> {
         Ok(None)
+    }
+
+    async fn recent_pipelines(&self, _: &Client) -> Result<RecentPipelines, Error> {
+        Ok(RecentPipelines::default())
     }
 
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
         let related = or_absent(client.get(&format!("/commits/{commit}/pull")).await.map(|one| vec![one]))?;
-        pulls::contributors(client, related, None).await
+        pulls::contributors(client, related, |_| false).await
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {
         pulls::account_id(client, login).await
     }
 
-    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<(), Error> {
-        pulls::set_status(client, status).await
+    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
+        pulls::set_status(client, status).await.map(|()| None)
+    }
+
+    async fn token_expiry(&self, _: &Client, _: &Response) -> Option<Timestamp> {
+        None
     }
 
     fn comments_path(&self, number: u64) -> String {

@@ -10,10 +10,11 @@ use serde_json::Value;
 use vcs::Pipeline;
 
 use super::dialect::Dialect;
-use super::pulls;
+use super::pulls::{self, Committer};
 use crate::client::{Client, Page, Paging};
-use crate::documents::{Contributors, PullRequest, Status, commit};
+use crate::documents::{Contributors, PullRequest, RecentPipelines, Status, commit};
 use crate::error::{Error, or_absent};
+use crate::transport::Response;
 
 #[derive(Clone, Deserialize)]
 struct Event {
@@ -57,21 +58,41 @@ impl Dialect for GitHub {
         Ok(events.into_iter().find(|one| one.event == "merged").and_then(|one| commit(one.commit_id)))
     }
 
-    async fn head_pipeline(&self, _: &Client, _: u64, _: &str) -> Result<Option<Pipeline>, Error> {
+    async fn head_pipeline(
+        &self,
+        _: &Client,
+        _: u64,
+        _: &str,
+        _: Option<&Pipeline>,
+    ) -> Result<Option<Pipeline>, Error> {
         Ok(None)
+    }
+
+    async fn recent_pipelines(&self, _: &Client) -> Result<RecentPipelines, Error> {
+        Ok(RecentPipelines::default())
     }
 
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
         let related = or_absent(client.list(&format!("/commits/{commit}/pulls?")).await)?;
-        pulls::contributors(client, related, Some("web-flow")).await
+        // On Enterprise Server, the user for web commits exists only if an administrator has created it.
+        let is_web_commit = |committer: Committer<'_>| {
+            committer.login == Some("web-flow")
+                || (committer.login, committer.name) == (None, "GitHub Enterprise")
+                || client.is_own_address(committer.address)
+        };
+        pulls::contributors(client, related, is_web_commit).await
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {
         pulls::account_id(client, login).await
     }
 
-    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<(), Error> {
-        pulls::set_status(client, status).await
+    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
+        pulls::set_status(client, status).await.map(|()| None)
+    }
+
+    async fn token_expiry(&self, _: &Client, response: &Response) -> Option<Timestamp> {
+        expiry(response.header("github-authentication-token-expiration")?)
     }
 
     fn comments_path(&self, number: u64) -> String {
@@ -98,5 +119,24 @@ impl Dialect for GitHub {
         _: &BTreeSet<&str>,
     ) -> Result<Option<String>, Error> {
         Ok(None)
+    }
+}
+
+/// Classic tokens end the time with `UTC`, and fine-grained ones with an offset.
+fn expiry(header: &str) -> Option<Timestamp> {
+    Timestamp::strptime("%Y-%m-%d %H:%M:%S %z", header.replace("UTC", "+0000")).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_formats_of_expiry_are_read() {
+        let expected = "2027-01-02T03:04:05Z".parse().ok();
+        assert_eq!(
+            ["2027-01-02 03:04:05 UTC", "2027-01-02 05:04:05 +0200", "soon"].map(expiry),
+            [expected, expected, None]
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 use reqwest::Method;
 use serde::Deserialize;
+use serde_json::Value;
 use vcs::StatusState;
 
 use crate::client::{Client, Page, encoded};
@@ -20,6 +21,8 @@ struct Pull {
     user: Option<Login>,
     head: Branch,
     base: Branch,
+    /// Set for a pull request in a GitHub stack.
+    stack: Option<Value>,
 }
 
 #[derive(Deserialize)]
@@ -47,7 +50,10 @@ impl Pull {
             author: self.user.map(|user| user.login).unwrap_or_default(),
             head: commit(self.head.sha)?,
             head_branch: self.head.r#ref,
-            base: self.base.r#ref,
+            // A stack that names no base has an unknown target.
+            base: self.stack.map_or(self.base.r#ref, |stack| {
+                stack["base"]["ref"].as_str().unwrap_or_default().to_owned()
+            }),
             same_repository: self.head.repo.is_some() && self.head.repo == self.base.repo,
             draft: self.draft.unwrap_or(false),
             state: match (self.state.as_str(), self.merged_at) {
@@ -79,6 +85,18 @@ pub(super) struct Related {
 struct Commit {
     author: Option<Account>,
     committer: Option<Account>,
+    /// The git object.
+    #[serde(default)]
+    commit: Value,
+}
+
+/// Who made a commit.
+#[derive(Clone, Copy)]
+pub(super) struct Committer<'a> {
+    /// The account that has the address.
+    pub(super) login: Option<&'a str>,
+    pub(super) name: &'a str,
+    pub(super) address: &'a str,
 }
 
 pub(super) async fn open(
@@ -92,12 +110,12 @@ pub(super) async fn one(client: &Client, number: u64) -> Result<Option<PullReque
     client.get(&format!("/pulls/{number}")).await.map(Pull::read)
 }
 
-/// Collects the contributors of those pull requests that are merged. `web_committer` is the forge's own login, which commits
-/// what users do in its web interface.
+/// Collects the contributors of those pull requests that are merged. `is_forge` recognizes the committer of what users
+/// do in the forge's web interface.
 pub(super) async fn contributors(
     client: &Client,
     related: Vec<Related>,
-    web_committer: Option<&str>,
+    is_forge: impl Fn(Committer<'_>) -> bool,
 ) -> Result<Option<Contributors>, Error> {
     let id = |account: Option<Account>| account?.id;
     let mut found: Option<Contributors> = None;
@@ -106,10 +124,12 @@ pub(super) async fn contributors(
         all.add(id(user));
         let commits: Vec<Commit> = client.list(&format!("/pulls/{number}/commits?")).await?;
         all.has_unknown |= commits.len() >= MAX_COMMITS;
-        for Commit { author, committer } in commits {
+        for Commit { author, committer, commit } in commits {
             all.add(id(author));
             let login = committer.as_ref().and_then(|account| account.login.as_deref());
-            if web_committer.is_none() || login != web_committer {
+            let [name, address] =
+                ["name", "email"].map(|field| commit["committer"][field].as_str().unwrap_or_default());
+            if !is_forge(Committer { login, name, address }) {
                 all.add(id(committer));
             }
         }

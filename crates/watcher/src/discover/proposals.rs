@@ -40,7 +40,7 @@ pub(crate) async fn propose(
         paths => paths?,
     };
     let mut found = Proposer::new(context, repository, record, &paths);
-    if record.dormant || blocks.is_empty() && found.unowned().is_empty() {
+    if blocks.is_empty() && found.unowned().is_empty() {
         return Ok(found.proposals);
     }
     let before = Tip { name: GitName::Branch(record.base.clone()), sha: base.to_owned() };

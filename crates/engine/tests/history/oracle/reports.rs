@@ -2,10 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::SignedDuration;
 use lifecycle::{Stage, State};
 use vcs::StatusState::{self, Canceled, Failure, Pending, Success};
 
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
+use super::seen::SeenRun;
+use crate::process::now;
 use crate::settings::{Feature, Workspace};
 use crate::simulation::forge::{PullRequest, Status};
 use crate::simulation::outputs::Reading;
@@ -13,6 +16,8 @@ use crate::simulation::outside::Outside;
 use crate::simulation::plan::Plan;
 use crate::simulation::repository::Commit;
 use crate::simulation::state;
+
+const PUSH_SUMMARY: &str = "signalbox (apply)";
 
 /// The current states that the daemon stores.
 pub type States = BTreeMap<Workspace, state::State>;
@@ -29,6 +34,7 @@ pub fn check(oracle: &Oracle, outside: &mut Outside, states: &States) -> Verdict
     }
     let reports = Reports { oracle, outside, states };
     reports.check_pushes()?;
+    reports.check_push_summaries()?;
     reports.check_applies_in_comments()?;
     oracle.check_green_commits(outside)?;
     reports.check_pending()
@@ -107,6 +113,17 @@ impl Reports<'_> {
         if !oracle.may_plan(outside, workspace, head) {
             return require(status.state == Pending, "an unapproved commit is not pending");
         }
+        if status.description.starts_with("Waiting for the apply") {
+            let parents = outside.settings.parents(workspace);
+            let is_awaited = |run: &SeenRun| {
+                (run.workspace == workspace || parents.contains(&run.workspace))
+                    && now().duration_since(run.queued_at) < SignedDuration::from_mins(15)
+            };
+            return require(
+                status.state == Pending && oracle.unfinished().any(is_awaited),
+                "a plan waits for no recent run",
+            );
+        }
         let run = oracle.run(status.run.ok_or("not planned")?);
         if outside.settings.workspaces[&workspace].is_held && !run.state.is_final() {
             return require(status.state == Pending, "a held plan is not pending");
@@ -151,9 +168,10 @@ impl Reports<'_> {
         require(pull.comments[0].contains(&run.id.to_string()), "the comment shows another run")?;
         let planned =
             plan.changes().into_iter().map(|(address, after)| (without_key(address), after.is_none()));
+        let planned = BTreeSet::from_iter(planned);
+        let [own, shared] = listed_changes(&pull.comments[0], &outside.settings.name(workspace));
         require(
-            plan.has_failed()
-                || listed_changes(&pull.comments[0], &outside.settings.name(workspace)) == planned.collect(),
+            plan.has_failed() || own.is_subset(&planned) && planned.is_subset(&(&own | &shared)),
             "the comment lists other changes than the plan",
         )
     }
@@ -221,6 +239,26 @@ impl Reports<'_> {
         Ok(())
     }
 
+    /// A commit's summary is pending only while one of its runs is, and is green only if no current run has another result.
+    fn check_push_summaries(&self) -> Verdict {
+        let forge = &self.outside.forge;
+        for ((commit, _), _) in
+            forge.statuses.iter().filter(|((_, context), _)| context.ends_with(" (apply)"))
+        {
+            let summary = forge.status(*commit, PUSH_SUMMARY).ok_or("a push has no summary")?.state;
+            let own = forge.statuses.iter().filter(|((of, context), _)| {
+                of == commit && context.ends_with(" (apply)") && context != PUSH_SUMMARY
+            });
+            let states = BTreeSet::from_iter(own.map(|(_, status)| status.state));
+            let is_current = *commit == self.outside.repository.main;
+            require(
+                states.contains(&summary) && (!is_current || states.last() == Some(&summary)),
+                &format!("the summary of {commit:?} is {summary:?} for {states:?}"),
+            )?;
+        }
+        Ok(())
+    }
+
     fn check_applies_in_comments(&self) -> Verdict {
         let comments = self.outside.forge.pull_requests.iter().flat_map(|pull| &pull.comments);
         for row in comments.flat_map(|comment| comment.lines()).filter(|line| line.starts_with('|')) {
@@ -246,7 +284,8 @@ impl Reports<'_> {
         let forge = &self.outside.forge;
         for ((commit, context), status) in forge.statuses.iter().filter(|(_, status)| status.state == Pending)
         {
-            let is_waiting = status.run.is_some_and(|run| self.oracle.unfinished().any(|one| one.id == run))
+            let is_waiting = context == PUSH_SUMMARY
+                || status.run.is_some_and(|run| self.oracle.unfinished().any(|one| one.id == run))
                 || forge.pull_requests.iter().any(|pull| pull.is_open && pull.head() == *commit);
             require(is_waiting, &format!("{context} stays pending on {commit:?}"))?;
         }
@@ -258,19 +297,22 @@ fn without_key(address: &str) -> &str {
     address.split('[').next().unwrap()
 }
 
-/// The addresses in a workspace's sections of a comment, and whether each is destroyed.
-fn listed_changes<'c>(comment: &'c str, workspace: &str) -> BTreeSet<(&'c str, bool)> {
-    let (mut listed, mut is_own, mut is_destroyed) = (BTreeSet::new(), false, false);
+/// The addresses in a workspace's sections of a comment, and whether each is destroyed. The second set has those of edits that
+/// several workspaces share, which can belong to any of them.
+fn listed_changes<'c>(comment: &'c str, workspace: &str) -> [BTreeSet<(&'c str, bool)>; 2] {
+    let mut listed = [BTreeSet::new(), BTreeSet::new()];
+    let (mut is_own, mut is_shared, mut is_destroyed) = (false, false, false);
     for line in comment.lines() {
         if line.starts_with("**") || line == "```" {
-            is_own = line.contains(&format!("`{workspace}`"));
+            (is_own, is_shared) = (line.contains(&format!("`{workspace}`")), line.contains("workspaces:"));
         } else if is_own {
             // A `#` line lists the addresses of the line above.
             if !line.starts_with('#') {
                 is_destroyed = line.starts_with('-');
             }
             let addresses = line.split([' ', ',']).filter(|word| word.starts_with("t."));
-            listed.extend(addresses.map(|address| (without_key(address), is_destroyed)));
+            listed[usize::from(is_shared && line.starts_with('#'))]
+                .extend(addresses.map(|address| (without_key(address), is_destroyed)));
         }
     }
     listed

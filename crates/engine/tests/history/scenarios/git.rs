@@ -4,7 +4,7 @@ use lifecycle::Stage;
 use lifecycle::State::{
     self, Applied, ApplyErrored, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
 };
-use vcs::StatusState::{Failure, Success};
+use vcs::StatusState::{self, Failure, Success};
 
 use super::expect::{net, prod, world};
 use crate::actions::Action::{self, *};
@@ -44,14 +44,35 @@ fn stale_branch_plans_no_destroys() {
 }
 
 #[test]
-fn base_change_or_apply_triggers_replan() {
+fn base_change_is_planned_once_after_its_apply() {
     net(Manual, &[])
         .after(&[OPEN, PUSH_PROD])
-        .expect_plans(1)
         .after(&[PUSH])
-        .expect_plans(2)
+        .expect_plans(1)
+        .expect_summary(StatusState::Pending)
         .after(&[User(Net, Confirm)])
-        .expect_plans(3);
+        .expect_plans(2)
+        .expect_summary(Success);
+}
+
+#[test]
+fn plan_waits_for_an_apply_only_briefly() {
+    net(Manual, &[]).after(&[OPEN]).after(&[PUSH]).after(&[Hours]).expect_plans(2).expect_summary(Success);
+}
+
+#[test]
+fn new_head_keeps_unaffected_plans() {
+    world(&[(Net, Reviewed), (App, Manual)], Independent, &[])
+        .after(&[OPEN])
+        .after(&[Git(Update(0, &[(App, A)]))])
+        .expect_plans(2)
+        .expect_comment("planned at")
+        .after(&[Git(Update(0, &[]))])
+        .expect_plans(4)
+        .after(&[Git(Update(0, &[(App, B)]))])
+        .expect_plans(5)
+        .after(&[Git(Squash(0))])
+        .expect_runs(Net, &[Applied]);
 }
 
 #[test]
@@ -76,7 +97,10 @@ fn each_fork_commit_needs_approval() {
 
 #[test]
 fn approval_survives_base_change() {
-    net(Manual, &[]).after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Approve), PUSH]).expect_plans(2);
+    net(Auto, &[])
+        .after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Approve)])
+        .after(&[PUSH])
+        .expect_plans(2);
 }
 
 #[test]

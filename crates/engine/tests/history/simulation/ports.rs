@@ -239,12 +239,13 @@ impl ForgeApi for Shared {
         self.request(None, |forge| forge.get(number).map(|pull| document(pull)))
     }
 
-    async fn set_status(&self, status: forge::Status<'_>) -> Result<(), forge::Error> {
+    async fn set_status(&self, status: forge::Status<'_>) -> Result<Option<u64>, forge::Error> {
         let forge::Status { commit, context, outcome, url, .. } = status;
         let run = url.rsplit('/').next().and_then(|id| id.parse().ok());
         self.request(Some(&format!("{context} {url} {}", outcome.description)), |forge| {
             let status = Status { state: outcome.state, description: outcome.description.clone(), run };
             forge.statuses.insert((Commit::parse(commit), context.to_owned()), status);
+            None
         })
     }
 

@@ -1,13 +1,11 @@
-//! Reads merge requests, their merge commits and their contributors.
-
-use std::collections::BTreeSet;
+//! Reads merge requests and their merge commits.
 
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
 use crate::client::{Client, encoded};
-use crate::documents::{Contributors, MAX_COMMITS, PullRequest, PullRequestState, commit};
-use crate::error::{Error, or_absent};
+use crate::documents::{PullRequest, PullRequestState, commit};
+use crate::error::Error;
 
 /// How many commits of the target branch are searched for a rebased merge request.
 const MAX_CANDIDATES: usize = 20;
@@ -67,14 +65,22 @@ pub(super) struct Account {
 
 /// A merge request that contains a commit.
 #[derive(Clone, Deserialize)]
-struct Related {
+pub(super) struct Related {
+    /// The ID across all projects.
+    pub(super) id: Option<u64>,
     iid: u64,
     state: Option<String>,
     merged_at: Option<String>,
-    author: Option<Account>,
+    pub(super) author: Option<Account>,
 }
 
-async fn related(client: &Client, commit: &str) -> Result<Vec<Related>, Error> {
+impl Related {
+    pub(super) fn is_merged(&self) -> bool {
+        self.merged_at.is_some() || self.state.as_deref() == Some("merged")
+    }
+}
+
+pub(super) async fn related(client: &Client, commit: &str) -> Result<Vec<Related>, Error> {
     client.list(&format!("/repository/commits/{commit}/merge_requests?")).await
 }
 
@@ -105,26 +111,4 @@ pub(super) async fn commit_of_fast_forward(
         }
     }
     Ok(None)
-}
-
-pub(super) async fn contributors(client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
-    #[derive(Clone, Deserialize)]
-    struct Commit {
-        author_email: Option<String>,
-        committer_email: Option<String>,
-    }
-    let related = or_absent(related(client, commit).await)?;
-    let mut found: Option<Contributors> = None;
-    for Related { iid, author, .. } in
-        related.into_iter().filter(|one| one.merged_at.is_some() || one.state.as_deref() == Some("merged"))
-    {
-        let all = found.get_or_insert_default();
-        all.add(author.and_then(|account| account.id));
-        // Commits name no accounts. A single address is taken to be that of the merge request's author.
-        let commits: Vec<Commit> = client.list(&format!("/merge_requests/{iid}/commits?")).await?;
-        all.has_unknown |= commits.len() >= MAX_COMMITS;
-        let addresses = commits.iter().flat_map(|one| [&one.author_email, &one.committer_email]);
-        all.has_unknown |= BTreeSet::from_iter(addresses).len() > 1;
-    }
-    Ok(found)
 }

@@ -1,5 +1,6 @@
 //! GitLab's API.
 
+mod contributors;
 mod merge_requests;
 mod pipelines;
 
@@ -14,8 +15,9 @@ use vcs::Pipeline;
 use self::merge_requests::{Account, MergeRequest};
 use super::dialect::Dialect;
 use crate::client::{Client, Page, Paging, encoded};
-use crate::documents::{Contributors, PullRequest, Status};
+use crate::documents::{Contributors, PullRequest, RecentPipelines, Status};
 use crate::error::{Error, or_absent};
+use crate::transport::Response;
 
 const DEVELOPER: u64 = 30;
 const MAINTAINER: u64 = 40;
@@ -59,12 +61,17 @@ impl Dialect for GitLab {
         client: &Client,
         number: u64,
         head: &str,
+        known: Option<&Pipeline>,
     ) -> Result<Option<Pipeline>, Error> {
-        pipelines::head_pipeline(client, number, head).await
+        pipelines::head_pipeline(client, number, head, known).await
+    }
+
+    async fn recent_pipelines(&self, client: &Client) -> Result<RecentPipelines, Error> {
+        pipelines::recent(client).await
     }
 
     async fn contributors(&self, client: &Client, commit: &str) -> Result<Option<Contributors>, Error> {
-        merge_requests::contributors(client, commit).await
+        contributors::of(client, commit).await
     }
 
     async fn account_id(&self, client: &Client, login: &str) -> Result<Option<i64>, Error> {
@@ -72,8 +79,14 @@ impl Dialect for GitLab {
         Ok(found.first().and_then(|account| account.id))
     }
 
-    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<(), Error> {
+    async fn set_status(&self, client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
         pipelines::set_status(client, status).await
+    }
+
+    /// A token expires at the start of its date, in UTC. OAuth tokens have no such document.
+    async fn token_expiry(&self, client: &Client, _: &Response) -> Option<Timestamp> {
+        let token: Value = client.get_from_site("personal_access_tokens/self").await.ok()?;
+        format!("{:.10}T00:00:00Z", token["expires_at"].as_str()?).parse().ok()
     }
 
     fn comments_path(&self, number: u64) -> String {

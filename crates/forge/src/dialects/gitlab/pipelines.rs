@@ -2,12 +2,15 @@
 
 use reqwest::Method;
 use serde::Deserialize;
+use serde_json::Value;
 use vcs::{Pipeline, StatusState};
 
 use crate::client::Client;
-use crate::documents::{Status, commit};
+use crate::documents::{RecentPipelines, Status, commit};
 use crate::error::Error;
 use crate::transport::{Request, Response};
+
+const PAGE_SIZE: usize = 100;
 
 #[derive(Deserialize)]
 struct MergeRequest {
@@ -15,16 +18,39 @@ struct MergeRequest {
     source_branch: String,
     source_project_id: Option<u64>,
     target_project_id: u64,
-    head_pipeline: Option<HeadPipeline>,
+    head_pipeline: Option<Document>,
 }
 
 #[derive(Deserialize)]
-struct HeadPipeline {
+struct Document {
     id: u64,
     project_id: Option<u64>,
     sha: Option<String>,
     r#ref: String,
     source: Option<String>,
+}
+
+impl Document {
+    /// `None` for a pipeline that only holds statuses. `project` is the repository's own ID, unless the pipeline is known to be in it.
+    fn of_ci(self, project: Option<u64>) -> Option<Pipeline> {
+        (self.source.as_deref() != Some("external")).then_some(Pipeline {
+            fork: self.project_id.filter(|id| project.is_some_and(|project| project != *id)),
+            id: Some(self.id),
+            commit: commit(self.sha)?,
+            reference: self.r#ref,
+        })
+    }
+}
+
+pub(super) async fn recent(client: &Client) -> Result<RecentPipelines, Error> {
+    let page: Vec<Document> =
+        client.get(&format!("/pipelines?order_by=id&sort=desc&per_page={PAGE_SIZE}")).await?;
+    let ids = || page.iter().map(|one| one.id);
+    Ok(RecentPipelines {
+        newest: ids().max().unwrap_or_default(),
+        oldest: ids().min().filter(|_| page.len() >= PAGE_SIZE).unwrap_or_default(),
+        started: page.into_iter().filter_map(|one| one.of_ci(None)).collect(),
+    })
 }
 
 #[derive(Deserialize)]
@@ -38,28 +64,21 @@ pub(super) async fn head_pipeline(
     client: &Client,
     number: u64,
     head: &str,
+    known: Option<&Pipeline>,
 ) -> Result<Option<Pipeline>, Error> {
     let request: MergeRequest = client.get(&format!("/merge_requests/{number}")).await?;
     if request.sha.as_deref() != Some(head) {
         return Ok(None);
     }
-    let fork = |project: u64| (project != request.target_project_id).then_some(project);
-    if let Some(found) = request.head_pipeline.filter(|found| found.source.as_deref() != Some("external"))
-        && let Some(commit) = commit(found.sha)
+    if let Some(pipeline) =
+        request.head_pipeline.and_then(|found| found.of_ci(Some(request.target_project_id)))
+        && (known == Some(&pipeline) || covers(client, &pipeline, number, head).await?)
     {
-        let pipeline = Pipeline {
-            fork: found.project_id.and_then(fork),
-            id: Some(found.id),
-            commit,
-            reference: found.r#ref,
-        };
-        if covers(client, &pipeline, number, head).await? {
-            return Ok(Some(pipeline));
-        }
+        return Ok(Some(pipeline));
     }
     // GitLab looks for branch pipelines only in the source project.
     Ok(request.source_project_id.map(|project| Pipeline {
-        fork: fork(project),
+        fork: (project != request.target_project_id).then_some(project),
         id: None,
         commit: head.to_owned(),
         reference: request.source_branch,
@@ -80,7 +99,7 @@ async fn covers(client: &Client, pipeline: &Pipeline, number: u64, head: &str) -
     }
 }
 
-pub(super) async fn set_status(client: &Client, status: Status<'_>) -> Result<(), Error> {
+pub(super) async fn set_status(client: &Client, status: Status<'_>) -> Result<Option<u64>, Error> {
     let post = |state| post_status(client, status, state);
     match status.outcome.state {
         StatusState::Success => post("success").await,
@@ -102,7 +121,7 @@ pub(super) async fn set_status(client: &Client, status: Status<'_>) -> Result<()
     }
 }
 
-async fn post_status(client: &Client, status: Status<'_>, state: &'static str) -> Result<(), Error> {
+async fn post_status(client: &Client, status: Status<'_>, state: &'static str) -> Result<Option<u64>, Error> {
     let (fork, commit, reference) = match status.pipeline {
         Some(pipeline) => (pipeline.fork, pipeline.commit.as_str(), pipeline.reference.as_str()),
         None => (None, status.commit, status.reference),
@@ -112,9 +131,9 @@ async fn post_status(client: &Client, status: Status<'_>, state: &'static str) -
     if let Some(id) = status.pipeline.and_then(|pipeline| pipeline.id) {
         body["pipeline_id"] = id.into();
     }
-    send_in(client, fork, Request::Write(&Method::POST, &body), &format!("/statuses/{commit}"))
-        .await
-        .map(drop)
+    let response =
+        send_in(client, fork, Request::Write(&Method::POST, &body), &format!("/statuses/{commit}")).await?;
+    Ok(response.json::<Value>().ok().and_then(|job| job["pipeline_id"].as_u64()))
 }
 
 /// Sends a request to a path below a fork, or below the repository itself.
