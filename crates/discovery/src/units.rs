@@ -201,6 +201,9 @@ fn mentioned_directories(tree: &Tree, file: &Path) -> Vec<PathBuf> {
 
 fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, notes: &mut Notes) {
     unit.refused.iter().for_each(|problem| notes.untranslated(directory, problem));
+    for reason in &unit.unordered {
+        notes.untranslated(directory, remark!("its runs are refused, because {reason}"));
+    }
     if !unit.required_variables.is_empty() {
         let names = text::listed(&unit.required_variables, "and");
         notes.check(
@@ -226,7 +229,7 @@ fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, 
         );
     }
     if unit.stack.is_some() && unit.source == Source::Remote(String::new()) {
-        notes.check(directory, "its files are in another repository, so its order follows from the paths in `values`; add any other to `depends_on`");
+        notes.check(directory, "its files are in another repository, so its order follows from `autoinclude` and the paths in `values`; add any other to `depends_on`");
     }
     if unit.terraform_binary.as_deref().is_some_and(|binary| engine_named(binary).is_none()) {
         notes.untranslated(directory, "`terraform_binary`: set `engine` and `terraform_version`");

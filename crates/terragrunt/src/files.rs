@@ -9,6 +9,10 @@ use crate::path;
 pub const UNIT_FILES: [&str; 2] = ["terragrunt.hcl.json", "terragrunt.hcl"];
 /// The name of a file from which Terragrunt generates units.
 pub const STACK_FILE: &str = "terragrunt.stack.hcl";
+/// The file that Terragrunt merges over the unit beside it.
+pub(crate) const AUTOINCLUDE_FILE: &str = "terragrunt.autoinclude.hcl";
+/// The file whose blocks Terragrunt adds to the stack beside it.
+pub(crate) const STACK_AUTOINCLUDE_FILE: &str = "terragrunt.autoinclude.stack.hcl";
 /// The maximum size of a file that is evaluated.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
 

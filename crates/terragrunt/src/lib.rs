@@ -20,12 +20,15 @@
 mod evaluate;
 mod files;
 mod merge;
+mod order;
 mod path;
 mod read;
 mod refusals;
 mod rendered;
 mod report;
 mod stack;
+#[cfg(test)]
+mod stack_tests;
 mod state;
 mod summary;
 mod syntax;
@@ -36,8 +39,9 @@ mod usage;
 
 pub use evaluate::Overrides;
 pub use files::{Entry, Files, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};
-pub use read::{Stack, read_committed_unit, read_stack, read_unit, stacks_above};
+pub use read::{Stack, read_committed_unit, read_stack, read_unit};
 pub use refusals::excludes;
+pub use stack::stacks_above;
 pub use state::state_inputs;
 pub use unit::{Backend, Input, Read, ReadKind, Source, Subject, Unit, Unresolved};
 pub use usage::{calls, needs_values};

@@ -5,14 +5,13 @@ use std::collections::{BTreeSet, HashMap};
 
 use hcl_eval::Value;
 
-use crate::evaluate::{Overrides, Reader};
+use crate::evaluate::{Component, Overrides, Reader, generated_directory};
 use crate::files::{Entry, Files, STACK_FILE};
 use crate::path::{self, Location};
 use crate::report::Report;
 use crate::summary::is_remote;
 use crate::unit::{ReadKind, Subject};
 
-const GENERATED: &str = ".terragrunt-stack";
 /// The maximum number of units and nested stacks.
 const MAX_COMPONENTS: usize = 5000;
 
@@ -43,76 +42,124 @@ impl Files for Generated<'_> {
     }
 }
 
-pub(crate) struct Expansion<'f> {
-    pub(crate) files: Generated<'f>,
+/// The stacks that may generate a unit in a directory, nearest first.
+pub fn stacks_above<'a>(files: &'a dyn Files, directory: &'a str) -> impl Iterator<Item = &'a str> {
+    let parents = path::ancestors(directory).skip(1);
+    parents.filter(|parent| files.entry(&path::join(parent, STACK_FILE)) == Some(Entry::File))
+}
+
+/// The directories of a stack.
+#[derive(Default)]
+pub(crate) struct Outline {
     pub(crate) units: BTreeSet<String>,
+    /// The stack itself, and those nested in it.
+    pub(crate) stacks: BTreeSet<String>,
     /// The directories below which units may be missing.
     pub(crate) unlisted: BTreeSet<String>,
+}
+
+impl Outline {
+    /// The units of one of the stacks, unless some may be missing.
+    pub(crate) fn units_of(&self, stack: &str) -> Option<Vec<String>> {
+        let is_below = |directory: &&String| path::contains(stack, directory);
+        let is_listed = !self.unlisted.iter().any(|directory| is_below(&directory));
+        is_listed.then(|| self.units.iter().filter(is_below).cloned().collect())
+    }
+}
+
+pub(crate) struct Expansion<'f> {
+    pub(crate) files: Generated<'f>,
+    pub(crate) outline: Outline,
     /// The `values` of each generated directory.
     pub(crate) values: HashMap<String, Value>,
+    /// The `autoinclude` of each unit that has one.
+    pub(crate) autoincludes: HashMap<String, Value>,
+    /// Why the order of the units in and below a directory is unknown.
+    pub(crate) unordered: HashMap<String, String>,
     pub(crate) report: Report,
 }
 
 impl<'f> Expansion<'f> {
     pub(crate) fn of(repository: &'f dyn Files, directory: &str, overrides: Overrides) -> Self {
         let files = Generated { repository, copies: HashMap::new() };
-        let (units, unlisted, values, report) = Default::default();
-        let mut this = Self { files, units, unlisted, values, report };
-        let mut pending = vec![directory.to_owned()];
-        while let Some(directory) = pending.pop() {
+        let (outline, values, autoincludes, unordered, report) = Default::default();
+        let mut this = Self { files, outline, values, autoincludes, unordered, report };
+        this.outline.stacks.insert(directory.to_owned());
+        let mut pending = vec![(directory.to_owned(), None)];
+        while let Some((directory, injected)) = pending.pop() {
             let file = path::join(&directory, STACK_FILE);
-            let mut reader = Reader::new(&this.files, &file, overrides);
-            reader.report = std::mem::take(&mut this.report);
-            reader
-                .values
-                .extend(this.values.get(&directory).map(|values| (directory.clone(), values.clone())));
-            reader.report.read(ReadKind::Configuration, Location::Exact(file.clone()), &file);
-            let stack = reader.configuration(&file, Subject::Configuration);
-            this.report = reader.report;
-            let blocks = ["unit", "stack"].into_iter().flat_map(|kind| {
-                stack.setting(kind).entries().map(move |(label, block)| (kind, label, block))
-            });
-            let blocks = Vec::from_iter(blocks);
-            let is_oversized = this.values.len() + blocks.len() > MAX_COMPONENTS;
-            if is_oversized {
-                this.report.problem(
-                    Subject::Configuration,
-                    &file,
-                    "has more than 5,000 units and stacks; split it",
-                );
-            }
-            if is_oversized || matches!(stack, Value::Unknown) {
-                this.unlisted.insert(directory);
-                continue;
-            }
-            for (kind, label, block) in blocks {
-                let (below, problem) = match this.add(&directory, block) {
-                    Ok((generated, _)) if kind == "unit" => {
-                        this.units.insert(generated);
+            for component in this.components(&file, injected, overrides) {
+                let (generated, is_local) = match this.add(&directory, &component) {
+                    Ok(added) => added,
+                    Err(problem) => {
+                        this.omit(&directory, &file, &about(&component, problem));
                         continue;
                     }
-                    Ok((generated, true)) => {
-                        pending.push(generated);
-                        continue;
-                    }
-                    Ok((generated, false)) => {
-                        (generated, "is not in the repository, so its units are unknown")
-                    }
-                    Err(problem) => (directory.clone(), problem),
                 };
-                this.unlisted.insert(below);
-                let problem = format!("has a {kind} {} that {problem}", hcl_reader::quoted(label));
-                this.report.problem(Subject::Configuration, &file, &problem);
+                if let Some(problem) = &component.unsupported {
+                    this.refuse(&generated, &file, problem);
+                }
+                if component.kind == "unit" {
+                    this.autoincludes.extend(component.autoinclude.map(|value| (generated.clone(), value)));
+                    this.outline.units.insert(generated);
+                    continue;
+                }
+                this.outline.stacks.insert(generated.clone());
+                if is_local {
+                    pending.push((generated, component.injected));
+                } else {
+                    let problem = about(&component, "is not in the repository, so its units are unknown");
+                    this.omit(&generated, &file, &problem);
+                }
             }
         }
         this
     }
 
+    fn components(
+        &mut self,
+        file: &str,
+        injected: Option<Vec<Component>>,
+        overrides: Overrides,
+    ) -> Vec<Component> {
+        let directory = path::parent(file);
+        let mut reader = Reader::new(&self.files, file, overrides);
+        reader.report = std::mem::take(&mut self.report);
+        reader.values.extend(self.values.get(directory).map(|values| (directory.to_owned(), values.clone())));
+        reader.report.read(ReadKind::Configuration, Location::Exact(file.to_owned()), file);
+        let stack = reader.stack_file(file, injected);
+        self.report = reader.report;
+        let (components, problems) = match stack {
+            Ok(stack) if self.values.len() + stack.components.len() > MAX_COMPONENTS => {
+                (Vec::new(), vec!["has more than 5,000 units and stacks; split it".to_owned()])
+            }
+            Ok(stack) => (stack.components, stack.problems),
+            Err(problem) => (Vec::new(), vec![problem]),
+        };
+        for problem in problems {
+            self.omit(directory, file, &problem);
+            self.refuse(directory, file, &problem);
+        }
+        components
+    }
+
+    /// Records that units below a directory may be missing.
+    fn omit(&mut self, directory: &str, file: &str, problem: &str) {
+        self.outline.unlisted.insert(directory.to_owned());
+        self.report.problem(Subject::Configuration, file, problem);
+    }
+
+    /// Records that the units in and below a directory may have an order that was not read.
+    fn refuse(&mut self, directory: &str, file: &str, problem: &str) {
+        let file = self.files.original(file);
+        let reason = || format!("{file:.200} {problem}; correct or remove that part");
+        self.unordered.entry(directory.to_owned()).or_insert_with(reason);
+    }
+
     /// Returns the directory of a unit or stack, and whether its source is in the repository.
-    fn add(&mut self, stack: &str, block: &Value) -> Result<(String, bool), &'static str> {
-        let is_hidden = block.setting("no_dot_terragrunt_stack").as_bool() != Some(true);
-        let base = if is_hidden { path::join(stack, GENERATED) } else { stack.to_owned() };
-        let Location::Exact(directory) = path::locate(&base, &block.setting("path").pattern()) else {
+    fn add(&mut self, stack: &str, component: &Component) -> Result<(String, bool), &'static str> {
+        let block = &component.settings;
+        let Location::Exact(directory) = generated_directory(stack, block) else {
             return Err("has an unknown path");
         };
         if directory == stack || !path::contains(stack, &directory) {
@@ -122,7 +169,12 @@ impl<'f> Expansion<'f> {
             return Err("repeats a path");
         }
         let address = block.setting("source").pattern();
-        let source = path::locate(stack, address.split('?').next().unwrap_or_default());
+        // In a generated stack, this stands for a local source, whose copy exists already.
+        if address.starts_with("cas::") && self.files.entry(&directory).is_some() {
+            return Ok((directory, true));
+        }
+        let base = if component.is_relative_to_template { &self.files.original(stack) } else { stack };
+        let source = path::locate(base, address.split('?').next().unwrap_or_default());
         let (Location::Exact(source), false) = (source, is_remote(&address)) else {
             return Ok((directory, false));
         };
@@ -131,17 +183,26 @@ impl<'f> Expansion<'f> {
         Ok((directory, true))
     }
 
-    /// The other units that a unit's values name by a relative path, which is how stacks pass dependencies.
-    pub(crate) fn named_units(&self, unit: &str) -> Vec<String> {
-        let (mut pending, mut found) = (Vec::from_iter(self.values.get(unit)), Vec::new());
+    /// The other units and known stacks that a unit's values name by their path, which is how stacks pass dependencies.
+    pub(crate) fn named_components(&self, unit: &str) -> BTreeSet<String> {
+        let Outline { units, stacks, .. } = &self.outline;
+        let is_other = |path: &String| {
+            path != unit && units.contains(path)
+                || stacks.contains(path)
+                    && !path::contains(path, unit)
+                    && self.outline.units_of(path).is_some()
+        };
+        let (mut pending, mut found) = (Vec::from_iter(self.values.get(unit)), BTreeSet::new());
         while let Some(value) = pending.pop() {
             pending.extend(value.children());
             if let Some(Location::Exact(path)) = value.known_text().map(|text| path::locate(unit, &text)) {
-                found.extend(Some(path).filter(|path| path != unit && self.units.contains(path)));
+                found.extend(Some(path).filter(is_other));
             }
         }
-        found.sort();
-        found.dedup();
         found
     }
+}
+
+fn about(component: &Component, problem: &str) -> String {
+    format!("has a {} {} that {problem}", component.kind, hcl_reader::quoted(&component.label))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use hcl_eval::{ANY, Value};
 
-use crate::files::{Entry, Files};
+use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
 use crate::path::{self, Location};
 use crate::refusals::{excluded_actions, refused};
 use crate::rendered;
@@ -19,7 +19,19 @@ pub(crate) fn summarize(
     configuration: &Value,
     read: &HashMap<String, Value>,
 ) -> Unit {
-    Summary { files, file, directory: path::parent(file), report }.unit(configuration, read)
+    Summary::new(files, file, report).unit(configuration, read)
+}
+
+/// The dependencies that a part of a unit's configuration declares. `None` if one of them cannot be located.
+pub(crate) fn declared_dependencies(files: &dyn Files, file: &str, part: &Value) -> Option<BTreeSet<String>> {
+    let mut summary = Summary::new(files, file, Report::default());
+    let directories = summary.dependencies(file, part, part.setting("dependencies"));
+    (!summary.lacks_dependency && !summary.report.budget.is_exhausted()).then_some(directories)
+}
+
+/// Whether a `terraform` block sets `update_source_with_cas`.
+pub(crate) fn needs_store(terraform: &Value) -> bool {
+    terraform.setting("update_source_with_cas").as_bool() == Some(true)
 }
 
 struct Summary<'a> {
@@ -27,9 +39,14 @@ struct Summary<'a> {
     file: &'a str,
     directory: &'a str,
     report: Report,
+    lacks_dependency: bool,
 }
 
-impl Summary<'_> {
+impl<'a> Summary<'a> {
+    fn new(files: &'a dyn Files, file: &'a str, report: Report) -> Self {
+        Self { files, file, directory: path::parent(file), report, lacks_dependency: false }
+    }
+
     fn unit(mut self, configuration: &Value, read: &HashMap<String, Value>) -> Unit {
         let is_partial = self.report.budget.is_exhausted()
             || self.report.unresolved.iter().any(|problem| problem.subject == Subject::Configuration);
@@ -79,6 +96,7 @@ impl Summary<'_> {
             rendered: rendered::predict(configuration)
                 .filter(|_| !is_partial && !self.report.budget.is_exhausted()),
             unresolved: self.report.unresolved.into_iter().collect(),
+            needs_store: needs_store(configuration.setting("terraform")),
             refused: refused(configuration),
             excluded_actions: if is_partial { Vec::new() } else { excluded_actions(configuration) },
             state_config: configuration.setting("remote_state").setting("config").to_json(),
@@ -139,10 +157,15 @@ impl Summary<'_> {
         for (name, path) in named {
             match path::locate(path::parent(file), &path.pattern()) {
                 Location::Exact(path) => {
-                    let is_file = self.files.entry(&path) == Some(Entry::File);
+                    // The file of a generated unit or stack does not exist yet.
+                    let name = path.rsplit('/').next().unwrap_or_default();
+                    let is_file = name == STACK_FILE
+                        || UNIT_FILES.contains(&name)
+                        || self.files.entry(&path) == Some(Entry::File);
                     directories.insert(if is_file { path::parent(&path).to_owned() } else { path });
                 }
                 _ => {
+                    self.lacks_dependency = true;
                     let problem = format!("has a path in {name} that cannot be located");
                     self.report.problem(Subject::Dependency, file, &problem);
                 }

@@ -11,8 +11,14 @@ pub struct Unit {
     pub includes: Vec<String>,
     /// The source of the unit's Terraform code.
     pub source: Source,
-    /// The sorted directories of dependencies that are, or may be, enabled.
+    /// The sorted directories of dependencies that are, or may be, enabled. A stack is replaced with its units.
     pub dependencies: Vec<String>,
+    /// Those of the dependencies that an `autoinclude` declares, or that stand for a stack.
+    pub stack_dependencies: Vec<String>,
+    /// Why the order that a stack declares for the unit is unknown, each with the fix. Runs are refused.
+    pub unordered: Vec<String>,
+    /// Whether the `terraform` block sets `update_source_with_cas`, which needs Terragrunt's content store.
+    pub needs_store: bool,
     /// The paths that evaluation depends on, including the includes. They need not exist.
     pub reads: Vec<Read>,
     /// The backend that Terragrunt configures.

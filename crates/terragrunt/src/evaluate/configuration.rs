@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use hcl_eval::{Evaluator, Map, Value};
-use hcl_reader::{Block, Body, native};
+use hcl_reader::{Block, Body, Document, native};
 
 use super::reader::{Overrides, Reader, Scope};
 use crate::files::Entry;
@@ -14,9 +14,10 @@ use crate::{merge, syntax};
 const VALUES_FILE: &str = "terragrunt.values.hcl";
 /// The recursion depth charged per file, which uses as much stack as several expressions.
 const FILE_DEPTH: usize = 6;
-const MAX_INCLUDES: usize = 100;
+pub(super) const MAX_INCLUDES: usize = 100;
+const UNPARSABLE: &str = "cannot be parsed";
 
-impl Reader<'_> {
+impl<'f> Reader<'f> {
     /// Evaluates a file and merges its includes. A failure marks `subject` as unresolved.
     pub(crate) fn configuration(&mut self, file: &str, subject: Subject) -> Value {
         if let Some(value) = self.configurations.get(file) {
@@ -38,21 +39,37 @@ impl Reader<'_> {
         })
     }
 
-    fn evaluate(&mut self, file: &str, includer: Option<&str>, subject: Subject) -> Result<Value, String> {
+    /// The text of a configuration file, in the native syntax.
+    pub(super) fn source_text(&mut self, file: &str) -> Result<Cow<'f, str>, String> {
         self.files.entry(file).ok_or("does not exist")?;
-        let mut text = self.text(file).ok_or("cannot be read as UTF-8 text of at most 1 MiB")?;
+        let text = self.text(file).ok_or("cannot be read as UTF-8 text of at most 1 MiB")?;
         // The first comment would hide the rest of the file.
         if text.trim_end().contains('\r') && !text.trim_end().contains('\n') {
             return Err("has only carriage returns as line endings".to_owned());
         }
-        let is_json = file.ends_with(".json");
-        if is_json {
-            text = Cow::Owned(native::from_json(&text, syntax::member).map_err(|_| "cannot be parsed")?);
+        if file.ends_with(".json") {
+            return Ok(Cow::Owned(native::from_json(&text, syntax::member).map_err(|_| UNPARSABLE)?));
         }
-        let document = hcl_reader::parse_with_operations(&text, text.len()).map_err(|broken| {
-            let position = hcl_reader::position(&text, broken.error.span.start);
-            if is_json { "cannot be parsed".to_owned() } else { format!("cannot be parsed at {position}") }
-        })?;
+        Ok(text)
+    }
+
+    /// The `values` that a file sees in a directory, from its stack or from the file beside it.
+    pub(super) fn values_in(&mut self, directory: &str, file: &str) -> Option<Value> {
+        if let Some(generated) = self.values.get(directory) {
+            return Some(generated.clone());
+        }
+        let values = path::join(directory, VALUES_FILE);
+        (!file.ends_with(VALUES_FILE) && self.files.entry(&values) == Some(Entry::File)).then(|| {
+            self.report.read(ReadKind::Configuration, Location::Exact(values.clone()), file);
+            self.configuration(&values, Subject::Unreadable)
+        })
+    }
+
+    fn evaluate(&mut self, file: &str, includer: Option<&str>, subject: Subject) -> Result<Value, String> {
+        let text = self.source_text(file)?;
+        // A position in converted JSON would mean nothing to the user.
+        let document = parse(&text)
+            .map_err(|problem| if file.ends_with(".json") { UNPARSABLE.to_owned() } else { problem })?;
         let mut scope = Scope::new(self, file, includer.unwrap_or(path::parent(file)));
         match blocks(&document.body, "include").count() {
             0 if includer.is_some() => scope.includes.push(("", Some(file.to_owned()))),
@@ -67,11 +84,16 @@ impl Reader<'_> {
     }
 }
 
-fn blocks<'a>(body: &'a Body<'a>, kind: &'a str) -> impl Iterator<Item = &'a Block<'a>> {
+pub(super) fn parse(text: &str) -> Result<Document<'_>, String> {
+    hcl_reader::parse_with_operations(text, text.len())
+        .map_err(|broken| format!("{UNPARSABLE} at {}", hcl_reader::position(text, broken.error.span.start)))
+}
+
+pub(super) fn blocks<'a>(body: &'a Body<'a>, kind: &'a str) -> impl Iterator<Item = &'a Block<'a>> {
     body.blocks.iter().filter(move |block| block.kind.as_str() == kind)
 }
 
-fn label<'a>(block: &'a Block<'_>) -> &'a str {
+pub(super) fn label<'a>(block: &'a Block<'_>) -> &'a str {
     block.labels.first().map_or("", |label| label.as_str())
 }
 
@@ -87,13 +109,8 @@ struct File<'a, 'f>(Evaluator<'a, Scope<'a, 'f>>);
 impl<'a> File<'a, '_> {
     fn configuration(mut self, body: &'a Body<'a>, subject: Subject) -> Value {
         let Scope { reader, file, directory, .. } = &mut self.0.host;
-        let values = path::join(directory, VALUES_FILE);
-        if let Some(generated) = reader.values.get(*directory) {
-            self.0.globals.insert("values", generated.clone());
-        } else if !file.ends_with(VALUES_FILE) && reader.files.entry(&values) == Some(Entry::File) {
-            reader.report.read(ReadKind::Configuration, Location::Exact(values.clone()), file);
-            self.0.globals.insert("values", reader.configuration(&values, Subject::Unreadable));
-        }
+        let values = reader.values_in(directory, file);
+        self.0.globals.extend(values.map(|values| ("values", values)));
         let parents = self.include_all(body, subject);
         self.0.define_locals(body);
         if self.0.host.reader.overrides != Overrides::Possible {

@@ -3,6 +3,8 @@
 mod builtins;
 mod configuration;
 mod reader;
+mod stack_file;
 
 pub use reader::Overrides;
 pub(crate) use reader::Reader;
+pub(crate) use stack_file::{Component, generated_directory};

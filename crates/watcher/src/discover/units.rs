@@ -78,10 +78,11 @@ async fn store(
         let (Some(unit), before) = (unit, derived.units.get(&workspace).cloned().unwrap_or_default()) else {
             continue;
         };
-        let is_partial = unit
-            .unresolved
-            .iter()
-            .any(|problem| matches!(problem.subject, Subject::Configuration | Subject::Unreadable));
+        let is_partial = !unit.unordered.is_empty()
+            || unit
+                .unresolved
+                .iter()
+                .any(|problem| matches!(problem.subject, Subject::Configuration | Subject::Unreadable));
         let mut directories = unit.dependencies;
         directories.extend(before.iter().filter(|_| is_partial).cloned());
         directories.sort();
