@@ -52,12 +52,17 @@ class Gitea:
         for user in ("maintainer", "signalbox", "outsider", *more_users):
             account = (f"--username={user}", f"--password={PASSWORD}", f"--email={user}@example.com")
             execute(*gitea, "admin", "user", "create", *account, "--must-change-password=false", env=env)
-        with (directory / "log").open("w") as log:
-            self._process = subprocess.Popen((*gitea, "web"), env=env, stdout=log, stderr=log)
-        wait_for("Gitea to start", self._is_ready)
+        self._command, self._env, self._log = (*gitea, "web"), env, directory / "log"
+        self.serve()
         self.api("orgs", {"username": "acme"})
         scopes = {"name": "reports", "scopes": ["write:repository", "write:issue", "read:user"]}
         self.token = self.api("users/signalbox/tokens", scopes, user="signalbox")["sha1"]
+
+    def serve(self) -> None:
+        """Starts the server, also after `close`."""
+        with self._log.open("a") as log:
+            self._process = subprocess.Popen(self._command, env=self._env, stdout=log, stderr=log)
+        wait_for("Gitea to start", self._is_ready)
 
     def _is_ready(self):
         assert self._process.poll() is None, "Gitea exited"
@@ -113,9 +118,9 @@ class Repository:
         checks = {"enable_status_check": True, "status_check_contexts": ["signalbox"]}
         self.api("branch_protections", {"rule_name": "main", "block_admin_merge_override": True} | checks)
 
-    def open(self, head, title="Change the configuration", user="maintainer"):
+    def open(self, head, title="Change the configuration", user="maintainer", base="main"):
         """Opens a pull request, and returns its number. Gitea learns about a pushed branch asynchronously."""
-        body = {"head": head, "base": "main", "title": title}
+        body = {"head": head, "base": base, "title": title}
         return wait_for("the branch", lambda: self._unless((404,), "pulls", body, user=user) or None)[
             "number"
         ]

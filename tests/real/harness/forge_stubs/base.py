@@ -187,6 +187,9 @@ class Stub(ThreadingHTTPServer):
             for other in self.pulls.values():
                 if other["state"] == "open" and other["base"] == self.pulls[number]["branch"]:
                     other["base"] = target
+        for other in self.pulls.values():
+            if (other["state"], other["branch"], source_project(other)) == ("open", target, PROJECT):
+                self._publish(other["number"], landed[0])
 
     # What tests observe.
 

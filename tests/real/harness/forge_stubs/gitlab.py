@@ -69,6 +69,7 @@ class GitLab(Stub):
         self.ci: str | None = "merge request"
         # Only maintainers may push or merge to main.
         self.role = self.MAINTAINER
+        self._parents: dict[str, list[str]] = {}
         super().__init__(directory, object_format)
 
     def pushed(self, number: int) -> None:
@@ -247,7 +248,9 @@ class GitLab(Stub):
                 listed = self.git("rev-list", f"--until={query.get('until', 'now')}", query["ref_name"])
                 return 200, [{"id": sha} for sha in listed]
             case "GET", ["repository", "commits", sha]:
-                return 200, {"parent_ids": self.git("rev-parse", f"{sha}^@")}
+                if sha not in self._parents:
+                    self._parents[sha] = self.git("rev-parse", f"{sha}^@")
+                return 200, {"parent_ids": self._parents[sha]}
             case "GET", ["repository", "commits", sha, "merge_requests"]:
                 return self.pulls_with(sha)
             case "POST", ["statuses", sha]:
