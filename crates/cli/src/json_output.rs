@@ -15,6 +15,8 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use wire::{PolicyResult, RunApprovals, RunOverride};
 
+use super::workspace_warnings::Warnings;
+
 /// A run, as printed by `run show`, `run start`, `run list` and `--follow` events.
 #[derive(Serialize)]
 pub(crate) struct RunJson<'a> {
@@ -342,14 +344,24 @@ pub(crate) struct WorkspaceJson<'a> {
     held: bool,
     /// A warning with a suggested fix, if the workspace is held, or was removed but still has resources.
     notice: Option<&'a str>,
+    /// Set while pushes do not reach the workspace.
+    interruption: Option<InterruptionJson<'a>>,
+}
+
+/// Why pushes do not reach a workspace, and since when.
+#[derive(Debug, Serialize)]
+struct InterruptionJson<'a> {
+    repository: &'a str,
+    since: Timestamp,
+    reason: &'a str,
 }
 
 impl<'a> WorkspaceJson<'a> {
     pub(crate) fn new(
         LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace,
-        notices: &'a [wire::WorkspaceNotice],
+        warnings: &'a Warnings,
     ) -> Self {
-        let notice = notices.iter().find(|notice| notice.id == workspace.id);
+        let notice = warnings.notice(&workspace.id);
         let (user, run) = match &workspace.locked_by {
             Some(LockedBy::User(name)) => (Some(name.as_str()), None),
             Some(LockedBy::Run(id)) => (None, Some(id.as_str())),
@@ -377,6 +389,11 @@ impl<'a> WorkspaceJson<'a> {
             removed_at: workspace.signalbox.removed_at,
             held: notice.is_some_and(|notice| notice.held),
             notice: notice.map(|notice| notice.message.as_str()),
+            interruption: warnings.interruption(&workspace.id).map(|one| InterruptionJson {
+                repository: &one.repository,
+                since: one.since,
+                reason: &one.reason,
+            }),
         }
     }
 }

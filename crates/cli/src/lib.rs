@@ -45,6 +45,7 @@ pub mod terminal;
 mod variable;
 mod vcs;
 mod workspace;
+mod workspace_warnings;
 
 use std::process::ExitCode;
 

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use client::{LabeledWorkspace, LockedBy, Workspace, WorkspaceFilter, WorkspaceSource};
 use jiff::Timestamp;
 use serde_json::json;
-use wire::WorkspaceNotice;
 
 use super::args::workspace::WorkspaceCommand;
 use super::context::Context;
@@ -14,6 +13,7 @@ use super::json_output::WorkspaceJson;
 use super::manage::workspaces;
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
+use super::workspace_warnings::{self, Warnings};
 use super::{names, terminal, time};
 
 pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<(), Failure> {
@@ -23,18 +23,19 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         WorkspaceCommand::List { search, project, tag, sort } => {
             let filter = WorkspaceFilter { search, tags: tag, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
-            let mut found = find(&filter, project.as_deref(), context).await?;
+            let (found, warnings) =
+                tokio::join!(find(&filter, project.as_deref(), context), Box::pin(Warnings::load(client)));
+            let mut found = found?;
             found.sort_by(|one, other| {
                 let [one, other] = [&one.workspace, &other.workspace]
                     .map(|row| (row.name.as_str(), row.current_run.as_deref()));
                 sort.compare(one, other)
             });
-            list(&found, &client.workspace_notices().await?, is_filtered, context)
+            list(&found, &warnings?, is_filtered, context)
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&client.labeled_workspace(&found.id).await?, &client.workspace_notices().await?, context)
-                .await
+            show(&client.labeled_workspace(&found.id).await?, &Warnings::load(client).await?, context).await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -75,8 +76,8 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
         let workspace = context.client.labeled_workspace(&workspace.id).await?;
-        let notices = context.client.workspace_notices().await?;
-        return context.output.document(&WorkspaceJson::new(&workspace, &notices), false);
+        let warnings = Warnings::load(&context.client).await?;
+        return context.output.document(&WorkspaceJson::new(&workspace, &warnings), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
@@ -102,13 +103,13 @@ pub(super) async fn find(
 
 fn list(
     workspaces: &[LabeledWorkspace],
-    notices: &[WorkspaceNotice],
+    warnings: &Warnings,
     is_filtered: bool,
     context: &Context,
 ) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
-        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceJson::new(one, notices)).collect();
+        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceJson::new(one, warnings)).collect();
         return output.document(&json!({ "workspaces": shapes }), false);
     }
     if workspaces.is_empty() {
@@ -119,12 +120,12 @@ fn list(
         });
         return Ok(());
     }
-    output.print(&list_text(workspaces, notices, Timestamp::now(), output.width, output.paint))?;
-    for notice in notices.iter().filter(|notice| workspaces.iter().any(|one| one.workspace.id == notice.id)) {
+    output.print(&list_text(workspaces, warnings, Timestamp::now(), output.width, output.paint))?;
+    for warning in warnings.about(workspaces, Timestamp::now()) {
         output.note(&format!(
             "{} {}",
             output.notes.with(paint::ATTENTION, "warning:"),
-            terminal::line(&notice.message)
+            terminal::line(&warning)
         ));
     }
     Ok(())
@@ -132,7 +133,7 @@ fn list(
 
 fn list_text(
     workspaces: &[LabeledWorkspace],
-    notices: &[WorkspaceNotice],
+    warnings: &Warnings,
     now: Timestamp,
     width: Option<usize>,
     paint: Paint,
@@ -156,8 +157,7 @@ fn list_text(
             // The run has its own column.
             Some(LockedBy::Run(_)) | None => String::new(),
         };
-        let notice = notices.iter().find(|notice| notice.id == workspace.id);
-        let label = notice.map(|notice| format!(" ({})", notice.label())).unwrap_or_default();
+        let label = warnings.label(&workspace.id);
         table.row([
             (terminal::line(&workspace.name) + &label).into(),
             run.map_or_else(
@@ -179,18 +179,14 @@ fn list_text(
     table.render(width, paint)
 }
 
-async fn show(
-    workspace: &LabeledWorkspace,
-    notices: &[WorkspaceNotice],
-    context: &Context,
-) -> Result<(), Failure> {
+async fn show(workspace: &LabeledWorkspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.workspace.id).await?);
     if output.json {
-        let mut shape = json!(WorkspaceJson::new(workspace, notices));
+        let mut shape = json!(WorkspaceJson::new(workspace, warnings));
         shape["file_settings"] = json!(settings);
         return output.document(&shape, false);
     }
-    let mut text = show_text(workspace, notices, Timestamp::now(), output.paint);
+    let mut text = show_text(workspace, warnings, Timestamp::now(), output.paint);
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
         settings
@@ -203,7 +199,7 @@ async fn show(
 
 fn show_text(
     LabeledWorkspace { workspace, project, tags, .. }: &LabeledWorkspace,
-    notices: &[WorkspaceNotice],
+    warnings: &Warnings,
     now: Timestamp,
     paint: Paint,
 ) -> String {
@@ -217,8 +213,12 @@ fn show_text(
     field("Id", &terminal::line(&workspace.id));
     let removed_at = workspace.signalbox.removed_at;
     field("Removed", &removed_at.map(|at| time::exact_and_ago(at, now)).unwrap_or_default());
-    if let Some(notice) = notices.iter().find(|notice| notice.id == workspace.id) {
+    if let Some(notice) = warnings.notice(&workspace.id) {
         field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&notice.message)));
+    }
+    if let Some(interruption) = warnings.interruption(&workspace.id) {
+        let warning = workspace_warnings::describe(interruption, "this workspace", now);
+        field("Warning", &paint.with(paint::ATTENTION, &terminal::line(&warning)));
     }
     field("Description", &terminal::line(workspace.description.as_deref().unwrap_or_default()));
     field("Project", &terminal::line(project));

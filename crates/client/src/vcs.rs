@@ -1,8 +1,8 @@
 //! Watched repositories and drift checks.
 
 use wire::{
-    Assessment, AssessmentAttributes, One, PullRequestPlanRequest, RunAttributes, SyncedRepository,
-    VcsExplanation,
+    Assessment, AssessmentAttributes, Interruption, One, PullRequestPlanRequest, RunAttributes,
+    SyncedRepository, VcsExplanation,
 };
 
 use crate::{Client, ClientError, Run};
@@ -15,6 +15,15 @@ impl Client {
             &(),
         )
         .await
+    }
+
+    /// The visible workspaces that pushes do not reach, oldest interruption first. An older daemon reports none.
+    pub async fn interruptions(&self) -> Result<Vec<Interruption>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "vcs", "interruptions"]);
+        match self.get_json(url, &[]).await {
+            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
+            interruptions => interruptions,
+        }
     }
 
     /// Why pushes and pull requests did or did not start runs of a workspace.

@@ -2,7 +2,7 @@
 
 use client::{Client, LockedBy, Workspace};
 use serde::Deserialize;
-use wire::{Project, WorkspaceNotice, WorkspaceSource};
+use wire::{Interruption, Project, WorkspaceNotice, WorkspaceSource};
 
 use crate::form::{defined_in, require};
 use crate::frame::Layout;
@@ -39,6 +39,8 @@ pub(crate) struct WorkspaceHeader {
     pub(crate) workspace: Workspace,
     /// Set if the workspace is held, or was removed but still has resources.
     pub(crate) notice: Option<WorkspaceNotice>,
+    /// Set while pushes do not reach the workspace.
+    pub(crate) interruption: Option<Interruption>,
     /// The active tab.
     pub(crate) tab: &'static str,
 }
@@ -51,9 +53,12 @@ impl WorkspaceHeader {
     ) -> Result<(Client, Layout, Self)> {
         let client = visitor.client.in_organization(&place.organization);
         let workspace = client.workspace(&place.workspace).await?;
-        let notice = client.workspace_notices().await?.into_iter().find(|notice| notice.id == workspace.id);
+        let (notices, interruptions) =
+            futures::try_join!(client.workspace_notices(), client.interruptions())?;
+        let notice = notices.into_iter().find(|notice| notice.id == workspace.id);
+        let interruption = interruptions.into_iter().find(|one| one.affects(&workspace.id));
         let frame = Layout::new(visitor, &place.organization, "workspaces");
-        Ok((client, frame, Self { address: place.address(), workspace, notice, tab }))
+        Ok((client, frame, Self { address: place.address(), workspace, notice, interruption, tab }))
     }
 
     /// Whether the workspace was removed from the config file.

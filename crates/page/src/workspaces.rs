@@ -18,6 +18,8 @@ use crate::sorting::Heading;
 use crate::workspace_head::can_create_in;
 
 const PAGE_SIZE: u32 = 50;
+/// How many interruptions are described above the list.
+const MAX_INTERRUPTIONS: usize = 3;
 
 /// A filter on the state of a workspace's current run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,6 +106,7 @@ struct WorkspacesPage {
     can_create: bool,
     pages: PageLinks,
     notices: Vec<wire::WorkspaceNotice>,
+    interruptions: Vec<wire::Interruption>,
     /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
@@ -128,6 +131,14 @@ pub(crate) struct ListQuery {
 }
 
 impl WorkspacesPage {
+    /// The widest interruptions, which may affect workspaces on other pages, and the number of the others.
+    fn described_interruptions(&self) -> (Vec<&wire::Interruption>, usize) {
+        let mut widest = Vec::from_iter(&self.interruptions);
+        widest.sort_by_key(|one| std::cmp::Reverse(one.workspaces.len()));
+        widest.truncate(MAX_INTERRUPTIONS);
+        (widest, self.interruptions.len().saturating_sub(MAX_INTERRUPTIONS))
+    }
+
     fn heading<'a>(&self, label: &'a str, order: &str) -> Heading<'a> {
         let link = |sort| {
             ListQuery { sort, ..self.wanted.clone() }.address(&self.organization, &self.wanted.show, 1)
@@ -213,11 +224,12 @@ pub(crate) async fn list(
     let project = text(&wanted.project);
     let attention =
         WorkspaceFilter { run_statuses: Group::NeedsAttention.filter(), ..WorkspaceFilter::default() };
-    let (found, attention, counts, notices, projects) = futures::try_join!(
+    let (found, attention, counts, notices, interruptions, projects) = futures::try_join!(
         client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE_SIZE),
         client.workspaces(&attention, 1, 1),
         client.workspace_counts(),
         client.workspace_notices(),
+        client.interruptions(),
         client.projects()
     )?;
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
@@ -231,6 +243,7 @@ pub(crate) async fn list(
             attention.pagination.and_then(|pages| pages.total_count).unwrap_or(0),
         ),
         notices,
+        interruptions,
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),
         projects,

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use async_util::Backoff;
 use automation::outbox::retry_pause;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::delivery::{Reporter, Settled};
+use crate::interruptions::{self, Obstacles, Tracker};
 use crate::measure;
 use crate::pull_requests::PullRequests;
 use crate::{publishing, pushes};
@@ -25,6 +26,8 @@ const FETCH_GAP: Duration = Duration::from_millis(200);
 const RECONCILE_GAP: Duration = Duration::from_secs(1);
 /// After this long, a slow fetch no longer keeps other repositories waiting.
 const SLOW_FETCH: Duration = Duration::from_secs(10);
+/// A fetch that takes longer is an interruption, although it may still succeed.
+const OVERDUE_FETCH: Duration = Duration::from_mins(1);
 const FETCH_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_mins(5) };
 
 /// The records to report, or why they could not be brought up to date. `None` until the first pass, and without a forge.
@@ -42,12 +45,15 @@ pub(crate) async fn follow(context: WatcherPort, key: String, live: Arc<Live>, p
 }
 
 async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Semaphore) {
-    let mut failures = 0_u32;
+    let (mut failures, mut tracker) = (0_u32, Tracker::new(context, key));
     loop {
         let (round, began, registry) = (live.fetches.begin(), Instant::now(), context.watched().latest());
         let Some(repository) = registry.repositories.get(key) else { return };
         let before = live.refs();
-        let error = fetch(context, repository, permits).await.err().map(|error| error.to_string());
+        let interval = repository.remote.poll_interval(context.config().server.vcs_poll_interval);
+        let grace = interruptions::grace(interval);
+        let fetched = Box::pin(tracked_fetch(context, repository, permits, &mut tracker, grace)).await;
+        let error = fetched.err().map(|error| error.to_string());
         measure::fetched(error.is_none());
         if live.fetches.finish(round, error.as_ref()) {
             log(repository, "fetch the repository", error.as_deref());
@@ -60,19 +66,49 @@ async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Sem
             tracing::warn!(target: "engine::automation::follow", repository = repository.remote.name(), %error, "cannot compact the mirror");
         }
         failures = if error.is_some() { failures + 1 } else { 0 };
-        let interval = repository.remote.poll_interval(context.config().server.vcs_poll_interval);
         let pause = if error.is_some() {
             FETCH_BACKOFF.pause(failures.saturating_sub(1)).min(interval)
         } else {
             interval
         };
         drop(registry);
-        let _ = timeout(pause.mul_f64(1.0 - jitter() / 5.0), live.fetches.requested()).await;
+        let announcement = tracker.next_announcement(grace).unwrap_or(Duration::MAX).max(FETCH_BACKOFF.first);
+        let _ =
+            timeout(pause.mul_f64(1.0 - jitter() / 5.0).min(announcement), live.fetches.requested()).await;
         sleep_until(began + FETCH_GAP).await;
     }
 }
 
-async fn fetch(context: &WatcherPort, repository: &Repository, permits: &Semaphore) -> Result<(), Error> {
+/// Fetches, and gives the tracker the result. A fetch that hangs counts as failed until it has one.
+async fn tracked_fetch(
+    context: &WatcherPort,
+    repository: &Repository,
+    permits: &Semaphore,
+    tracker: &mut Tracker<'_>,
+    grace: Duration,
+) -> Result<(), Error> {
+    let (began, ended, limit) = (context.now(), Notify::new(), OVERDUE_FETCH.min(grace));
+    let attempt = async {
+        let result = fetch(context, repository, permits).await;
+        ended.notify_one();
+        result
+    };
+    let watchdog = async {
+        while timeout(limit, ended.notified()).await.is_err() {
+            let why = format!("a fetch has been in progress for more than {}", text::time::took(limit));
+            tracker.observe(began, Err(&Error::Other(why)), grace).await;
+        }
+    };
+    let (result, ()) = tokio::join!(attempt, watchdog);
+    tracker.observe(began, result.as_ref(), grace).await;
+    result.map(drop)
+}
+
+async fn fetch(
+    context: &WatcherPort,
+    repository: &Repository,
+    permits: &Semaphore,
+) -> Result<Obstacles, Error> {
     if context.is_low_on_space() {
         return Err(Error::LowSpace);
     }

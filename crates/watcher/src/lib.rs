@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  webhook, poll, user ──> fetch ──> discover ──> pushes ──> runs
+//!                            ├─────> interruptions ──> notifications
 //!                            ├─────> publishing ──> module versions
 //!                            └─────> pull_requests ──> reconcile ──> runs
 //!  changes of runs ──────────────────────────────────> reconcile ──> delivery
@@ -26,6 +27,7 @@ mod explain;
 mod follow;
 mod follow_up;
 mod head_pipelines;
+mod interruptions;
 mod kept_plans;
 mod measure;
 mod modules;

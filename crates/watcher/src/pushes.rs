@@ -1,7 +1,7 @@
 //! Moves each workspace's cursor to its branch or current tag, and queues the runs of pushes.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use automation::{Cursor, Impact, Push};
 use lifecycle::id::RunId;
@@ -11,6 +11,7 @@ use store::{Cause, Operation, PageRequest, Run, RunFilter, RunOptions, Tracked a
 use vcs::{Movement, Position, Refs, Tip};
 
 use crate::discover;
+use crate::interruptions::{Obstacles, UNDISCOVERED};
 use crate::order::{After, queue_in_order};
 use crate::records::SOURCE;
 use crate::trees::Trees;
@@ -31,20 +32,21 @@ struct Due<'r> {
     new: Cursor,
 }
 
-/// Handles everything that was pushed since the cursors.
+/// Handles everything that was pushed since the cursors, and returns the workspaces for which it could not.
 pub(crate) async fn follow(
     context: &WatcherPort,
     repository: &Repository,
     refs: Arc<Refs>,
-) -> Result<(), Error> {
+) -> Result<Obstacles, Error> {
     let _guard = repository.live.cursors.lock().await;
     repository.live.fetched.send_replace(Some((refs.clone(), context.now())));
     let refs = &*refs;
     let (mut trees, registry) = (Trees::default(), context.registry().await?);
-    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(()) };
+    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(Obstacles::new()) };
     Box::pin(discover::follow(context, repository, refs, &mut trees)).await?;
     let registry = context.registry().await?;
-    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(()) };
+    let Some(repository) = registry.repositories.get(&repository.key) else { return Ok(Obstacles::new()) };
+    let mut obstacles = undiscovered(repository);
     let owners: Vec<String> = repository.watches.keys().map(ToString::to_string).collect();
     let mut cursors: HashMap<String, Cursor> =
         context.store().tracked_of(Some(&owners)).await?.into_iter().collect();
@@ -59,7 +61,10 @@ pub(crate) async fn follow(
         let run = RunId::generate();
         let mut new = match old.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
             Movement::None(position) => old.stay(position),
-            Movement::Blocked(why) => old.refuse(&why),
+            Movement::Blocked(why) => {
+                obstacles.insert(watch.workspace, why.clone());
+                old.refuse(&why)
+            }
             Movement::Push(to) => old.advance(observer.push(watch, &old, to).await?, run),
             Movement::Fallback(to) => {
                 let no_run = Some("the current tag is not a new one");
@@ -78,7 +83,20 @@ pub(crate) async fn follow(
     }
     context.store().track(writes).await?;
     let _wide = if due.len() > WIDE_PUSH { Some(repository.live.wide_push.write().await) } else { None };
-    if due.is_empty() { Ok(()) } else { queue_all(context, repository, &due).await }
+    if !due.is_empty() {
+        obstacles.extend(queue_all(context, repository, &due).await?);
+    }
+    Ok(obstacles)
+}
+
+/// The workspaces of the blocks whose last search failed.
+fn undiscovered(repository: &Repository) -> Obstacles {
+    let searched = repository.live.searched.borrow();
+    let affected = repository.watches.values().filter(|watch| {
+        let last = watch.discovery.as_ref().and_then(|discovery| searched.get(&discovery.label));
+        last.is_some_and(|last| matches!(last.scan, Some(Err(_))))
+    });
+    affected.map(|watch| (watch.workspace, UNDISCOVERED.to_owned())).collect()
 }
 
 fn discovered_directory(watch: &Watch) -> Option<&String> {
@@ -224,7 +242,12 @@ fn will_be_superseded(run: &Run, watch: &Watch) -> bool {
     has_consent || run.state == State::Pending || watch.supersede
 }
 
-async fn queue_all(context: &WatcherPort, repository: &Repository, due: &[Due<'_>]) -> Result<(), Error> {
+/// Returns the workspaces whose runs were refused.
+async fn queue_all(
+    context: &WatcherPort,
+    repository: &Repository,
+    due: &[Due<'_>],
+) -> Result<Obstacles, Error> {
     let mut subjects = HashMap::new();
     for due in due {
         if let Some(tip) = due.new.position.tip.as_ref().filter(|tip| !subjects.contains_key(&tip.sha)) {
@@ -233,10 +256,11 @@ async fn queue_all(context: &WatcherPort, repository: &Repository, due: &[Due<'_
     }
     let (registry, subjects) = (context.registry().await?, &subjects);
     let due = Vec::from_iter(due.iter().map(|due| (due.watch.workspace, After::Upstream, due)));
+    let refused = &Mutex::new(Obstacles::new());
     queue_in_order(&registry.dependencies, due, |due, is_blocked| {
         Box::pin(async move {
             let why = match queue_push(context, repository, due, subjects, is_blocked).await {
-                Ok(()) => return Ok(true),
+                Ok(()) => return Ok::<_, Error>(true),
                 Err(Refusal::Failed(error)) if error.is_transient() => return Err(error.into()),
                 Err(why) => why.to_string(),
             };
@@ -246,10 +270,13 @@ async fn queue_all(context: &WatcherPort, repository: &Repository, due: &[Due<'_
                 tracing::warn!(target: "engine::automation::pushes", workspace = %watch.name, why, "cannot queue the run of a push");
                 context.store().track(vec![old.refuse(&why).saved(watch.workspace)]).await?;
             }
+            let reason = format!("the run of a push cannot be queued: {why}");
+            refused.lock().unwrap_or_else(PoisonError::into_inner).insert(watch.workspace, reason);
             Ok(false)
         })
     })
-    .await
+    .await?;
+    Ok(std::mem::take(&mut refused.lock().unwrap_or_else(PoisonError::into_inner)))
 }
 
 async fn queue_push(

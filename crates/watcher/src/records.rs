@@ -1,4 +1,4 @@
-//! Stored records for schedules and drift detection.
+//! Stored records for interruptions, schedules and drift detection.
 
 use automation::{Cursor, discovery};
 use jiff::Timestamp;
@@ -7,7 +7,7 @@ use review::Findings;
 use serde::{Deserialize, Serialize};
 use store::Tracked;
 
-use engine::repositories::Registry;
+use engine::repositories::{Interruption, Registry};
 
 /// The source of runs of pushes and pull requests, as in Terraform Enterprise.
 pub(crate) const SOURCE: &str = "tfe-configuration-version";
@@ -30,6 +30,16 @@ pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
         Fired::KIND => registry.timetables.contains_key(&workspace),
         _ => registry.drift_of(workspace).is_some(),
     }
+}
+
+/// The interruptions of a repository. The record exists only while there are any.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Interruptions {
+    pub(crate) current: Vec<Interruption>,
+}
+
+impl Tracked for Interruptions {
+    const KIND: &'static str = "interruptions";
 }
 
 /// When a schedule was last handled.

@@ -178,8 +178,8 @@ pub use variable::{
     VariableSetRelationships, VariableSetSettings, VariableSettings,
 };
 pub use vcs::{
-    CommitSubject, PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan, RunCommit,
-    SyncedRepository, TriggerPath, UnappliedCommits, VcsExplanation, VcsRepoSettings,
+    CommitSubject, Interruption, PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan,
+    RunCommit, SyncedRepository, TriggerPath, UnappliedCommits, VcsExplanation, VcsRepoSettings,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

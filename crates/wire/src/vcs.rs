@@ -1,5 +1,7 @@
 //! VCS settings, commits and pull requests.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use review::Difference;
 use schemars::JsonSchema;
@@ -126,6 +128,38 @@ pub struct PullRequestPlan {
     pub reason: Option<String>,
     /// The ID of the plan's run.
     pub run: Option<String>,
+}
+
+/// Workspaces that the pushes to their repository have not reached since the same time, for the same reason.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct Interruption {
+    /// The repository's `owner/name` or URL.
+    pub repository: String,
+    /// When the first failed attempt started.
+    pub since: Timestamp,
+    /// Why the last attempt failed.
+    pub reason: String,
+    /// The IDs of the affected workspaces that the caller may read.
+    pub workspaces: BTreeSet<String>,
+}
+
+impl Interruption {
+    /// Creates an interruption.
+    pub const fn new(
+        repository: String,
+        since: Timestamp,
+        reason: String,
+        workspaces: BTreeSet<String>,
+    ) -> Self {
+        Self { repository, since, reason, workspaces }
+    }
+
+    /// Whether it affects the workspace with this ID.
+    pub fn affects(&self, workspace: &str) -> bool {
+        self.workspaces.contains(workspace)
+    }
 }
 
 /// The result of polling one repository.

@@ -11,6 +11,7 @@ mod effective_variables;
 mod events;
 mod execution;
 mod file_settings;
+mod interruptions;
 mod limits;
 mod log;
 mod modules;
@@ -118,6 +119,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         post("/api/signalbox/v1/organizations/{organization}/vcs/sync", Visible)
             .summary("Polls the repositories of the workspaces in which the caller may queue runs.")
             .to(vcs::sync),
+        get("/api/signalbox/v1/organizations/{organization}/vcs/interruptions", Visible)
+            .summary("Lists the workspaces that pushes do not reach, with the reason and the start.")
+            .to(interruptions::list),
         get("/api/signalbox/v1/workspaces/{workspace}/vcs", Action::Read)
             .summary("Explains why pushes and pull requests did or did not start runs.")
             .conflicts()

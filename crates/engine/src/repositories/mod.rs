@@ -18,6 +18,6 @@ pub use error::Error;
 pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
 pub use remote::{Link, Remote, Tenant, mirror_path, mirrors_directory};
 pub use watched::{
-    FollowedUnit, Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Searched, Timetable, Watch,
-    Watched,
+    FollowedUnit, Interruption, Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Searched,
+    Timetable, Watch, Watched,
 };

@@ -1,6 +1,6 @@
 //! In-memory state of watched repositories and schedules.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,6 +12,7 @@ use config::{
 };
 use jiff::Timestamp;
 use lifecycle::id::{ChangeId, WorkspaceId};
+use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
 use tokio::time::Instant;
 use vcs::{Connection, Refs, TagFilter};
@@ -246,6 +247,19 @@ pub enum OnPush {
     FromCreation,
 }
 
+/// Workspaces that the pushes to their repository have not reached since the same time, for the same reason.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Interruption {
+    /// When the first failed attempt started.
+    pub since: Timestamp,
+    /// Why the last attempt failed, without credentials.
+    pub reason: String,
+    /// The affected workspaces.
+    pub workspaces: BTreeSet<WorkspaceId>,
+    /// Whether its notifications were queued.
+    pub is_announced: bool,
+}
+
 /// The commits of each recent push, by its previous and its new commit.
 pub type Ranges = HashMap<(String, String), HashSet<String>>;
 
@@ -260,6 +274,8 @@ pub struct Live {
     pub fetched: watch::Sender<Option<(Arc<Refs>, Timestamp)>>,
     /// Fetches, each followed by the runs of its pushes.
     pub fetches: Rounds,
+    /// The workspaces that pushes do not reach. `None` until the first fetch has a result.
+    pub interruptions: watch::Sender<Option<Arc<[Interruption]>>>,
     /// Listings of pull requests, each followed by their runs.
     pub listings: Rounds,
     /// Passes over the tags of its modules.
@@ -341,6 +357,7 @@ impl Live {
             mirror,
             fetched: watch::Sender::default(),
             fetches: Rounds::default(),
+            interruptions: watch::Sender::default(),
             listings: Rounds::default(),
             publications: Rounds::default(),
             packing: Mutex::default(),

@@ -121,6 +121,8 @@ impl Draft<'_> {
                     *cursor = Cursor::new(cursor.target.clone(), watch.url.clone(), now.clone());
                     cursor.decision = format!("{} accepted the new branch with {}", asked.by, asked.id);
                     asked.progress.push(cursor.saved(self.workspace.id));
+                    // The next fetch ends the workspace's interruption.
+                    repository.live.fetches.request();
                 }
             }
             let Some(tip) = now.tip else { return Ok(()) };

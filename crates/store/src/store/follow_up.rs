@@ -1,10 +1,10 @@
 //! The notification outbox and its journal cursor.
 
 use jiff::Timestamp;
-use lifecycle::id::NotificationId;
+use lifecycle::id::{NotificationId, WorkspaceId};
 
-use super::{Records, Store};
-use crate::record::Delivery;
+use super::{Change, Records, Store};
+use crate::record::{Delivery, TrackedWrite};
 use crate::{Error, sql};
 
 impl Store {
@@ -17,6 +17,26 @@ impl Store {
                     sql::follow_up::insert(tx.sql(), message).await?;
                 }
                 sql::follow_up::set_cursor(tx.sql(), seq).await
+            })
+        })
+        .await
+    }
+
+    /// Writes progress records and queues `messages` in one transaction, then publishes a change of each of `changed`.
+    pub async fn track_and_notify(
+        &self,
+        writes: Vec<TrackedWrite>,
+        messages: Vec<Delivery>,
+        changed: Vec<WorkspaceId>,
+    ) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.invalidate_nothing();
+                for message in &messages {
+                    sql::follow_up::insert(tx.sql(), message).await?;
+                }
+                changed.iter().for_each(|id| tx.changed(Change::Workspace { id: *id }));
+                sql::tracked::write(tx.sql(), &writes).await
             })
         })
         .await

@@ -1,0 +1,56 @@
+//! What is wrong with workspaces, apart from their runs.
+
+use client::{Client, ClientError, LabeledWorkspace};
+use jiff::Timestamp;
+use wire::{Interruption, WorkspaceNotice};
+
+use super::time;
+
+/// The notices and interruptions of all visible workspaces.
+pub(crate) struct Warnings {
+    notices: Vec<WorkspaceNotice>,
+    interruptions: Vec<Interruption>,
+}
+
+impl Warnings {
+    pub(crate) async fn load(client: &Client) -> Result<Self, ClientError> {
+        let (notices, interruptions) = tokio::try_join!(client.workspace_notices(), client.interruptions())?;
+        Ok(Self { notices, interruptions })
+    }
+
+    pub(crate) fn notice(&self, workspace: &str) -> Option<&WorkspaceNotice> {
+        self.notices.iter().find(|notice| notice.id == workspace)
+    }
+
+    pub(crate) fn interruption(&self, workspace: &str) -> Option<&Interruption> {
+        self.interruptions.iter().find(|one| one.affects(workspace))
+    }
+
+    /// What follows a workspace's name in a list.
+    pub(crate) fn label(&self, workspace: &str) -> String {
+        let notice = self.notice(workspace).map(WorkspaceNotice::label);
+        let labels =
+            Vec::from_iter(notice.into_iter().chain(self.interruption(workspace).map(|_| "no pushes")));
+        if labels.is_empty() { String::new() } else { format!(" ({})", labels.join(", ")) }
+    }
+
+    /// The warnings for a list. Workspaces that share an interruption share a warning.
+    pub(crate) fn about(&self, listed: &[LabeledWorkspace], now: Timestamp) -> Vec<String> {
+        let listed = || listed.iter().map(|one| &one.workspace);
+        let notices = self.notices.iter().filter(|notice| listed().any(|one| one.id == notice.id));
+        let interruptions = self.interruptions.iter().filter_map(|interruption| {
+            match Vec::from_iter(listed().filter(|one| interruption.affects(&one.id))).as_slice() {
+                [] => None,
+                [one] => Some(describe(interruption, &one.name, now)),
+                many => Some(describe(interruption, &text::count(many.len(), "workspace"), now)),
+            }
+        });
+        notices.map(|notice| notice.message.clone()).chain(interruptions).collect()
+    }
+}
+
+pub(crate) fn describe(interruption: &Interruption, affected: &str, now: Timestamp) -> String {
+    let Interruption { repository, since, reason, .. } = interruption;
+    let since = time::exact_and_ago(*since, now);
+    format!("pushes to {repository} have not reached {affected} since {since}: {reason}")
+}

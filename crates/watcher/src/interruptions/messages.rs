@@ -1,0 +1,155 @@
+//! Notifications about interruptions: one for each receiver, however many workspaces share it.
+
+use std::collections::{BTreeMap, HashMap, hash_map};
+
+use engine::repositories::Interruption;
+use engine::{WatcherPort, slack_escaped};
+use jiff::Timestamp;
+use lifecycle::id::{NotificationId, WorkspaceId};
+use serde_json::{Value, json};
+use store::{Delivery, Destination, Digest, Notification, Workspace};
+
+/// A default trigger, so that existing notifications have it.
+const TRIGGER: &str = "run:errored";
+/// How many workspaces and reasons a text names.
+const MAX_LISTED: usize = 5;
+
+/// The start or the end of interruptions.
+pub(super) struct Announcement {
+    /// Oldest first.
+    pub(super) interruptions: Vec<Interruption>,
+    pub(super) has_ended: bool,
+    pub(super) at: Timestamp,
+}
+
+/// What one receiver is told. It learns only of the workspaces that it subscribes to.
+struct Message<'a> {
+    notification: NotificationId,
+    destination: Destination,
+    /// By their interruption's place in the announcement, then by name.
+    workspaces: BTreeMap<(usize, &'a str), (&'a Workspace, &'a Interruption)>,
+}
+
+pub(super) async fn deliveries(
+    context: &WatcherPort,
+    repository: &str,
+    announcement: &Announcement,
+) -> Result<Vec<Delivery>, store::Error> {
+    let ids: Vec<WorkspaceId> =
+        announcement.interruptions.iter().flat_map(|one| one.workspaces.iter().copied()).collect();
+    let workspaces = context.store().workspaces_with(&ids).await?;
+    let mut by_parent: HashMap<String, Vec<_>> = HashMap::new();
+    for (place, interruption) in announcement.interruptions.iter().enumerate() {
+        for workspace in interruption.workspaces.iter().filter_map(|id| workspaces.get(id)) {
+            for parent in [workspace.id.to_string(), workspace.project.to_string()] {
+                let entry = ((place, workspace.name.as_str()), (workspace, interruption));
+                by_parent.entry(parent).or_default().push(entry);
+            }
+        }
+    }
+    let (mut urls, mut messages) = (HashMap::new(), BTreeMap::new());
+    for notification in context.store().readable_objects::<Notification>().await? {
+        let Notification { destination, enabled, url, triggers, .. } = &notification.data;
+        let is_subscribed = *enabled && triggers.iter().any(|trigger| trigger == TRIGGER);
+        let Some(covered) = by_parent.get(&notification.parent).filter(|_| is_subscribed) else { continue };
+        // Equal URLs can have different blobs.
+        let url = match urls.entry(*url) {
+            hash_map::Entry::Occupied(known) => known.into_mut(),
+            hash_map::Entry::Vacant(new) => match context.store().blobs().read_secret(*url).await {
+                Ok(url) => new.insert(url),
+                Err(error) if error.is_transient() => return Err(error),
+                Err(error) => {
+                    tracing::error!(%error, notification = %notification.id, "cannot read a notification's URL");
+                    continue;
+                }
+            },
+        };
+        let message = messages.entry((url.clone(), destination.as_str())).or_insert_with(|| Message {
+            notification: notification.id,
+            destination: *destination,
+            workspaces: BTreeMap::new(),
+        });
+        message.workspaces.extend(covered.iter().copied());
+    }
+    Ok(messages.values().filter_map(|message| message.delivery(context, repository, announcement)).collect())
+}
+
+impl Message<'_> {
+    fn delivery(&self, context: &WatcherPort, repository: &str, about: &Announcement) -> Option<Delivery> {
+        let (first, oldest) = *self.workspaces.values().next()?;
+        let organization = context.authorizer().organization_name(first.organization).to_owned();
+        let mut page = format!("{}/app/{organization}/workspaces", context.address());
+        if self.workspaces.len() == 1 {
+            page = format!("{page}/{}", first.name);
+        }
+        let title = if about.has_ended { "Pushes Are Arriving Again" } else { "Pushes Are Not Arriving" };
+        let details = self.details(repository, oldest.since, about);
+        let body = match self.destination {
+            Destination::Slack => {
+                let subject = match self.workspaces.len() {
+                    1 => format!("{organization}/{}", first.name),
+                    count => format!("{count} workspaces of {organization}"),
+                };
+                let (subject, details) = (slack_escaped(&subject), slack_escaped(&details));
+                json!({ "text": format!("*{title}* in <{page}|{subject}>\n{details}") })
+            }
+            // Version 1 of Terraform Enterprise's payload, without a run, as in a verification.
+            Destination::Generic => json!({
+                "payload_version": 1,
+                "notification_configuration_id": self.notification,
+                "run_url": null,
+                "run_id": null,
+                "run_message": details,
+                "run_created_at": null,
+                "run_created_by": null,
+                "change_id": null,
+                "change_url": null,
+                "workspace_id": first.id,
+                "workspace_name": first.name,
+                "organization_name": organization,
+                "notifications": [{
+                    "message": title,
+                    "trigger": TRIGGER,
+                    "run_status": null,
+                    "run_updated_at": about.at,
+                    "run_updated_by": null,
+                }],
+                "interruption": {
+                    "repository": repository,
+                    "since": oldest.since,
+                    "reason": oldest.reason,
+                    "ended_at": about.has_ended.then_some(about.at),
+                    "url": page,
+                    "workspaces": Value::from_iter(self.workspaces.keys().map(|(_, name)| *name)),
+                },
+            }),
+        };
+        let event = Digest::of(format!("{} {} {}", first.id, oldest.since, about.has_ended).as_bytes());
+        Some(Delivery {
+            id: format!("interruption-{event}/{}", self.notification),
+            notification: self.notification,
+            body: body.to_string(),
+            attempts: 0,
+            due_at: Some(context.now()),
+            response: None,
+        })
+    }
+
+    fn details(&self, repository: &str, since: Timestamp, about: &Announcement) -> String {
+        let mut names =
+            Vec::from_iter(self.workspaces.keys().take(MAX_LISTED).map(|(_, name)| (*name).to_owned()));
+        let more = self.workspaces.len() - names.len();
+        names.extend((more > 0).then(|| format!("{more} more")));
+        let (names, start) = (text::listed(&names, "and"), text::time::exact(since));
+        if about.has_ended {
+            let took = text::time::took(text::time::between(since, about.at));
+            return format!(
+                "Pushes to {repository} reach {names} again. They had stopped at {start}, for {took}."
+            );
+        }
+        let mut reasons = Vec::from_iter(self.workspaces.values().map(|(_, one)| one.reason.as_str()));
+        reasons.dedup();
+        reasons.truncate(MAX_LISTED);
+        format!("Pushes to {repository} have not reached {names} since {start}:\n{}", reasons.join("\n"))
+    }
+}
