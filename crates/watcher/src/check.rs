@@ -7,8 +7,9 @@ use std::time::Duration;
 use config::{Config, PolicySource};
 use engine::HostEnvironment;
 use engine::repositories::{Error, ForgeApi, Link, Remote};
-use forge::Permissions;
+use forge::{Forge, Permissions};
 use futures::StreamExt as _;
+use jiff::Timestamp;
 use mirror::Mirror;
 
 /// The result of contacting one repository.
@@ -18,6 +19,8 @@ pub struct ConnectionCheck {
     pub repository: String,
     /// A description of the verified access, or the error.
     pub result: Result<&'static str, String>,
+    /// The name of its connection and when that connection's token expires, if the forge reports it.
+    pub token_expiry: Option<(String, Timestamp)>,
 }
 
 /// The access to a repository that the config file requires.
@@ -54,20 +57,37 @@ pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<
     for module in config.modules.values() {
         add(Remote::of_config(config, &module.repository, None), false, None);
     }
-    let checks = usages.into_values().map(async |usage| ConnectionCheck {
-        repository: usage.remote.name(),
-        result: check(&usage, host).await.map_err(|error| error.to_string()),
+    let checks = usages.into_values().map(async |usage| {
+        let forge = usage.remote.link.as_ref().map(Link::client);
+        let permissions = permissions(&usage, forge.as_ref()).await;
+        let expires_at = permissions.as_ref().ok().and_then(|permissions| permissions.expires_at);
+        let result = async { check(&usage, forge.as_ref(), permissions?, host).await }.await;
+        ConnectionCheck {
+            repository: usage.remote.name(),
+            result: result.map_err(|error| error.to_string()),
+            token_expiry: usage.remote.link.as_ref().map(|link| link.connection.name.clone()).zip(expires_at),
+        }
     });
     futures::stream::iter(checks).buffered(8).collect().await
 }
 
-async fn check(usage: &Usage<'_>, host: &HostEnvironment) -> Result<&'static str, Error> {
-    let forge = usage.remote.link.as_ref().map(Link::client);
-    let permissions = match forge.as_ref().filter(|_| usage.reports) {
-        Some(forge) => forge.permissions(&usage.branches).await?,
-        None => Permissions::default(),
-    };
-    let forge = forge.as_ref().map(|forge| forge as &dyn ForgeApi);
+/// A repository that gets no statuses needs no access to the API, so only the token's expiry counts there.
+async fn permissions(usage: &Usage<'_>, forge: Option<&Forge>) -> Result<Permissions, forge::Error> {
+    let Some(forge) = forge else { return Ok(Permissions::default()) };
+    let found = forge.permissions(&usage.branches).await;
+    if usage.reports {
+        return found;
+    }
+    Ok(Permissions { expires_at: found.ok().and_then(|found| found.expires_at), ..Permissions::default() })
+}
+
+async fn check(
+    usage: &Usage<'_>,
+    forge: Option<&Forge>,
+    permissions: Permissions,
+    host: &HostEnvironment,
+) -> Result<&'static str, Error> {
+    let forge = forge.map(|forge| forge as &dyn ForgeApi);
     let access = usage.remote.access(forge, host, Duration::from_secs(30)).await?;
     Mirror::new(PathBuf::from("/nonexistent"), host.path.clone()).default_branch(&access).await?;
     match permissions {

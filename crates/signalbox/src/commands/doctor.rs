@@ -1,5 +1,6 @@
 //! `signalbox doctor`: diagnoses the config file, the stored data and the host.
 
+use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use cli::output::Output;
 use cli::{paint, terminal};
 use config::{Checked, Config, Severity, SystemHost};
 use executor::Isolation;
+use jiff::{SignedDuration, Timestamp};
 use runner::{HostEnvironment, Program};
 use rustix::process::{Resource, getrlimit};
 use serde::Serialize;
@@ -21,6 +23,9 @@ use crate::storage_settings;
 
 /// The minimum file descriptor limit for a busy daemon.
 const MIN_OPEN_FILES: u64 = 4096;
+
+/// How long before its expiry a connection's token gets a warning.
+const TOKEN_NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -100,9 +105,11 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
 }
 
 async fn check_repositories(config: &Config, findings: &mut Findings) {
-    for watcher::ConnectionCheck { repository, result } in
+    let mut expiries = BTreeMap::new();
+    for watcher::ConnectionCheck { repository, result, token_expiry } in
         watcher::check_repositories(config, &HostEnvironment::from_env(None)).await
     {
+        expiries.extend(token_expiry);
         match result {
             Ok(found) => findings.good("repository", format!("{repository}: {found}")),
             Err(why) => findings.bad(
@@ -110,6 +117,14 @@ async fn check_repositories(config: &Config, findings: &mut Findings) {
                 format!("{repository}: {why}"),
                 "check the source's URL and the connection's credentials",
             ),
+        }
+    }
+    for (connection, at) in expiries {
+        let found = format!("the token of {connection} expires at {}", text::time::exact(at));
+        if at.duration_since(Timestamp::now()) <= TOKEN_NOTICE {
+            findings.warn("connection", found, "replace it before then, or pushes stop arriving");
+        } else {
+            findings.good("connection", found);
         }
     }
 }
