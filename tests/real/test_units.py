@@ -15,6 +15,7 @@ from harness.util import execute, wait_for, write_files
 from harness.workflow import run_of, runs
 
 ROLE = "arn:aws:iam::123456789012:role/deploy"
+STACK_EXPERIMENTS = {"TG_EXPERIMENT": "stack-dependencies,cas"}
 
 
 @pytest.fixture
@@ -206,6 +207,72 @@ def test_units_of_a_stack(daemon, terraform, files, tmp_path):
     run_of(daemon, "live-eu-app", sha).expect("Applied")
     assert daemon.outputs("live-eu-app")["app"]["network"] == "net-prod-b"
     terragrunt(terraform, clone.directory / "live/eu", "stack", "run", "--", "plan", "-detailed-exitcode")
+
+
+def stack_repository(files):
+    """Replaces the units with templates in `units`, which declare no dependency."""
+    files = {path: text for path, text in files.items() if not re.match("live/(app|network|dns)/", path)}
+    module = 'terraform {{\nsource = "../..//modules/{}"\nupdate_source_with_cas = true\n}}\n'.format
+    return files | {
+        ".gitignore": ".terragrunt-*\n",
+        "units/network/terragrunt.hcl": INCLUDE + module("network") + "inputs = { zone = values.zone }",
+        "units/app/terragrunt.hcl": INCLUDE + module("app"),
+        # Terragrunt 1.0 stores a module without its siblings.
+        "modules/network/main.tf": 'variable "zone" {}\noutput "id" { value = "net-${var.zone}" }\n',
+    }
+
+
+def component(kind, name, source, more=""):
+    return f'{kind} "{name}" {{\nsource = "{source}"\npath = "{name}"\n{more}\n}}\n'
+
+
+def wired(path, output):
+    dependency = f'dependency "up" {{ config_path = {path} }}'
+    return f"autoinclude {{\n{dependency}\ninputs = {{ network = dependency.up.outputs.{output} }}\n}}"
+
+
+def test_a_stack_file_declares_the_order(daemon, files, tmp_path):
+    def network(zone):
+        values = f'values = {{ zone = "{zone}" }}'
+        return {"live/eu/network.hcl": component("unit", "network", "../..//units/network", values)}
+
+    def app(version):
+        more = f"values = {{ version = {version} }}\n{wired('unit.network.path', 'id')}"
+        stack = 'include "network" { path = "network.hcl" }\n'
+        return {"live/eu/terragrunt.stack.hcl": stack + component("unit", "app", "../..//units/app", more)}
+
+    files = stack_repository(files) | network("a") | app(1)
+    clone = follow(daemon, tmp_path, files, auto_apply=True, environment=STACK_EXPERIMENTS)
+    for name in ("live-eu-network", "live-eu-app"):
+        daemon.run(name, "--auto-apply=false").expect("Needs Confirmation").confirm().expect("Applied")
+    run_of(daemon, "live-eu-app", push(daemon, clone, network("b") | app(2))).expect("Applied")
+    assert daemon.outputs("live-eu-app")["app"]["network"] == "net-b"
+
+    unknown = {"live/eu/terragrunt.stack.hcl": component("unit", "app", "../..//units/app", "after {}")}
+    run = run_of(daemon, "live-eu-app", push(daemon, clone, unknown)).expect("Plan Errored")
+    assert 'has a unit "app" with the unsupported block `after`' in run.show()["error"]
+
+
+def test_a_remote_stack_uses_the_store_and_cannot_hide_an_order(daemon, files, tmp_path):
+    files, stored = stack_repository(files), "update_source_with_cas = true\n"
+    units = component("unit", "network", "../..//units/network", stored + 'values = { zone = "a" }')
+    units += component("unit", "app", "../..//units/app", stored + wired("unit.network.path", "id"))
+    # The mocks are removed from a file that is linked to the store.
+    files["units/network/terragrunt.hcl"] += "\n# mock_outputs\n"
+    origin = tmp_path / "catalog.git"
+    execute("git", "init", "--bare", "--initial-branch=main", origin)
+    Clone(tmp_path / "catalog", origin).push(files | {"stacks/site/terragrunt.stack.hcl": units})
+    stack = component("stack", "site", f"git::file://{origin}//stacks/site?ref=main")
+    live = {path: text for path, text in files.items() if path.startswith("live/")}
+    root = checkout(tmp_path, live | {"live/terragrunt.stack.hcl": stack})
+    environment = STACK_EXPERIMENTS | {"XDG_CACHE_HOME": str(tmp_path / "shared")}
+    for name in ("network", "app"):
+        directory = f"live/.terragrunt-stack/site/.terragrunt-stack/{name}"
+        daemon.workspace(name, root, working_directory=directory, terragrunt=True, environment=environment)
+    daemon.start()
+    daemon.apply("network")
+    assert "its runs cannot be ordered" in daemon.run("app").expect("Plan Errored").show()["error"]
+    assert not (tmp_path / "shared/terragrunt/cas").exists()
 
 
 @pytest.mark.parametrize("is_discovered", [False, pytest.param(True, marks=pytest.mark.slow)])

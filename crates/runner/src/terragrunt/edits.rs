@@ -46,11 +46,20 @@ impl Edits {
 
     /// Calls `action` while the files are edited.
     pub(super) fn during<T>(&self, action: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        self.0.iter().try_for_each(|(path, _, edited)| fs::write(path, edited))?;
+        self.0.iter().try_for_each(|(path, _, edited)| write(path, edited))?;
         let result = action();
-        self.0.iter().try_for_each(|(path, original, _)| fs::write(path, original))?;
+        self.0.iter().try_for_each(|(path, original, _)| write(path, original))?;
         result
     }
+}
+
+/// Replaces a read-only file instead of changing it, because Terragrunt links such files to its content store.
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    let path = path.canonicalize()?;
+    if path.metadata()?.permissions().readonly() {
+        fs::remove_file(&path)?;
+    }
+    fs::write(path, text)
 }
 
 /// Extends the end of an expression's span over its closing parentheses, which the span excludes.

@@ -26,6 +26,11 @@ pub(super) enum Error {
     Excluded(&'static str),
     #[error("its stack generates no unit in the working directory")]
     NotGenerated,
+    #[error(
+        "its stack makes it depend on {0:.200}, which the repository does not show, so its runs cannot be ordered; \
+         keep the stack file in the repository, and do not take that path from the environment"
+    )]
+    Unordered(String),
     #[error("Terragrunt failed; see its messages in the log")]
     Failed,
     #[error("Terragrunt did not run `{0}`; check the unit's `exclude` block and its hooks")]

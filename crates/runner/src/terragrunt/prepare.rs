@@ -12,13 +12,14 @@ use super::commands::{Additions, Commands, Roles};
 use super::edits::{CACHE, Edits};
 use super::error::{Error, exit_code, log, read, unsupported};
 use super::hooks::Hooks;
+use super::order;
 use super::recorder::NULL_INPUTS;
 use super::recording::Recording;
 use super::rendered::Rendered;
 use super::role::{CREDENTIALS, Role};
 use super::session::{Calls, PrepareRequest, Prepared, Session};
+use super::sources::Sources;
 use super::version::check_version;
-use super::withheld::Hidden;
 use crate::run_files::write_private;
 
 const CURRENT_COMMAND: &str = "get_terraform_command()";
@@ -48,7 +49,9 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
         .insert("PWD".to_owned(), work.join(directory).components().as_path().display().to_string());
     let unit = source::read_unit(&work, directory, Overrides::Possible).unwrap_or_default();
     warn_about_state(&session, &work, directory);
-    let hidden = prepare_sources(&session, &work, directory)?;
+    let hidden = prepare_in_order(&mut session, &work, directory)?.hidden;
+    // Terragrunt replaces the directory of a unit that it takes from its store.
+    env::set_current_dir(&here)?;
     let is_predicted = unit.rendered.is_some();
     let rendered = match unit.rendered.clone() {
         Some(predicted) => Rendered(predicted),
@@ -136,23 +139,20 @@ fn warn_about_state(session: &Session, work: &Path, directory: &Path) {
     }
 }
 
-/// Generates the stacks of the unit and of its direct and indirect dependencies, and makes their sources fit for copying.
-fn prepare_sources(session: &Session, work: &Path, directory: &Path) -> Result<Hidden, Error> {
-    let mut hidden = Hidden::default();
-    let (mut pending, mut seen) = (vec![directory.to_owned()], BTreeSet::new());
-    while let Some(unit) = pending.pop() {
-        if let Some(stack) = source::stack_of(work, &unit) {
-            session.generate(&work.join(stack))?;
+/// Prepares the sources, unless the unit's stack declares an order that its runs do not follow.
+fn prepare_in_order(session: &mut Session, work: &Path, directory: &Path) -> Result<Sources, Error> {
+    let current = || source::read_unit(work, directory, Overrides::None).unwrap_or_default();
+    let predicted = current();
+    order::check_predicted(&predicted)?;
+    let sources = Sources::prepare(session, work, directory)?;
+    if !sources.stacks.is_empty() {
+        let generated = current();
+        let unread = order::check_generated(&predicted, &generated)?.join(", ");
+        if !unread.is_empty() {
+            log(&format!("Warning: only `depends_on` can order the unit after {unread:.500}."));
         }
-        let found = source::read_unit(work, &unit, Overrides::None);
-        if found.is_none() && unit == directory {
-            return Err(Error::NotGenerated);
-        }
-        found.iter().try_for_each(|unit| hidden.add(work, unit))?;
-        let dependencies = found.into_iter().flat_map(|unit| unit.dependencies);
-        pending.extend(dependencies.filter(|other| seen.insert(other.clone())).map(Into::into));
     }
-    Ok(hidden)
+    Ok(sources)
 }
 
 /// A unit may choose its role by the command, which `render` cannot be given.

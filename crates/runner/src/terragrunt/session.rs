@@ -37,8 +37,12 @@ const STATE_READS: [&str; 4] = [
     "TG_EXPERIMENT_MODE",
     "TERRAGRUNT_EXPERIMENT_MODE",
 ];
+/// Turns off Terragrunt's content store, which is otherwise in the home directory that runs share.
+const NO_STORE: &str = "TG_NO_CAS";
+/// The setting that Terragrunt rejects without the store.
+const NEEDS_STORE: &str = "update_source_with_cas";
 const ENABLED: [&str; 5] =
-    ["TG_NON_INTERACTIVE", "TG_NO_AUTO_PROVIDER_CACHE_DIR", "TG_NO_AUTO_RETRY", "TG_NO_CAS", "TG_NO_TIPS"];
+    ["TG_NON_INTERACTIVE", "TG_NO_AUTO_PROVIDER_CACHE_DIR", "TG_NO_AUTO_RETRY", NO_STORE, "TG_NO_TIPS"];
 
 /// The input of the step that prepares a unit.
 #[derive(Serialize, Deserialize)]
@@ -155,9 +159,24 @@ impl Session {
         read(file)
     }
 
-    /// Generates the units of the stacks in and below a directory.
-    pub(super) fn generate(&self, stack: &Path) -> Result<(), Error> {
-        self.run(self.terragrunt().args(["stack", "generate"]).current_dir(stack))
+    /// Gives Terragrunt an empty content store, which is removed with the recorder. Returns `false` if it has one.
+    pub(super) fn enable_store(&mut self) -> bool {
+        let cache = self.recorder.program().with_file_name("cache");
+        self.environment.insert("XDG_CACHE_HOME".to_owned(), cache.display().to_string());
+        self.environment.remove(NO_STORE).is_some()
+    }
+
+    /// Generates the units of the stacks in and below a directory. Only Terragrunt sees whether a remote one needs the store.
+    pub(super) fn generate(&mut self, stack: &Path) -> Result<(), Error> {
+        self.held_messages.replace(Some(Vec::new()));
+        let result = self.run(self.terragrunt().args(["stack", "generate"]).current_dir(stack));
+        let messages = self.held_messages.take().unwrap_or_default();
+        if result.is_err() && String::from_utf8_lossy(&messages).contains(NEEDS_STORE) && self.enable_store()
+        {
+            return self.generate(stack);
+        }
+        io::stderr().write_all(&messages)?;
+        result
     }
 
     /// Records the other commands, and then the plan, so that the generated files are the plan's. Of `apply`, the call is kept
