@@ -20,6 +20,17 @@ impl ModuleCalls {
             .map_or(Self::Unknown, |file| Self::Parsed(file.into()))
     }
 
+    pub(crate) fn remote_sources(&self) -> impl Iterator<Item = &str> {
+        let calls = match self {
+            Self::Parsed(file) => file.calls.as_slice(),
+            Self::Unknown => &[],
+        };
+        calls.iter().filter_map(|call| match call.source.as_ref()? {
+            ModuleSource::Remote(source) => Some(source.as_str()),
+            ModuleSource::Local(_) | ModuleSource::Computed => None,
+        })
+    }
+
     /// The file, if all its module sources and file reads can be followed.
     pub(crate) fn complete(&self) -> Option<&ModuleFile> {
         let Self::Parsed(file) = self else { return None };

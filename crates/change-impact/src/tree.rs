@@ -132,6 +132,11 @@ impl Tree {
         self.calls.get(path).or_else(|| self.calls.get(&self.canonical(path)?))
     }
 
+    /// The literal sources of all calls that the engine downloads, in any order.
+    pub fn remote_sources(&self) -> impl Iterator<Item = &str> {
+        self.calls.values().flat_map(ModuleCalls::remote_sources)
+    }
+
     pub(crate) fn has_unit(&self, directory: &str) -> bool {
         self.listing.has_unit(directory)
     }

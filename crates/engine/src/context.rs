@@ -29,6 +29,7 @@ use crate::repositories::{Connector, Watched};
 use crate::revisions::RecentParts;
 use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
+use crate::stage::module_login::CalledRepositories;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};
 use crate::workspaces::declare::FileManaged;
 
@@ -99,6 +100,7 @@ pub(crate) struct Context {
     printed_states: Mutex<HashMap<RunId, PrintedStates>>,
     pub(crate) pending_cleanup: PendingCleanup,
     pub(crate) recent_parts: RecentParts,
+    pub(crate) called_repositories: CalledRepositories,
     /// Whether retention runs automatically.
     pub(crate) sweeps: bool,
     /// Held during a retention sweep.
@@ -189,6 +191,7 @@ impl Context {
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
             recent_parts: RecentParts::default(),
+            called_repositories: CalledRepositories::default(),
             indexing: tokio::sync::Mutex::default(),
             low_space: watch::Sender::new(None),
             freezes: watch::Sender::default(),

@@ -7,6 +7,8 @@
 //!
 //! - Runs never see the cache, and receive copies. Eviction cannot affect a run.
 //! - Every run lists the repository's refs with its own credentials, and receives only what those refs lead to.
+//! - A forge's token is tried after those, and only within its [`LoginScope`]. The engine never gets it, because a
+//!   configuration can make the engine read files and run programs during `init`.
 //! - Knowing a hash does not give access to a module. An entry belongs to one URL and one [`route`].
 //! - An entry is one file with a checksum, and appears atomically. A damaged entry is downloaded again.
 //! - The cache holds no repository and no URL, so no module source can name any part of it.
@@ -26,6 +28,7 @@ mod error;
 mod git;
 mod install;
 mod listing;
+mod login;
 mod manifest;
 mod package;
 mod refs;
@@ -35,5 +38,6 @@ mod workdir;
 pub use environment::{is_equivalent, route};
 pub use install::{install, run_install};
 pub use listing::configuration_files;
+pub use login::{LOGIN_VARIABLE, LoginScope};
 pub use manifest::{Manifest, Record};
 pub use request::{InstallRequest, MAX_CACHE_BYTES};

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use versions::Engine;
 
+use crate::login::LoginScope;
+
 /// The usual value of [`InstallRequest::max_cache_bytes`].
 pub const MAX_CACHE_BYTES: u64 = 1 << 30;
 
@@ -29,4 +31,10 @@ pub struct InstallRequest {
     pub scratch: PathBuf,
     /// Created if the engine has no module left to install.
     pub complete_marker: PathBuf,
+    /// Where the token in [`LOGIN_VARIABLE`](crate::LOGIN_VARIABLE) may be used.
+    #[serde(default)]
+    pub login: Option<LoginScope>,
+    /// Whether to install only the modules that need that token, because the shared cache is disabled.
+    #[serde(default)]
+    pub only_with_login: bool,
 }

@@ -10,6 +10,7 @@ use cli_config::{normalize_host, token_variable_host};
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{CommandOptions, StageError};
+pub use modules::LoginScope;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use source::{DetectedStorage, Invocation, Limits};
@@ -223,6 +224,18 @@ pub struct Plan {
     pub state_written_by: Option<String>,
     /// Lines for the start of the log.
     pub notes: String,
+    /// An agent that ignores this downloads modules with its own credentials alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub module_login: Option<ModuleLogin>,
+}
+
+/// A forge's read-only token, for the step that installs git modules and for no other.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ModuleLogin {
+    /// The forge's URL, with the user and the token.
+    pub url: String,
+    /// The repositories that it may be used for.
+    pub scope: LoginScope,
 }
 
 /// Where a plan finds its configuration.

@@ -1,6 +1,7 @@
 //! The messages between an agent and the daemon (docs/internals/agents.md).
 //!
-//! Increment [`VERSION`] when an older agent would misunderstand a message, including any new field of a [`JobSpec`].
+//! Increment [`VERSION`] when an older agent would misunderstand a message, including any new field of a [`JobSpec`]
+//! that it cannot safely ignore.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,13 +1,16 @@
 //! Clone URLs and policy sets from watched repositories.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use config::PullRequestConfig;
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
 use store::PinnedCommit;
 use vcs::Credentials;
 
-use super::ports::Git;
+use super::error::Error;
+use super::ports::{ForgeApi, Git};
 use super::remote::{Link, Remote};
 use crate::context::Context;
 
@@ -38,18 +41,62 @@ pub(crate) async fn clone_url(
 
 /// The same for a workspace of the config file that has no `vcs` block, or whose root was deleted.
 async fn unwatched_url(context: &Context, workspace: WorkspaceId, url: &str) -> Result<String, StageError> {
+    let Some(Connected { remote, forge, .. }) = unwatched(context, workspace).await? else {
+        return Ok(url.to_owned());
+    };
+    remote
+        .with_token(url, Some(&*forge), true)
+        .await
+        .map_err(|error| StageError::Transient(error.to_string()))
+}
+
+/// A workspace's repository on a connected forge.
+pub(crate) struct Connected {
+    remote: Remote,
+    forge: Arc<dyn ForgeApi>,
+    pub(crate) link: Link,
+    /// Set if the workspace is watched.
+    pub(crate) mirror: Option<Arc<dyn Git>>,
+    /// Set if the workspace plans pull requests.
+    pub(crate) pull_requests: Option<PullRequestConfig>,
+}
+
+impl Connected {
+    /// The forge's URL with the token that reads its other repositories. Only a GitHub App's is read-only.
+    pub(crate) async fn url_for_modules(&self) -> Result<String, Error> {
+        self.remote.with_token(self.link.connection.site.url.as_str(), Some(&*self.forge), true).await
+    }
+}
+
+/// `None` if the workspace's source has no connection.
+pub(crate) async fn connected(
+    context: &Context,
+    workspace: WorkspaceId,
+) -> Result<Option<Connected>, StageError> {
+    let registry = context.registry().await?;
+    let Some((repository, watch)) = registry.watch_of(workspace) else {
+        return Box::pin(unwatched(context, workspace)).await;
+    };
+    Ok(repository.remote.link.clone().zip(repository.forge.clone()).map(|(link, forge)| Connected {
+        remote: repository.remote.clone(),
+        forge,
+        link,
+        mirror: Some(repository.live.mirror.clone()),
+        pull_requests: watch.pull_requests.clone(),
+    }))
+}
+
+async fn unwatched(context: &Context, workspace: WorkspaceId) -> Result<Option<Connected>, StageError> {
     let (config, workspace) = (context.config(), context.store.workspace(workspace).await?);
     let block = config.block_of(&workspace.name).filter(|_| workspace.origin == store::Origin::ConfigFile);
     let Some(config::Source::Git(git)) = block.and_then(|block| block.source.as_ref()) else {
-        return Ok(url.to_owned());
+        return Ok(None);
     };
     let remote = Remote::of_config(&config, git, None);
-    let forge =
-        remote.link.as_ref().map(|link| context.connector.forge(&link.connection, &link.identifier, None));
-    remote
-        .with_token(url, forge.as_deref(), true)
-        .await
-        .map_err(|error| StageError::Transient(error.to_string()))
+    Ok(remote.link.clone().map(|link| {
+        let forge = context.connector.forge(&link.connection, &link.identifier, None);
+        Connected { remote, forge, link, mirror: None, pull_requests: None }
+    }))
 }
 
 /// A pull request must not choose which private repositories its plan reads, so only its target branch's submodules count.

@@ -4,9 +4,12 @@
 
 use std::fmt::Write as _;
 
+use executor::Outcome;
 use lifecycle::Stage;
+use runner::{Ended, steps};
 use store::Run;
 
+use super::module_login;
 use crate::context::Context;
 use crate::logs::log;
 
@@ -21,6 +24,8 @@ const NO_CREDENTIALS: [(&str, &str); 5] = [
     ("unable to build authorizer", "ARM_*"),
     ("error building arm config", "ARM_*"),
 ];
+/// What git says when a server wants credentials, and it has none.
+const NO_GIT_LOGIN: &str = "could not read Username";
 /// The generic error that `terraform init` prints before the specific ones.
 const PREAMBLE: &str = "Terraform encountered problems during initialisation";
 /// The maximum length of an error's detail, in characters.
@@ -48,6 +53,21 @@ pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage
         },
         None => why,
     }
+}
+
+/// Appends the fix to a plan's failure message, if git had no credentials for a module.
+pub(super) async fn append_module_advice(context: &Context, run: &Run, ended: &Ended, why: String) -> String {
+    let Some(Outcome::Failed { step, .. }) = ended.result().map(|result| &result.outcome) else { return why };
+    if !log::tail(context, run, Stage::Plan).await.is_ok_and(|log| lacks_git_login(step, &log)) {
+        return why;
+    }
+    module_login::advice(context, run).await.map(|advice| format!("{why}\n{advice}")).unwrap_or(why)
+}
+
+/// Whether a step that downloads modules had no credentials for git. Terraform may wrap git's message.
+fn lacks_git_login(step: &str, log: &str) -> bool {
+    let unwrapped = || Vec::from_iter(log.lines().map(plain)).join(" ");
+    (steps::is_download(step) || step == steps::PREPARE_UNIT) && unwrapped().contains(NO_GIT_LOGIN)
 }
 
 /// Returns the log's first error, or `None` if the log is unreadable.
@@ -188,6 +208,14 @@ mod tests {
         let google = "Error: Failed to get workspaces\n\ngoogle: could not find default\ncredentials.\n";
         assert!(hint(google).contains("GOOGLE_*"));
         assert_eq!(hint(MISSING), "");
+    }
+
+    #[test]
+    fn missing_git_login_counts_only_for_modules() {
+        let log =
+            "│ fatal: could not read\n│ Username for 'https://example.com': terminal prompts disabled\n";
+        assert!(lacks_git_login("terraform init", log) && lacks_git_login(steps::PREPARE_UNIT, log));
+        assert!(!lacks_git_login(steps::FETCH, log) && !lacks_git_login("terraform init", MISSING));
     }
 
     #[test]

@@ -17,7 +17,7 @@ use store::{Object, Project, Run, Settings, Workspace};
 use versions::Engine;
 
 use super::configuration::fetch_request;
-use super::verify;
+use super::{module_login, verify};
 use crate::context::Context;
 use crate::identity;
 use crate::logs::secrets;
@@ -77,6 +77,7 @@ pub(crate) async fn plan(
     if let Target::Agent(name) = target {
         notes += &note(name);
     }
+    let module_login = Box::pin(module_login::offer(context, run, &settings, &mut notes)).await?;
     let state = context.store.current_state(workspace.id).await?;
     let may_create_workspace = setup.access.environment.contains_key(TERRAFORM_WORKSPACE)
         && (run.options.allow_new_state
@@ -93,6 +94,7 @@ pub(crate) async fn plan(
         allows_mock_outputs: run.facts.plan_only && !run.facts.cause.is_assessment(),
         state_written_by: state.map(|state| state.meta.terraform_version),
         notes,
+        module_login,
     };
     Ok(spec(context, run, identity, Work::Plan(Box::new(plan))))
 }

@@ -11,6 +11,7 @@ use store::{Run, RunUpdate};
 
 use super::conclusion::{Conclusion, detailed_reason, reason};
 use super::configuration::store_configuration;
+use super::diagnostic::append_module_advice;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
 use super::{basis, inputs, precedents, verify};
@@ -68,8 +69,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             None => (PlanOutcome::Failed, detailed_reason(ended, context, run).await),
         },
     };
-    if let Some(why) = &why {
+    if let Some(why) = &mut why {
         context.runner.suspect_providers(&run_dir, why);
+        *why = Box::pin(append_module_advice(context, run, ended, std::mem::take(why))).await;
     }
     let mut target = None;
     if outcome != PlanOutcome::Failed {

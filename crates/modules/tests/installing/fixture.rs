@@ -42,6 +42,8 @@ impl Fixture {
             max_cache_bytes: modules::MAX_CACHE_BYTES,
             scratch: path("scratch"),
             complete_marker: path("complete"),
+            login: None,
+            only_with_login: false,
         };
         let run = Run { request, environment: Environment::new(), directory };
         run.write("main.tf", main_tf);

@@ -1,4 +1,5 @@
-//! The step that copies a run's git modules from the shared cache before `terraform get`.
+//! The step that copies a run's git modules from the shared cache before `terraform get`. No other step gets the forge's token
+//! for modules.
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -6,10 +7,12 @@ use std::os::unix::fs::DirBuilderExt as _;
 use executor::Step;
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
-use modules::InstallRequest;
+use modules::{InstallRequest, LOGIN_VARIABLE};
 
+use super::environment::Environment;
 use super::{confinement, environment, passed, setup};
-use crate::job::{Access, JobSpec};
+use crate::host::is_network_variable;
+use crate::job::{Access, JobSpec, ModuleLogin, Plan};
 use crate::machine::Runner;
 use crate::run_files::write_private;
 use crate::stage_settings::StageSettings;
@@ -17,15 +20,18 @@ use crate::steps::MODULES;
 use crate::terraform::is_at_least;
 use crate::workdir::Workdir;
 
-/// Builds the step, or returns `None` if the run does not use the cache.
+/// Builds the step, or returns `None` if the run uses neither the cache nor the token.
 pub(super) fn step(
     runner: &Runner,
     job: &JobSpec,
-    access: &Access,
+    plan: &Plan,
     place: &Workdir,
     stages: &StageSettings,
 ) -> Result<Option<Step>, StageError> {
-    if runner.settings().provider_cache_bytes.is_none() || !is_supported(access, stages) {
+    let access = &plan.setup.access;
+    let login = plan.module_login.as_ref().filter(|_| !can_intercept(access));
+    let is_cached = runner.settings().provider_cache_bytes.is_some();
+    if !is_cached && login.is_none() || !is_supported(access, stages) {
         return Ok(None);
     }
     let run_dir = runner.run_dir(job.run);
@@ -37,7 +43,10 @@ pub(super) fn step(
     if !modules::is_equivalent(&environment, &of_engine) {
         return Ok(None);
     }
-    let cache_dir = runner.data_dir.join("modules");
+    if let Some(login) = login {
+        environment.insert(LOGIN_VARIABLE.to_owned(), login_variables(login, &environment)?);
+    }
+    let cache_dir = if is_cached { &runner.data_dir } else { run_dir.root() }.join("modules");
     if let Err(error) = DirBuilder::new().recursive(true).mode(0o700).create(&cache_dir) {
         tracing::warn!(%error, path = %cache_dir.display(), "cannot create the module cache");
         return Ok(None);
@@ -52,6 +61,8 @@ pub(super) fn step(
         max_cache_bytes: modules::MAX_CACHE_BYTES,
         scratch: run_dir.root().join("module-download"),
         complete_marker: run_dir.no_modules_marker(),
+        login: login.map(|login| login.scope.clone()),
+        only_with_login: !is_cached,
     };
     let path = run_dir.root().join("install-modules.json");
     write_private(&path, &request)?;
@@ -77,6 +88,20 @@ pub(super) fn step(
     Ok(Some(step))
 }
 
+/// Whether an API user, who is not trusted with the token, has chosen git's proxy or certificate authorities.
+fn can_intercept(access: &Access) -> bool {
+    access.api_environment.iter().any(|name| is_network_variable(name))
+}
+
+/// The value of [`LOGIN_VARIABLE`]. These variables make git send the token to the forge's origin alone.
+fn login_variables(login: &ModuleLogin, environment: &Environment) -> Result<String, StageError> {
+    let count = environment.get("GIT_CONFIG_COUNT").map(String::as_str);
+    let (_, variables) = source::git_access(&login.url, count)
+        .map_err(|why| StageError::Permanent(format!("the forge's URL for modules {why}")))?;
+    let variables = variables.into_iter().map(|(name, value)| (name, value.to_string_lossy().into_owned()));
+    Ok(serde_json::Value::from_iter(variables).to_string())
+}
+
 fn is_supported(access: &Access, stages: &StageSettings) -> bool {
     // Such a hook can replace the key and its `known-hosts` with links to files that only the step can reach.
     let has_untrusted_key = access.ssh_private_key.is_some()
@@ -88,4 +113,17 @@ fn is_supported(access: &Access, stages: &StageSettings) -> bool {
         && !stages.options.init.iter().any(|option| option == "-upgrade")
         && !stages.environment.contains_key("TF_DATA_DIR")
         && !has_untrusted_key
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn proxy_or_authority_from_the_api_rules_out_the_token() {
+        for (name, expected) in [("https_proxy", true), ("GIT_SSL_CAINFO", true), ("AWS_REGION", false)] {
+            let access = Access { api_environment: [name.to_owned()].into(), ..Access::default() };
+            assert_eq!(can_intercept(&access), expected, "{name}");
+        }
+    }
 }

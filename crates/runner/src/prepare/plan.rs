@@ -89,7 +89,7 @@ pub(super) async fn plan(
     } else {
         spec.steps.extend(variables.into_iter().chain(before_init));
     }
-    spec.steps.extend(module_cache::step(runner, job, &plan.setup.access, &place, &stages)?);
+    spec.steps.extend(module_cache::step(runner, job, plan, &place, &stages)?);
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &stages };
     steps.splice(..0, extras.role(Stage::Plan));
