@@ -206,3 +206,36 @@ def test_member_of_a_mapped_group_becomes_a_user(daemon, provider):
     assert sign_in("3", "outsider@example.com") == "member"
     configure(daemon, ["ops"], **oidc)
     assert sign_in("1", "new@example.com") is None
+
+
+def test_refusals_name_their_cause_and_an_owner_unlinks_a_user(daemon, provider):
+    def sign_in(subject, verified=True):
+        provider.token = {"sub": subject, "email": name, "email_verified": verified, "groups": ["ops"]}
+        provider.userinfo, browser = {"sub": subject}, Browser()
+        browser.open(f"{daemon.url}/app/account")
+        return browser
+
+    def sees_workspace(browser):
+        url = f"{daemon.url}/app/acme/workspaces/app"
+        return browser.open(url) == 200 and browser.url == url
+
+    name = "new@example.com"
+    unlink = ("api", "/api/signalbox/v1/users/actions/unlink", "-f", f"name={name}")
+    oidc = {"issuer": provider.issuer, "client_id": "signalbox", "client_secret": SECRET}
+    configure(daemon, ["ops"], create_users=True, trust_email=True, **oidc)
+    assert "email_verified: false" in sign_in("old", verified=False).page
+    assert "has created no user" in daemon.cli(*unlink, status=1).stdout
+
+    old = sign_in("old")
+    assert " ".join(unlink) in html.unescape(sign_in("new").page)
+    daemon.cli(*unlink, token=USER_TOKEN, status=1)
+    assert sees_workspace(old)
+    daemon.cli(*unlink)
+    daemon.kill()
+    daemon.start()
+    assert sees_workspace(sign_in("new"))
+    assert not sees_workspace(old)
+    assert "linked to another account" in sign_in("old").page
+    entries = map(json.loads, daemon.cli("audit").stdout.splitlines())
+    unlinks = [(entry["actor"], entry["target"]) for entry in entries if entry["action"] == "oidc.unlink"]
+    assert unlinks == [("owner", f"user.{name}")]

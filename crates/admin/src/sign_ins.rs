@@ -1,8 +1,8 @@
-//! Groups from single sign-on.
+//! Groups and accounts from single sign-on.
 
 use std::collections::BTreeSet;
 
-use authz::config_team_id;
+use authz::{Principal, config_team_id};
 use engine::Refusal;
 use lifecycle::id::OrganizationId;
 use store::{AuditEvent, AuditResource, Object, ObjectFilter, SignIn, Token};
@@ -16,6 +16,37 @@ impl Admin {
     /// If the store fails, the sign-in must fail too, because the previous groups still apply.
     pub async fn record_sign_in(&self, user: &str, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
         store::audited(self.teams_event(user, &sign_in), self.replace_groups(email, sign_in)).await.0
+    }
+
+    /// Detaches a created user from its account, and revokes its tokens. The next account that signs in with its address
+    /// gets the name.
+    ///
+    /// # Errors
+    /// [`Refusal::Conflict`] if single sign-on has created no such user.
+    pub async fn unlink_user(&self, caller: Principal<'_>, name: &str) -> Result<(), Refusal> {
+        let name = name.to_lowercase();
+        let user = self.engine.created_user_named(&name).ok_or_else(|| {
+            Refusal::Conflict(format!(
+                "single sign-on has created no user {name:.254?}; give the email address of its first sign-in"
+            ))
+        })?;
+        let event = AuditEvent {
+            actor: caller.name(),
+            action: "oidc.unlink".to_owned(),
+            target: format!("user.{name}"),
+            ..AuditEvent::default()
+        };
+        // A token that outlived the link would act as the next account. The old one can create tokens until it is unlinked.
+        self.revoke_tokens_of(&name).await?;
+        store::audited(event, self.engine.remove_created_user(user)).await.0?;
+        self.revoke_tokens_of(&name).await
+    }
+
+    async fn revoke_tokens_of(&self, user: &str) -> Result<(), Refusal> {
+        for token in self.engine.authorizer().tokens_of(Principal::User(user)) {
+            self.delete_object::<Token>(token.id).await?;
+        }
+        Ok(())
     }
 
     /// Builds the audit event, with the teams joined or left as attributes and the resulting teams as resources.

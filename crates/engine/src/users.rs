@@ -10,6 +10,21 @@ impl Engine {
         derived.users.iter().find(|(_, (i, s))| i == issuer && s == subject).map(|(name, _)| name.clone())
     }
 
+    /// The created user with this name, even if its issuer is no longer the configured one.
+    pub fn created_user_named(&self, name: &str) -> Option<CreatedUser> {
+        let (issuer, subject) = self.context.derived.borrow().users.get(name)?.clone();
+        Some(CreatedUser { name: name.to_owned(), issuer, subject })
+    }
+
+    /// Removes a created user, so that another account can take its name.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn remove_created_user(&self, user: CreatedUser) -> Result<(), SyncError> {
+        let change = DerivedChange { unlinked: Some(user), ..DerivedChange::default() };
+        Box::pin(derived::change(&self.context, change)).await.map(drop)
+    }
+
     /// Stores a user, unless the name is taken. It has no permissions until a sign-in records its groups.
     ///
     /// # Errors

@@ -18,10 +18,10 @@ use openidconnect::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::claims::{Claims, omits_groups};
+use crate::claims::{Claims, omits_groups, verified_address};
 use crate::problem::{Problem, Result};
 use crate::session::{self, Next, SESSION_TTL, safe_redirect};
-use crate::{Account, Provider, Site};
+use crate::{Account, NoUser, Provider, Site};
 
 /// The cookie that binds a sign-in to the browser that started it, which prevents login CSRF.
 const COOKIE: &str = "signalbox-account";
@@ -173,11 +173,8 @@ pub(crate) async fn callback(
     let client = discover(&site, provider.clone()).await?;
     let Claims { subject, email, email_verified, groups } =
         Box::pin(claims(&client, &provider, back.code, out.verifier, &out.nonce)).await?;
-    // An unverified email address does not prove identity.
-    let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trust_email)) else {
-        let words = "The identity provider did not supply a verified email address.";
-        return Err(Problem::new(StatusCode::FORBIDDEN, words));
-    };
+    let address = verified_address(email, email_verified, provider.trust_email)
+        .map_err(|words| Problem::new(StatusCode::FORBIDDEN, words))?;
     if groups.is_none() {
         tracing::warn!(claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
     }
@@ -192,16 +189,25 @@ pub(crate) async fn callback(
         tracing::error!(%error, "cannot store a sign-in");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "The sign-in could not be stored. Try again.")
     })?;
-    let Some(token) = token else {
-        let words = format!(
-            "No user has the email address {}. Ask an operator to add it to your user block in the config file.",
-            text::terminal::line(&address)
-        );
-        return Err(Problem::new(StatusCode::FORBIDDEN, words));
-    };
+    let token = token.map_err(|why| Problem::new(StatusCode::FORBIDDEN, explain(why, &address)))?;
     let signed_in = session::set_cookie(&site, &token.id, &token.secret)?;
     let over = AppendHeaders([(header::SET_COOKIE, cookie(&site, "", Duration::ZERO))]);
     Ok((signed_in, over, Redirect::to(safe_redirect(&out.next))).into_response())
+}
+
+fn explain(why: NoUser, address: &str) -> String {
+    let address = text::terminal::line(address);
+    match why {
+        NoUser::Unknown => format!(
+            "No user has the email address {address}. Ask an operator to add it to your user block in the config file."
+        ),
+        NoUser::OfAnotherAccount => format!(
+            "The user {address} is linked to another account of the identity provider: the issuer or the subject (sub) has \
+             changed, as it does with a new app registration. If that user is you, ask an owner to unlink it, then sign in \
+             again. The command is: signalbox api /api/signalbox/v1/users/actions/unlink -f name={}",
+            text::shell_word(&address)
+        ),
+    }
 }
 
 /// Exchanges the code, and returns the verified claims.

@@ -21,6 +21,28 @@ pub(crate) fn omits_groups(claims: &Value, name: &str) -> bool {
     !claims["_claim_names"][name].is_null() || name == "groups" && claims["hasgroups"] == true
 }
 
+/// The address that proves the account's identity, or else the cause and the fix.
+pub(crate) fn verified_address(
+    email: Option<String>,
+    verified: Option<bool>,
+    trust_email: bool,
+) -> Result<String, String> {
+    let cause = match (email, verified) {
+        (Some(address), Some(true)) => return Ok(address),
+        (Some(address), None) if trust_email => return Ok(address),
+        (None, _) => "It sent no email claim. Ask its administrator to give your account an address.",
+        (Some(_), None) => {
+            "It sent no email_verified claim. If its users cannot claim another person's address, an operator can set \
+             trust_email = true in the oidc block."
+        }
+        (Some(_), Some(false)) => {
+            "It sent email_verified: false, which trust_email does not override. Verify your address there, or ask its \
+             administrator to mark it as verified. For Keycloak's LDAP users, the setting is Trust Email."
+        }
+    };
+    Err(format!("The identity provider did not supply a verified email address. {cause}"))
+}
+
 impl Claims {
     pub(crate) fn read(claims: &Value, groups_claim: Option<&str>) -> Self {
         let email_verified = match &claims["email_verified"] {
@@ -77,6 +99,16 @@ mod tests {
             let claims = Claims::read(&token, None).with_userinfo(Claims::read(userinfo, None));
             assert_eq!(claims.email_verified, expected, "{token}");
         }
+    }
+
+    #[test]
+    fn trust_covers_only_a_missing_verification() {
+        let of =
+            |verified, trust_email| verified_address(Some("a@example.com".to_owned()), verified, trust_email);
+        assert!(of(Some(true), false).is_ok() && of(None, true).is_ok());
+        assert!(of(None, false).unwrap_err().contains("trust_email = true"));
+        assert!(of(Some(false), true).unwrap_err().contains("email_verified: false"));
+        assert!(verified_address(None, Some(true), true).unwrap_err().contains("no email claim"));
     }
 
     #[test]

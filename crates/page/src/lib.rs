@@ -78,7 +78,7 @@ use axum::Router;
 use axum::routing::{get, post};
 use tower_http::compression::CompressionLayer;
 
-pub use site::{Account, Accounts, Provider, SessionToken, Site};
+pub use site::{Account, Accounts, NoUser, Provider, SessionToken, Site};
 
 /// Builds the web UI's router, which the caller mounts alongside the API.
 pub fn router(site: Site) -> Router {

@@ -48,13 +48,21 @@ pub trait Accounts: Send + Sync {
     /// Returns the configured identity provider, if any.
     fn provider(&self) -> Option<Provider>;
 
-    /// Stores the account's groups and creates a session token, both expiring at `until`. Returns `None` if no user has
-    /// the email address. Errors are only logged.
+    /// Stores the account's groups and creates a session token, both expiring at `until`. Errors are only logged.
     fn sign_in(
         &self,
         account: Account,
         until: Timestamp,
-    ) -> BoxFuture<'static, Result<Option<SessionToken>, String>>;
+    ) -> BoxFuture<'static, Result<Result<SessionToken, NoUser>, String>>;
+}
+
+/// Why an account has no user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NoUser {
+    /// No user has its email address.
+    Unknown,
+    /// The user with its email address was created for another issuer or subject.
+    OfAnotherAccount,
 }
 
 /// A browser session's API token.

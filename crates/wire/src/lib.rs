@@ -172,7 +172,7 @@ pub use team::{
     TeamProjectAccessRelationships, TeamProjectAccessSettings, TeamRelationships, TeamSettings,
 };
 pub use token::{NewToken, Token, TokenAttributes, TokenRelationships};
-pub use user::{Account, AccountAttributes, AccountSettings, TwoFactor, User, UserAttributes};
+pub use user::{Account, AccountAttributes, AccountSettings, TwoFactor, UnlinkedUser, User, UserAttributes};
 pub use variable::{
     Variable, VariableAttributes, VariableRelationships, VariableSet, VariableSetAttributes,
     VariableSetRelationships, VariableSetSettings, VariableSettings,

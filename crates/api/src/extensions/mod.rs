@@ -23,6 +23,7 @@ mod run;
 mod search;
 mod sse;
 mod tfrun;
+mod users;
 mod vcs;
 mod workspace_counts;
 mod workspace_notices;
@@ -175,6 +176,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Ends a freeze that a user has started.")
             .conflicts()
             .to(controls::end_freeze),
+        post("/api/signalbox/v1/users/actions/unlink", OrganizationPermissionSet::OWN)
+            .summary("Unlinks a user that single sign-on has created from its account, and revokes its tokens.")
+            .conflicts()
+            .to(users::unlink),
         get("/api/signalbox/v1/config/discovery", OrganizationPermissionSet::OWN)
             .summary("Reads the last result of each workspace block with `discover`.")
             .to(config_file::discovery),

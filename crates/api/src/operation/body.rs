@@ -272,6 +272,7 @@ impl PlainBody for wire::ChangeDecision {}
 impl PlainBody for wire::NewFreeze {}
 impl PlainBody for wire::NewOverride {}
 impl PlainBody for wire::EndedFreeze {}
+impl PlainBody for wire::UnlinkedUser {}
 
 impl<T: PlainBody> JsonBody for T {
     fn info() -> BodyInfo {

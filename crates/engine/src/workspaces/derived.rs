@@ -24,6 +24,8 @@ pub struct DerivedChange {
     pub units: Vec<UnitDependencies>,
     /// A user that single sign-on has created.
     pub user: Option<CreatedUser>,
+    /// Such a user to remove.
+    pub unlinked: Option<CreatedUser>,
     /// Written in the same transaction.
     pub progress: Vec<TrackedWrite>,
 }
@@ -109,6 +111,7 @@ pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Resu
         && change.withdrawn.is_empty()
         && change.units.is_empty()
         && change.user.is_none()
+        && change.unlinked.is_none()
     {
         return Ok(context.store.track(change.progress).await.map(|()| omitted)?);
     }
@@ -126,6 +129,7 @@ pub(crate) async fn change(context: &Context, mut change: DerivedChange) -> Resu
     }
     let mut writes = change.progress;
     writes.extend(change.user.map(|user| user.saved(ACCOUNTS)));
+    writes.extend(change.unlinked.map(|user| user.removed(ACCOUNTS)));
     writes.extend(change.changed.into_iter().map(|(label, one)| StoredRoot(one).saved(owner(&label))));
     writes.extend(change.withdrawn.into_iter().map(|(label, one)| StoredRoot(one).removed(owner(&label))));
     writes.extend(
@@ -157,6 +161,9 @@ fn with(before: &Derived, change: &DerivedChange) -> Derived {
     }
     derived.units.extend(change.units.iter().map(|unit| (unit.workspace.clone(), unit.directories.clone())));
     derived.users.extend(change.user.clone().map(|user| (user.name, (user.issuer, user.subject))));
+    if let Some(user) = &change.unlinked {
+        derived.users.remove(&user.name);
+    }
     derived.units.retain(|_, directories| !directories.is_empty());
     derived
 }

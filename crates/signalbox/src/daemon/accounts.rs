@@ -6,7 +6,7 @@ use config::{Config, OidcConfig};
 use engine::{CreatedUser, Engine};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use page::{Account, Accounts, Provider, SessionToken};
+use page::{Account, Accounts, NoUser, Provider, SessionToken};
 use store::{AuditEvent, SignIn};
 
 /// Looks up the config file's users by email address, and creates others if that is enabled.
@@ -41,11 +41,13 @@ impl Accounts for ConfigAccounts {
         &self,
         account: Account,
         until: Timestamp,
-    ) -> BoxFuture<'static, Result<Option<SessionToken>, String>> {
+    ) -> BoxFuture<'static, Result<Result<SessionToken, NoUser>, String>> {
         let engine = self.0.clone();
         async move {
             warn_about_group_paths(&engine.config(), &account.groups);
-            let Some((name, email)) = Box::pin(user_of(&engine, &account)).await? else { return Ok(None) };
+            let Some((name, email)) = Box::pin(user_of(&engine, &account)).await? else {
+                return Ok(Err(why_no_user(&engine, &account)));
+            };
             let Account { issuer, groups, .. } = account;
             let sign_in = SignIn { issuer, groups, expires_at: until };
             let (admin, user) = (Admin::new(engine), Principal::User(&name));
@@ -63,7 +65,7 @@ impl Accounts for ConfigAccounts {
             };
             let (created, _) = store::audited(event, admin.create_token(user, user, request)).await;
             let (token, secret) = created.map_err(|error| error.to_string())?;
-            Ok(Some(SessionToken { id: token.id.to_string(), secret }))
+            Ok(Ok(SessionToken { id: token.id.to_string(), secret }))
         }
         .boxed()
     }
@@ -94,6 +96,12 @@ async fn user_of(engine: &Engine, account: &Account) -> Result<Option<(String, S
         engine.create_user(user).await.map_err(|error| error.to_string())?;
     }
     Ok(find())
+}
+
+fn why_no_user(engine: &Engine, account: &Account) -> NoUser {
+    let creates_users = engine.config().server.oidc.as_ref().is_some_and(|oidc| oidc.create_users);
+    let is_taken = engine.created_user_named(&account.email.to_lowercase()).is_some();
+    if creates_users && is_taken { NoUser::OfAnotherAccount } else { NoUser::Unknown }
 }
 
 /// Keycloak sends `/ops` for the group `ops`. Subgroups can share a name, so only the whole path matches.

@@ -139,6 +139,7 @@ impl World {
             path if path.contains("/changes/") => json!({ "runs": [] }).to_string(),
             path if path.ends_with("/freezes") => json!({ "workspaces": ["*"], "reason": new }).to_string(),
             path if path.contains("/freezes/") => json!({ "name": new }).to_string(),
+            path if path.ends_with("/users/actions/unlink") => json!({ "name": new }).to_string(),
             "/api/signalbox/v1/runs/{run}/actions/override" => {
                 json!({ "codes": ["frozen"], "reason": new }).to_string()
             }
