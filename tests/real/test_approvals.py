@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from harness.forge_stubs import GitHub, GitLab
+from harness.forge_stubs import SERVER, GitHub, GitLab, Signature
 from harness.gitea import Gitea, Repository
 from harness.util import wait_for
 from harness.workflow import connect, monorepo, root, run_of, watch
@@ -14,7 +14,7 @@ from harness.workflow import connect, monorepo, root, run_of, watch
 USERS = {"ada": "maintainer", "bob": "outsider", "cyd": None}
 
 
-def require_approval(daemon, url, connection):
+def require_approval(daemon, url, connection, names=("prod",)):
     """Applies the first commit, and then adds a rule."""
     connect(daemon, connection | {"poll_interval": "1s"})
     for user, login in USERS.items():
@@ -22,10 +22,12 @@ def require_approval(daemon, url, connection):
         digest = hashlib.sha256(user.encode()).hexdigest()
         daemon.extra_config += f'user "{user}" {{\ntoken_sha256 = "{digest}"\n{link}\n}}\n'
     daemon.extra_config += f'team "ops" {{ members = {json.dumps(list(USERS))} }}\n'
-    watch(daemon, "prod", url, vcs="push = true", auto_apply=True, access={"ops": "write"})
+    for name in names:
+        watch(daemon, name, url, vcs="push = true", auto_apply=True, access={"ops": "write"})
     daemon.start()
-    daemon.apply("prod")
-    daemon.extra_config += 'approval "prod" {\nworkspaces = ["prod"]\nteams = ["ops"]\n}\n'
+    for name in names:
+        daemon.apply(name)
+    daemon.extra_config += 'approval "prod" {\nworkspaces = ["prod*"]\nteams = ["ops"]\n}\n'
     daemon.restart()
 
 
@@ -101,14 +103,20 @@ OWN = ("maintainer", "maintainer")
 KNOWN, UNKNOWN = (1, ["bob", "cyd"]), (2, ["bob", "cyd"])
 # The authors and committers of a pull request that `maintainer` opens, and the rule that follows.
 ON_GITHUB = [
-    ([OWN, ("maintainer", "web-flow")], KNOWN),
+    ([OWN, ("maintainer", "web-flow"), ("maintainer", SERVER)], KNOWN),
     ([OWN] * 120 + [("maintainer", "outsider")], (1, ["cyd"])),
     ([("nobody", "maintainer")], UNKNOWN),
     # GitHub lists at most this many.
     ([OWN] * 250, UNKNOWN),
 ]
-# GitLab's commits name no accounts.
-ON_GITLAB = [([OWN, OWN], KNOWN), ([OWN, ("outsider", "outsider")], UNKNOWN), ([OWN] * 250, UNKNOWN)]
+ON_GITLAB = [
+    ([OWN, ("maintainer", SERVER), Signature(*OWN, is_merge=True)], KNOWN),
+    ([OWN, ("maintainer", "outsider")], (1, ["cyd"])),
+    ([("nobody", "nobody")], UNKNOWN),
+    ([OWN, ("maintainer", "nobody")], UNKNOWN),
+    # One query lists at most 100.
+    ([OWN] * 101, UNKNOWN),
+]
 
 
 @pytest.mark.parametrize(
@@ -128,13 +136,40 @@ def test_authors_on_other_forges(daemon, tmp_path, kind, cases):
         for index, (commits, expected) in enumerate(cases):
             files = {"envs/prod/main.tf": root(f"size-{index}")}
             number, _ = forge.open(f"topic-{index}", files, author="maintainer", commits=commits)
-            # The forge knows of a merge before anyone sees its commit.
-            with forge.lock:
-                merged = forge.merge(number)
-            check(merged, expected)
+            check(forge.merge(number), expected)
 
         # Anyone could have pushed the head of an open pull request.
         _, head = forge.open("pushed", {"envs/prod/main.tf": root("pushed")}, author="maintainer")
         forge.clone.git("push", forge.clone.url, f"{head}:main")
         check(head, (2, ["ada", "bob", "cyd"]))
     assert forge.problems == []
+
+
+def rules_by_workspace(daemon):
+    waiting = json.loads(daemon.cli("--json", "run", "waiting", token="cyd").stdout)
+    return {
+        one["workspace"]: (rule["required"], rule["can_approve"]) for one in waiting for rule in one["rules"]
+    }
+
+
+def test_workspaces_share_the_lookup_of_a_commit(daemon, tmp_path):
+    names = ("prod", "prod-east", "prod-west")
+    with closing(GitHub(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo(*names))
+        require_approval(daemon, forge.clone_url, forge.connection(), names)
+        files = {"modules/app/more.tf": 'resource "terraform_data" "more" {}\n'}
+        merged = forge.merge(forge.open("topic", files, author="maintainer")[0])
+        wait_for("all plans", lambda: rules_by_workspace(daemon) == dict.fromkeys(names, KNOWN))
+        paths = [path.removeprefix(forge.root) for *_, path in forge.requests]
+        assert (paths.count(f"/commits/{merged}/pulls"), paths.count("/pulls/1/commits")) == (1, 1)
+
+
+def test_a_failed_lookup_is_repeated_while_the_plan_waits(daemon, tmp_path):
+    with closing(GitLab(tmp_path / "forge")) as forge:
+        forge.clone.push(monorepo("prod"))
+        require_approval(daemon, forge.clone_url, forge.connection())
+        forge.fault = lambda method, path: "/repository/commits/" in path and (502, {})
+        forge.merge(forge.open("topic", {"envs/prod/main.tf": root("large")}, author="maintainer")[0])
+        assert wait_for("the plan", lambda: rules_by_workspace(daemon)) == {"prod": (2, list(USERS))}
+        forge.fault = lambda method, path: None
+        wait_for("its author", lambda: rules_by_workspace(daemon) == {"prod": KNOWN})

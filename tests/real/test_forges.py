@@ -113,7 +113,8 @@ def test_every_page_of_pull_requests_is_handled(daemon, forge):
     await_status(forge, draft, "pending", description="draft")
     await_status(forge, fork, "pending", description="approval")
     await_comment(forge.comments_of, number, "Planned: 1 to add")
-    assert (commits(daemon, "prod"), forge.statuses(old), forge.comments_of(4)) == ([head], {}, [])
+    await_status(forge, old, "pending", description="signalbox vcs plan")
+    assert (commits(daemon, "prod"), forge.comments_of(1), forge.comments_of(4)) == ([head], [], [])
 
     daemon.cli("vcs", "plan", "prod", "1")
     await_status(forge, old, "success")
@@ -366,7 +367,7 @@ def test_refused_statuses_delay_nothing_and_converge(daemon, gitlab):
     assert sum(path.endswith(sha) for _, path in gitlab.writes()) < 10
     assert "protected branch main" in doctor(daemon, 1)
     gitlab.role = gitlab.MAINTAINER
-    wait_for("all statuses", lambda: len(gitlab.statuses(sha)) == len(idle))
+    wait_for("all statuses", lambda: len(gitlab.statuses(sha)) == len(idle) + 1)
     wait_for("no error", lambda: "returned 403" not in daemon.cli("vcs", "explain", "prod").stdout)
 
 
@@ -606,3 +607,73 @@ def test_a_pull_request_and_its_merge_are_separate_changes(daemon, gitlab):
     daemon.cli("vcs", "sync")
     daemon.cli("change", "show", "latest", "--follow", status=4)
     assert [one["cause"] for one in daemon.json("change", "list")["changes"]] == ["push", "pull-request"]
+
+
+@pytest.mark.slow
+def test_a_failure_beyond_50_workspaces_fails_the_push(daemon, gitlab):
+    idle = [f"idle-{number}" for number in range(51)]
+    gitlab.clone.push(monorepo(*idle))
+    start(daemon, gitlab, [*idle, "prod"])
+    for name in idle:
+        daemon.cli("workspace", "lock", name)
+    sha = gitlab.clone.push(BROKEN | {"modules/app/extra.tf": "# Every workspace calls this module.\n"})
+    deliver(daemon, *gitlab.delivery())
+    for context in (APPLY, "signalbox (apply)"):
+        await_status(gitlab, sha, "failed", context)
+    assert len(gitlab.statuses(sha)) <= 52
+
+
+def test_a_poll_reads_only_the_merge_requests_that_changed(daemon, gitlab):
+    gitlab.ci, gitlab.page_size = "merged results", 100
+    start(daemon, gitlab)
+    heads = dict(gitlab.open(f"docs-{index}", {"README.md": f"{index}\n"}) for index in range(4))
+    daemon.cli("vcs", "sync")
+    for head in heads.values():
+        await_status(gitlab, head, "success")
+    seen = len(gitlab.requests)
+    daemon.cli("vcs", "sync")
+    pipeline = gitlab.run_pipeline(2, "merged results")
+    deliver(daemon, *gitlab.delivery("Pipeline Hook"))
+    wait_for("the status", lambda: pipeline.jobs.get("signalbox") == "success")
+    paths = {path for _, method, path in gitlab.requests[seen:] if method == "GET"}
+    expected = ("merge_requests", "pipelines", "merge_requests/2", f"repository/commits/{pipeline.sha}")
+    assert paths <= {f"{gitlab.root}/{path}" for path in expected}
+
+
+def test_a_new_head_is_planned_again_if_its_plan_can_differ(daemon, gitlab):
+    variable = "TFC_CONFIGURATION_VERSION_GIT_COMMIT_SHA"
+    use = f'variable "{variable}" {{}}\noutput "commit" {{ value = var.{variable} }}\n'
+    gitlab.clone.push({"envs/dev/commit.tf": use})
+    start(daemon, gitlab, ("prod", "dev"))
+
+    def planned(sha):
+        """The workspaces that got a run for this head."""
+        daemon.cli("vcs", "sync")
+        await_status(gitlab, sha, "success")
+        return [name for name in ("prod", "dev") if sha in commits(daemon, name)]
+
+    number, head = gitlab.open("topic", change("large") | change("large", "dev"))
+    assert planned(head) == ["prod", "dev"]
+    assert planned(gitlab.push(number, {"README.md": "Text\n"})) == ["dev"]
+    assert planned(gitlab.push(number, change("huge"))) == ["prod", "dev"]
+    # An empty commit is a request to plan again.
+    assert planned(gitlab.push(number, {})) == ["prod", "dev"]
+
+
+@pytest.mark.slow
+def test_after_many_writes_github_gets_only_summaries_and_results(daemon, github):
+    idle = [f"idle-{number}" for number in range(50)]
+    github.clone.push(monorepo(*idle))
+    start(daemon, github, ["prod", *idle])
+    for name in "ab":
+        github.open(name, {"modules/app/extra.tf": f"# {name}"}, draft=True)
+    deliver(daemon, *github.delivery())
+    wait_for("60 writes", lambda: len(github.writes()) >= 60)
+    number = open_planned(daemon, github)
+    await_status(github, github.pulls[number]["sha"], "success", "signalbox/prod")
+    await_comment(github.comments_of, number, "Planned: 1 to add")
+    # A further pull request takes long enough for postponed statuses to show.
+    _, head = github.open("docs", {"README.md": "Text\n"})
+    deliver(daemon, *github.delivery())
+    await_status(github, head, "success")
+    assert len(github.writes()) <= 68
