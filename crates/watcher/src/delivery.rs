@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use automation::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
 use automation::statuses::{Naming, Pages, unresolved, wanted};
-use automation::{PostedComment, PostedStatus, PullRequest, Pushed};
+use automation::{Hold, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::Tracked as _;
@@ -241,7 +241,8 @@ impl Reporter {
 
 /// Whether the comment will change again, on a forge that allows few writes.
 fn is_throttled(of: &PullRequests<'_>, record: &PullRequest) -> bool {
-    of.link.connection.site.kind.profile().limits_writes && !record.active_runs().is_empty()
+    let awaits_apply = record.plans.values().any(|entry| entry.progress == Progress::Held(Hold::AwaitsApply));
+    of.link.connection.site.kind.profile().limits_writes && (awaits_apply || !record.active_runs().is_empty())
 }
 
 /// The comments to write. Deletes the comment records of pull requests that are no longer tracked.

@@ -33,7 +33,7 @@ impl Kind {
         match self {
             Self::Withdrawal | Self::Summary | Self::Comment => None,
             Self::Failure => Some(400),
-            Self::Detail | Self::Obsolete => Some(120),
+            Self::Detail | Self::Obsolete => Some(100),
             Self::Progress => Some(60),
         }
     }

@@ -119,8 +119,11 @@ impl Oracle {
             let Some((_, merged_at)) = pull.merged.filter(|(commit, _)| history.contains(commit)) else {
                 continue;
             };
-            let plans = self
-                .plans_of(outside, run.workspace, pull.head())
+            let has_final_code =
+                |head: &&Commit| !outside.repository.affects(run.workspace, **head, pull.head());
+            let heads = pull.heads.iter().filter(has_final_code);
+            let plans = heads
+                .flat_map(|head| self.plans_of(outside, run.workspace, *head))
                 .filter_map(|run| outside.plans.get(&run.id));
             reviewed.extend(
                 plans

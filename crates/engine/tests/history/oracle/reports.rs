@@ -184,6 +184,11 @@ impl Reports<'_> {
         if own != Failure || !needs_net {
             return own;
         }
+        // Without a declared dependency, only an earlier success shows whose state the failed plan has read.
+        let is_declared = self.outside.settings.ancestors(run.workspace).contains(&Workspace::Net);
+        if !is_declared && self.status(pull.head(), run.workspace).is_some_and(|status| status.state == own) {
+            return own;
+        }
         let Some(status) = self.status(pull.head(), Workspace::Net) else { return own };
         let listed = status.run.filter(|run| {
             pull.comments[0].contains(&run.to_string()) && !self.was_cut_short(&self.oracle.run(*run))
