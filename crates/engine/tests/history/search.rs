@@ -16,6 +16,9 @@ const SHRINK_ATTEMPTS: u64 = 200;
 /// In this many histories, every pair of features must meet.
 const LONG_SEARCH: u64 = 2500;
 
+/// A long search reports this often, so that it can be continued after an interruption.
+const PROGRESS_EVERY: u64 = 100;
+
 fn setting(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
@@ -52,6 +55,9 @@ pub fn run(default_count: u64) {
                 }
                 numbers.push(number);
             }
+        }
+        if number % PROGRESS_EVERY == 0 {
+            eprintln!("Histories {first} to {number} are done. The failing ones, by violation: {failures:?}");
         }
     }
     for (situation, count) in totals {

@@ -84,6 +84,12 @@ impl Oracle {
                         && other.commit == run.commit
                         && run.origin == Origin::Trigger
             }
+            // The replacement of a push's run holds no run that came before that push.
+            Origin::Trigger
+                if other.is_of_push && push(other) > push(run) && other.queued_at > run.queued_at =>
+            {
+                false
+            }
             Origin::Trigger => waits_for_triggers && other.exists && !other.state.is_final(),
             _ => run.batch.is_some() && other.batch == run.batch,
         };
