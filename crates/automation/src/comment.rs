@@ -24,7 +24,7 @@ pub struct Comment<'a> {
     pub head: &'a str,
     /// The target branch.
     pub base: &'a str,
-    /// Why nothing could be planned.
+    /// Why nothing is planned.
     pub obstacle: Option<&'a str>,
     /// The pull request's number.
     pub number: u64,
@@ -116,7 +116,6 @@ impl Comment<'_> {
             format!("### Terraform plan for {}\n\n", code(self.head.get(..10).unwrap_or(self.head)));
         let _ = match self.obstacle {
             Some(obstacle) => writeln!(text, "{obstacle}.\n"),
-            None if self.plans.is_empty() => writeln!(text, "No workspace is affected."),
             None => writeln!(text, "Plans show the result of merging into {}.\n", code(self.base)),
         };
         for (directory, note) in self.notes.iter().take(MAX_NOTES) {

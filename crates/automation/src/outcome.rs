@@ -64,6 +64,15 @@ impl Followed {
 }
 
 impl PullRequest {
+    /// Says why no workspace is planned.
+    pub fn lack_of_effect(&self) -> &'static str {
+        // The record of a merge is marked as skipped too.
+        match self.merge == Merge::Skipped && (self.closed.is_none() || self.plans.is_empty()) {
+            true => "No workspace follows the target branch",
+            false => "No workspace is affected",
+        }
+    }
+
     /// Returns the summary status if there is no merge result to plan.
     pub fn obstacle(&self) -> Option<Outcome> {
         match self.merge {

@@ -306,6 +306,7 @@ impl PullRequest {
                 commit: entry.commit.clone(),
                 inputs: entry.inputs,
                 kept_from: Some(entry.kept_from.as_ref().unwrap_or(&self.head).clone()),
+                conditions: entry.conditions,
                 forecast: entry.forecast,
                 ..Entry::new(&entry.workspace, Progress::Started(plan.clone()))
             };
@@ -331,7 +332,11 @@ impl PullRequest {
                 chosen.insert(push.workspace, push);
             }
         }
-        let entry = |push: &Pushed| Entry::new(&push.name, Progress::Started(push.followed.clone()));
+        let merged_as = self.closed.as_ref().and_then(|closed| closed.merged_as.as_ref());
+        let entry = |push: &Pushed| Entry {
+            commit: (merged_as != Some(&push.tip.sha)).then(|| push.tip.sha.clone()),
+            ..Entry::new(&push.name, Progress::Started(push.followed.clone()))
+        };
         self.applies.extend(chosen.into_iter().map(|(id, push)| (id, entry(push))));
     }
 
@@ -377,7 +382,7 @@ impl Entry {
 
     /// Returns the run that is no longer needed.
     fn replace(&mut self, progress: Progress) -> Option<RunId> {
-        self.kept_from = None;
+        (self.kept_from, self.conditions) = (None, None);
         match std::mem::replace(&mut self.progress, progress) {
             Progress::Started(plan)
                 if plan.outcome.state == StatusState::Success || plan.failure.is_some() =>

@@ -236,7 +236,7 @@ pub struct Entry {
     pub reason: String,
     /// The current plan.
     pub progress: Progress,
-    /// The merge result that is planned. Earlier releases planned the head.
+    /// The merge result that is planned. Earlier releases planned the head. After the merge, the run's commit if it is a later one.
     #[serde(default)]
     pub commit: Option<String>,
     /// See [`PlanningWorkspace::inputs`](crate::PlanningWorkspace::inputs).
@@ -263,6 +263,9 @@ pub struct Entry {
     /// The earlier head that the current plan was made for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_from: Option<String>,
+    /// Identifies the variables, settings and policies of the current plan. Without it, a new head cannot keep the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conditions: Option<u64>,
 }
 
 /// What a pull request's plan would wait for if it were merged now.
@@ -290,6 +293,7 @@ impl Entry {
             has_unapplied_base: false,
             forecast: Forecast::default(),
             kept_from: None,
+            conditions: None,
         }
     }
 

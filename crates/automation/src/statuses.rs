@@ -8,7 +8,7 @@ use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
 use crate::posted::{PUSH_SUFFIX, PostedStatus};
-use crate::records::{Entry, Merge, PullRequest, Pushed};
+use crate::records::{Entry, PullRequest, Pushed};
 
 /// How many workspaces get a status of their own on one commit. As many more get one if they fail. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
@@ -109,10 +109,7 @@ impl PullRequest {
                 Success,
                 format!("Not planned: the merge starts runs in {}", text::count(starts, "workspace")),
             ),
-            None if self.merge == Merge::Skipped && self.plans.is_empty() => {
-                Outcome::new(Success, "No workspace follows the target branch")
-            }
-            None => Outcome::new(Success, "No workspace is affected"),
+            None => Outcome::new(Success, self.lack_of_effect()),
             // It has no comment that could name the command.
             Some((outcome, entry)) if self.dormant => Outcome::new(
                 outcome.state,

@@ -4,7 +4,7 @@ use automation::discovery::Proposal;
 use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 
 use crate::discover;
-use crate::kept_plans::{holds_for_any_commit, previous_head};
+use crate::kept_plans::{has_same_conditions, holds_for_any_commit, previous_head};
 use crate::pull_requests::PullRequests;
 use crate::trees::Trees;
 use crate::triggers::{Diffs, MOVED};
@@ -100,6 +100,7 @@ impl PullRequests<'_> {
                 previous.filter(|previous| previous.roots.workspaces.get(&watch.name) == proposal)
                 && let Some(entry) = previous.plans.get(&watch.workspace)
                 && let Impact::Unaffected(_) = diffs.impact(watch, entry.commit.as_deref(), &to).await?
+                && has_same_conditions(self.context, watch, proposal, entry).await?
                 && holds_for_any_commit(self.context, entry).await?
             {
                 analysis.unchanged.insert(watch.workspace);

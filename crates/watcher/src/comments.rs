@@ -108,15 +108,19 @@ impl Comments {
                 self.details.insert(run.id, (run.state, details));
             }
         }
-        let rows = |entries: Entries<'a>| {
+        let rows = |entries: Entries<'a>, is_merged: bool| {
             let rows = entries.into_iter().map(|(id, entry)| {
                 let run = entry.progress.run();
                 let details = run.and_then(|run| self.details.get(&run)).map(|(_, details)| details);
                 let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
+                let mut outcome = entry.outcome();
+                if let Some(commit) = entry.commit.as_ref().filter(|_| is_merged) {
+                    outcome.description += &format!("; this is the run of the later commit {commit:.7}");
+                }
                 Row {
                     workspace: &entry.workspace,
                     url,
-                    outcome: entry.outcome(),
+                    outcome,
                     has_unapplied_base: entry.has_unapplied_base,
                     details,
                     command: entry.progress.command(),
@@ -130,6 +134,7 @@ impl Comments {
             rows.collect()
         };
         let obstacle = record.obstacle().map(|outcome| outcome.description);
+        let obstacle = obstacle.or_else(|| plans.is_empty().then(|| record.lack_of_effect().to_owned()));
         let PullRequest { head, base, link, starts, .. } = record;
         let starts = starts.iter().filter(|(id, _)| allows_comment(repository, **id) != Some(false));
         let mut starts: Vec<_> =
@@ -140,7 +145,7 @@ impl Comments {
             base,
             obstacle: obstacle.as_deref(),
             number: link.number,
-            plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
+            plans: if obstacle.is_some() { Vec::new() } else { rows(plans, false) },
             starts,
             notes: record
                 .roots
@@ -149,7 +154,7 @@ impl Comments {
                 .chain(&record.roots.warnings)
                 .map(|note| (&*note.directory, &*note.text))
                 .collect(),
-            applies: rows(applies),
+            applies: rows(applies, true),
         }
         .render())
     }

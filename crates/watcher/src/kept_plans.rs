@@ -1,15 +1,23 @@
 //! The facts that decide whether a pull request's new head keeps a plan of the previous one.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::io::{self, Read};
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::time::SystemTime;
 
+use automation::discovery::Proposal;
 use automation::{Entry, PreviousHead, PullRequest};
+use config::PolicySource;
 use engine::WatcherPort;
-use engine::repositories::Repository;
+use engine::repositories::{Repository, Watch};
 use lifecycle::State;
+use store::{Settings, Workspace};
 
 /// The length of git's shortest usual abbreviation of a hash.
 const SHORT_HASH: usize = 7;
 const CHUNK_BYTES: u64 = 1 << 16;
+const MAX_POLICY_FILES: usize = 2000;
 
 /// `None` if the push changed no file, which is how users ask for new plans.
 pub(crate) async fn previous_head<'a>(
@@ -19,6 +27,61 @@ pub(crate) async fn previous_head<'a>(
     let previous = record.previous.as_ref()?;
     let changed = repository.live.mirror.changed_paths(&previous.head, &record.head).await.ok()?;
     (!changed.is_empty()).then_some(previous)
+}
+
+/// Identifies the settings and policies of a plan. `None` if a policy set from git or the API applies, whose content is unknown until
+/// the check. The settings contain secrets, so the hash has a key, which lasts until the daemon stops.
+pub(crate) async fn conditions(
+    context: &WatcherPort,
+    workspace: &Workspace,
+    settings: &Settings,
+) -> Option<u64> {
+    static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+    let authorizer = context.authorizer();
+    let (mut policies, mut directories) = (Vec::new(), Vec::new());
+    for set in authorizer.policy_sets_of(workspace) {
+        let PolicySource::Directory(directory) = &set.source else { return None };
+        let secrets =
+            Vec::from_iter(set.sensitive_parameters.values().map(|value| value.expose().to_string()));
+        policies.push((format!("{set:?}"), secrets));
+        directories.push(directory.clone());
+    }
+    if !authorizer.policy_sets_of_api(workspace).is_empty() {
+        return None;
+    }
+    let files = match directories.is_empty() {
+        true => Vec::new(),
+        false => async_util::blocking(move || modification_times(directories)).await?,
+    };
+    Some(KEY.hash_one((serde_json::to_vec(settings).ok()?, policies, files)))
+}
+
+/// Everything below these directories. `None` if there is too much, or something cannot be read.
+fn modification_times(mut unread: Vec<PathBuf>) -> Option<Vec<(PathBuf, SystemTime, u64)>> {
+    let mut all = Vec::new();
+    while let Some(path) = unread.pop() {
+        let metadata = path.metadata().ok().filter(|_| all.len() < MAX_POLICY_FILES)?;
+        if metadata.is_dir() {
+            unread.extend(path.read_dir().ok()?.flatten().map(|entry| entry.path()));
+        }
+        all.push((path, metadata.modified().ok()?, metadata.len()));
+    }
+    all.sort();
+    Some(all)
+}
+
+/// Whether a plan that is queued now would have the settings and policies of the entry's.
+pub(crate) async fn has_same_conditions(
+    context: &WatcherPort,
+    watch: &Watch,
+    proposal: Option<&Proposal>,
+    entry: &Entry,
+) -> Result<bool, store::Error> {
+    let (Some(config), Some(then)) = (&watch.pull_requests, entry.conditions) else { return Ok(false) };
+    let workspace = context.store().workspace(watch.workspace).await?;
+    let Ok(mut settings) = context.settings_for(&workspace, proposal).await else { return Ok(false) };
+    engine::restrict_for_pull_request(&mut settings, config);
+    Ok(conditions(context, &workspace, &settings).await == Some(then))
 }
 
 /// Whether the entry's run passed without an override, and its plan does not contain the hash of the planned commit.

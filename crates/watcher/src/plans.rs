@@ -10,6 +10,7 @@ use lifecycle::{Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs::{GitName, Tip};
 
+use crate::kept_plans::conditions;
 use crate::order::QUEUED_AT_ONCE;
 use crate::pull_requests::PullRequests;
 use crate::records::SOURCE;
@@ -46,7 +47,7 @@ impl PullRequests<'_> {
         let Progress::Requested { run, by, is_replan } = &entry.progress else { return Ok(()) };
         let queued = match (self.context.store().runs_with(&[*run]).await?.remove(run), record.merge.clone())
         {
-            (Some(existing), _) => Ok(existing),
+            (Some(existing), _) => Ok((existing, None)),
             _ if record.closed.is_some() => {
                 entry.progress = Progress::Held(Hold::Closed);
                 return Ok(());
@@ -78,7 +79,8 @@ impl PullRequests<'_> {
             (None, _) => return Ok(()),
         };
         match queued {
-            Ok(run) => {
+            Ok((run, conditions)) => {
+                entry.conditions = conditions;
                 entry.progress = Progress::Started(Followed::planning(run.id));
                 entry.commit = run.options.commit.and_then(|commit| commit.merge).map(|merge| merge.commit);
             }
@@ -88,13 +90,14 @@ impl PullRequests<'_> {
         Ok(())
     }
 
+    /// Returns the run, with its [`conditions`].
     async fn queue(
         &self,
         record: &PullRequest,
         id: WorkspaceId,
         mut merge: PlannedMerge,
         submission: Submission<'_>,
-    ) -> Result<Run, Refusal> {
+    ) -> Result<(Run, Option<u64>), Refusal> {
         let workspace = self.context.store().workspace(id).await?;
         let proposal = record.roots.workspaces.get(&workspace.name);
         let mut settings = self.context.settings_for(&workspace, proposal).await?;
@@ -129,6 +132,7 @@ impl PullRequests<'_> {
             configuration_version,
             ..RunRequest::default()
         };
-        self.context.queue_with(&workspace, settings, submission, &request).await
+        let conditions = conditions(self.context, &workspace, &settings).await;
+        Ok((self.context.queue_with(&workspace, settings, submission, &request).await?, conditions))
     }
 }

@@ -76,6 +76,25 @@ fn new_head_keeps_unaffected_plans() {
 }
 
 #[test]
+fn new_head_keeps_no_plan_with_an_old_variable() {
+    net(Manual, &[Policies])
+        .after(&[OPEN])
+        .after(&[Git(Update(0, &[(App, A)]))])
+        .expect_plans(1)
+        .after(&[RotateSecret, Git(Update(0, &[(App, A)]))])
+        .expect_plans(2);
+}
+
+#[test]
+fn comment_says_when_a_later_commit_replaced_the_merge() {
+    net(Manual, &[Supersede])
+        .after(&[OPEN])
+        .after(&[Git(Squash(0))])
+        .after(&[Git(Revert)])
+        .expect_comment("the later commit");
+}
+
+#[test]
 fn merge_conflict_fails_status() {
     net(Manual, &[])
         .after(&[OPEN, Git(Push(&[(Net, B)]))])
