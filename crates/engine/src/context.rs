@@ -25,11 +25,11 @@ use crate::agents::board::Board;
 use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
+use crate::repositories::called::CalledRepositories;
 use crate::repositories::{Connector, Watched};
 use crate::revisions::RecentParts;
 use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
-use crate::stage::module_login::CalledRepositories;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};
 use crate::workspaces::declare::FileManaged;
 

@@ -3,6 +3,7 @@
 //! The engine reads these to pin, order and stage runs. The `watcher` crate keeps them fetched.
 
 mod api_settings;
+pub(crate) mod called;
 mod commits;
 mod error;
 mod masking;

@@ -9,6 +9,7 @@ use lifecycle::Stage;
 use runner::{Ended, steps};
 use store::Run;
 
+use super::job::settings_of;
 use super::module_login;
 use crate::context::Context;
 use crate::logs::log;
@@ -61,7 +62,11 @@ pub(super) async fn append_module_advice(context: &Context, run: &Run, ended: &E
     if !log::tail(context, run, Stage::Plan).await.is_ok_and(|log| lacks_git_login(step, &log)) {
         return why;
     }
-    module_login::advice(context, run).await.map(|advice| format!("{why}\n{advice}")).unwrap_or(why)
+    let Ok(settings) = settings_of(context, run) else { return why };
+    module_login::advice(context, run, &settings)
+        .await
+        .map(|advice| format!("{why}\n{advice}"))
+        .unwrap_or(why)
 }
 
 /// Whether a step that downloads modules had no credentials for git. Terraform may wrap git's message.

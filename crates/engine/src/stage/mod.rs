@@ -11,7 +11,7 @@ mod configuration;
 mod diagnostic;
 mod inputs;
 pub(crate) mod job;
-pub(crate) mod module_login;
+mod module_login;
 mod plan;
 mod plan_files;
 mod policy_check;

@@ -1,24 +1,17 @@
 //! Decides which plans may download modules with a GitHub App's read-only token (docs/guides/forges.md, "Git credentials").
 
-use std::collections::{BTreeSet, VecDeque};
-use std::sync::Arc;
-
 use automation::Provenance;
 use config::PullRequestConfig;
 use lifecycle::StageError;
 use lifecycle::queue::Fetch;
 use runner::job::{LoginScope, ModuleLogin};
 use store::{PinnedCommit, Run, Settings, Source};
-use tokio::sync::Mutex;
 use vcs::Credentials;
 
-use super::job::settings_of;
 use crate::context::Context;
+use crate::repositories::Error;
 use crate::repositories::sources::{self, Connected};
-use crate::repositories::{Error, Git};
 use crate::state::terraform_workspace::{is_from_source, reused_source};
-
-const REMEMBERED_COMMITS: usize = 16;
 
 /// Why a run gets no token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -134,9 +127,8 @@ async fn login(
 }
 
 /// What to do after git found no credentials for a module.
-pub(super) async fn advice(context: &Context, run: &Run) -> Option<String> {
-    let settings = settings_of(context, run).ok()?;
-    let cause = match examine(context, run, &settings).await.ok()?.map(|(_, code)| code) {
+pub(super) async fn advice(context: &Context, run: &Run, settings: &Settings) -> Option<String> {
+    let cause = match examine(context, run, settings).await.ok()?.map(|(_, code)| code) {
         Err(Withheld::NoApp) => "A connection's token is used for modules only if it is a GitHub App's.",
         Err(Withheld::Terragrunt) => "Terragrunt units do not get the GitHub App's token.",
         Err(Withheld::Upload) => "Uploaded configurations do not get the GitHub App's token.",
@@ -154,37 +146,6 @@ pub(super) async fn advice(context: &Context, run: &Run) -> Option<String> {
         "Git has no credentials for a module's repository. {cause} To download it in this run, add a git credential helper, \
          or use SSH (docs/guides/forges.md, \"Git credentials\")."
     ))
-}
-
-/// The module calls of a whole commit.
-struct Called {
-    /// The repositories that the token could read.
-    repositories: BTreeSet<String>,
-    /// Submodules can have further calls.
-    has_submodules: bool,
-}
-
-/// The calls of recent commits, so that the plans of one change read its tree once.
-#[derive(Default)]
-pub(crate) struct CalledRepositories(Mutex<VecDeque<(String, LoginScope, Arc<Called>)>>);
-
-impl CalledRepositories {
-    async fn of(&self, mirror: &dyn Git, commit: &str, scope: &LoginScope) -> Result<Arc<Called>, Error> {
-        let mut recent = self.0.lock().await;
-        if let Some((.., called)) =
-            recent.iter().find(|(known, within, _)| known == commit && within == scope)
-        {
-            return Ok(called.clone());
-        }
-        let tree = mirror.tree(commit, None).await?;
-        let called = Arc::new(Called {
-            repositories: scope.repositories(tree.remote_sources()),
-            has_submodules: tree.submodules().next().is_some(),
-        });
-        recent.truncate(REMEMBERED_COMMITS - 1);
-        recent.push_front((commit.to_owned(), scope.clone(), called.clone()));
-        Ok(called)
-    }
 }
 
 #[cfg(test)]
