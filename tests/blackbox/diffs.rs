@@ -75,7 +75,11 @@ async fn terraform_show_matches_plan_diff() {
     let bare = text::without_colours(&world.log(&run, Stage::Plan).await);
     let shown = desk.terraform(&["show", "saved"]).await.exits(0);
     assert!(shown.contains("~ changed = (sensitive value)"), "{shown}");
-    assert_eq!(diff_of(&shown), diff_of(&bare), "{shown}\n{bare}");
+    // The configuration marks one ID, so the log masks it.
+    let [shown_lines, log_lines] = [&shown, &bare].map(|text| {
+        Vec::from_iter(diff_of(text).into_iter().filter(|line| !line.trim_start().starts_with("~ id ")))
+    });
+    assert_eq!(shown_lines, log_lines, "{shown}\n{bare}");
     let path = format!("plans/{}/json-output-redacted", run.plan_id().unwrap());
     let (_, redacted) = world.api("reader", "GET", &path, serde_json::Value::Null).await;
     assert!(

@@ -4,7 +4,7 @@ use std::io::Read as _;
 use std::sync::Arc;
 
 use lifecycle::Stage;
-use review::{Filter, PlanDiff, Review, Warning};
+use review::{Filter, PlanDiff, PlanSecrets, Review, Warning};
 use store::Run;
 
 use crate::jsonapi::{ApiError, Parameter, Result};
@@ -54,7 +54,12 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
             plan.reader().read_to_end(&mut json).map_err(|error| broken(&error))?;
             PlanDiff::read(&json, is_masked, PlanDiff::MAX_DIFF_BYTES)
         } else {
-            Review::read(plan.reader()).map(|review| PlanDiff::outline(&review, is_masked))
+            Review::read(plan.reader()).and_then(|mut review| {
+                if review.free_texts_mut().next().is_some() {
+                    PlanSecrets::read(plan.reader())?.hide(review.free_texts_mut());
+                }
+                Ok(PlanDiff::outline(&review, is_masked))
+            })
         };
         let mut diff = diff.map_err(|error| broken(&error))?;
         // Paths in a warning contain the run's ID, which would make it differ between workspaces.

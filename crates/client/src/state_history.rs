@@ -1,11 +1,12 @@
 //! Finds, downloads and compares the state versions of a workspace.
 
 use review::Seen;
+use review::state::METADATA;
 use wire::{EffectiveVariable, StateVersion};
 
 use crate::document::{FromDocument, linked};
 use crate::run::user_name;
-use crate::state_diff::{METADATA, StateChange, compare};
+use crate::state_diff::{StateChange, compare};
 use crate::{Client, ClientError, Page, Problems};
 
 /// The differences between two state versions.

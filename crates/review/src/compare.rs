@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::document::is_document;
+use crate::finder::Finder;
 use crate::pairing::{Pair, pairs};
 use crate::secrets::Secrets;
 use crate::seen::{SENSITIVE, UNKNOWN};
@@ -11,7 +12,8 @@ use crate::tree::{Item, Leaf, Node};
 use crate::{Json, LineKind};
 
 /// Compares the sides of a `change` object with complete marks. The result is the member `root` of an object, if given.
-pub(crate) fn change(change: &Json, root: Option<&str>) -> Node {
+/// `shared` finds the secrets of other resources.
+pub(crate) fn change(change: &Json, root: Option<&str>, shared: &Finder) -> Node {
     let side = |value, sensitive, unknown| Side {
         value: change.get(value).filter(|value| **value != Json::Null),
         sensitive: change.member(sensitive),
@@ -19,10 +21,7 @@ pub(crate) fn change(change: &Json, root: Option<&str>) -> Node {
     };
     let before = side("before", "before_sensitive", &Json::Null);
     let after = side("after", "after_sensitive", change.member("after_unknown"));
-    let mut secrets = Secrets::default();
-    for side in [before, after] {
-        secrets.collect(side.json(), side.sensitive);
-    }
+    let secrets = Secrets::of(change, shared);
     let replacing = change.member("replace_paths").items();
     let mut comparison = Comparison { secrets, replacing, path: Vec::new(), source: Source::Plan };
     match root {
@@ -48,7 +47,7 @@ enum Source {
 }
 
 struct Comparison<'p> {
-    secrets: Secrets,
+    secrets: Secrets<'p>,
     /// The paths that force a replacement.
     replacing: &'p [Json],
     path: Vec<Json>,
@@ -120,14 +119,14 @@ impl Comparison<'_> {
         let (before, after) = (before.items(), after.items());
         let pairs = pairs(&before, &after, self.source == Source::Plan);
         let forces_replacement = self.forces_replacement();
-        let item = |Pair { old, new, is_moved }| {
+        let item = |Pair { old, new, moved }| {
             let index = new.or(old).unwrap_or_default();
             let node = self.below(
                 Json::Number(index.to_string()),
                 old.map_or(Side::NONE, |index| before[index]),
                 new.map_or(Side::NONE, |index| after[index]),
             );
-            Item { index, moved_from: old.filter(|_| is_moved), forces_replacement, node }
+            Item { index, moved_from: old.zip(moved), forces_replacement, node }
         };
         pairs.into_iter().map(item).collect()
     }

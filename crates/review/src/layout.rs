@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::document::{self, MAX_INLINE_LEN, is_document};
 use crate::notation::{self, is_identifying, short};
+use crate::pairing::Move;
 use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::tree::{Item, Leaf, Node};
 use crate::{Json, Line, LineKind, compare, context, text_diff};
@@ -17,6 +18,11 @@ use crate::{Json, Line, LineKind, compare, context, text_diff};
 /// JSON that is inside more documents is compared as text, which bounds the recursion.
 const MAX_NESTED_DOCUMENTS: usize = 3;
 const FORCES: &str = "forces replacement";
+const MOVED: &str = "moved from position";
+const RESORTED: &str = "re-sorted from position";
+/// A larger old value is folded if the new one is not known yet.
+const MAX_OUTDATED_LINES: usize = 3;
+const MAX_OUTDATED_BYTES: usize = 2 * MAX_INLINE_LEN;
 
 /// The change of one attribute, of one key of a map, or of one block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,7 +107,10 @@ impl Layout {
             let Some(edit) = edits.last_mut() else { continue };
             if line.kind.is_change() {
                 let mut hasher = DefaultHasher::new();
-                (edit.shape, line.kind, line.depth, &line.note, shape).hash(&mut hasher);
+                let end =
+                    line.note.find(MOVED).or_else(|| line.note.find(RESORTED)).unwrap_or(line.note.len());
+                let note = line.note[..end].trim_end_matches(", ");
+                (edit.shape, line.kind, line.depth, note, shape).hash(&mut hasher);
                 edit.shape = hasher.finish();
             }
             edit.lines.push(line);
@@ -193,8 +202,9 @@ impl Layout {
                 }
                 node => self.node(name, node, depth),
             }
-            if let Some(old) = item.moved_from {
-                self.annotate(start, depth, &format!("moved from position {old}"));
+            if let Some((old, cause)) = item.moved_from {
+                let words = if cause == Move::Resorted { RESORTED } else { MOVED };
+                self.annotate(start, depth, &format!("{words} {old}"));
             }
         }
         self.normalized(name, &normalized, depth);
@@ -224,10 +234,7 @@ impl Layout {
                 0,
             );
         }
-        let text = |(line, _): &(Line, Shape)| {
-            format!("{}{} {}", "  ".repeat(line.depth), line.kind.mark(), line.text)
-        };
-        let text = details.lines.iter().map(text).collect::<Vec<_>>().join("\n");
+        let text = as_text(&details.lines, 0);
         let note = "empty values become null".to_owned();
         self.push(name, "", Line { note, ..Line::new(LineKind::Changed, depth, name.text()) });
         let note = text::count(items.len(), "otherwise unchanged item");
@@ -324,6 +331,9 @@ impl Layout {
                 let start = self.lines.len();
                 self.values(name, before, None, depth + 1);
                 self.annotate(start, depth + 1, "old value");
+                if after.is_some_and(is_unknown) {
+                    self.fold_outdated(start, depth + 1);
+                }
                 if long.is_some() {
                     self.values(name, None, long, depth + 1);
                 }
@@ -332,6 +342,16 @@ impl Layout {
                 Node::Leaf(_) => self.inline(name, before.map(short), after.map(short), depth),
                 node => self.node(name, &node, depth),
             },
+        }
+    }
+
+    /// Folds the lines since `start`, which show a value that only becomes unknown, unless they are few.
+    fn fold_outdated(&mut self, start: usize, depth: usize) {
+        let (count, text) = (self.lines.len() - start, as_text(&self.lines[start..], depth));
+        if count > MAX_OUTDATED_LINES || text.len() > MAX_OUTDATED_BYTES {
+            self.lines.truncate(start);
+            let note = format!("old value, {}", text::count(count, "line"));
+            self.extend(vec![Line { note, ..Line::new(LineKind::Folded, depth, text) }]);
         }
     }
 
@@ -381,6 +401,18 @@ impl Layout {
     }
 }
 
+/// The text of a fold at this depth.
+fn as_text(lines: &[(Line, Shape)], depth: usize) -> String {
+    let text = |(line, _): &(Line, Shape)| {
+        format!("{}{} {}", "  ".repeat(line.depth - depth), line.kind.mark(), line.text)
+    };
+    lines.iter().map(text).collect::<Vec<_>>().join("\n")
+}
+
+fn is_unknown(value: &Json) -> bool {
+    matches!(value, Json::Opaque(text) if text == UNKNOWN)
+}
+
 /// Converts the sides that are set. `None` if one of them cannot be converted.
 fn both<T>(
     before: Option<&str>,
@@ -400,8 +432,7 @@ fn is_short(value: &Json) -> bool {
 
 /// Whether the change has no value to show.
 fn is_blank(leaf: &Leaf) -> bool {
-    let has_no_value =
-        |value: &Json| value.is_empty() || matches!(value, Json::Opaque(text) if text == UNKNOWN);
+    let has_no_value = |value: &Json| value.is_empty() || is_unknown(value);
     !leaf.forces_replacement && leaf.before.iter().chain(&leaf.after).all(has_no_value)
 }
 

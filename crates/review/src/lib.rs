@@ -9,8 +9,9 @@
 //! - The most destructive changes come first, following the order of [`Action`].
 //! - [`Review::counts`] matches Terraform's `Plan: 1 to add, …` line.
 //! - [`Review`] and [`Values`] hold one resource in memory at a time, apart from those whose values were requested.
-//! - A diff never contains a value that Terraform marks as sensitive, or a copy of it in the same resource.
-//! - A diff contains every difference, and folds only unchanged lines and empty values that become `null` beside another change.
+//! - A diff never contains a value that Terraform marks as sensitive, or a copy of it anywhere in the plan.
+//! - A diff contains every difference, including those of order. It folds only unchanged lines, empty values that become
+//!   `null` beside another change, and old values that become unknown.
 //!
 //! Input that is not a plan is an [`Error`]. Unknown fields are ignored, but unknown actions are shown
 //! ([`Action::Other`]), because omitting one would suggest that nothing changes.
@@ -24,6 +25,7 @@ mod document;
 mod drift;
 pub mod edits;
 mod filter;
+mod finder;
 mod fingerprint;
 pub mod group;
 mod ignore;
@@ -32,10 +34,12 @@ mod json;
 mod json_parser;
 mod layout;
 mod line;
+mod marked;
 mod masked;
 mod notation;
 mod pairing;
 mod plan_diff;
+mod plan_secrets;
 mod read;
 mod relevance;
 mod remote_state;
@@ -44,6 +48,8 @@ mod secrets;
 mod seen;
 mod sensitive;
 mod side;
+pub mod state;
+mod state_marks;
 mod steps;
 mod summary;
 mod text_diff;
@@ -67,6 +73,7 @@ pub use json::Json;
 pub use line::{Line, LineKind, printable};
 pub use masked::MaskedPlan;
 pub use plan_diff::PlanDiff;
+pub use plan_secrets::PlanSecrets;
 pub use remote_state::RemoteState;
 pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
@@ -123,6 +130,14 @@ impl Review {
     /// The drift that may have affected the plan, each with its index.
     pub fn relevant_drift(&self) -> impl Iterator<Item = (usize, &Change)> {
         self.drift.iter().enumerate().filter(|(_, change)| change.relevant_attributes.is_some())
+    }
+
+    /// The import IDs and the messages of failed checks, which may quote a secret.
+    pub fn free_texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let messages = self.failed_checks.iter_mut().flat_map(|check| {
+            check.messages.iter_mut().chain(check.instances.iter_mut().flat_map(|one| &mut one.messages))
+        });
+        self.changes.iter_mut().filter_map(|change| change.import_id.as_mut()).chain(messages)
     }
 
     /// Whether applying the plan would do nothing.

@@ -1,7 +1,8 @@
 //! Decides which new item of a list is a changed old one.
 //!
 //! A plan's JSON writes lists and sets alike, and sorts a set by its content, so an edit can move an item. Pairing
-//! objects by position would then report changes that nobody made. They are paired by similarity instead.
+//! objects by position would then report changes that nobody made. They are paired by similarity instead. Nothing in a
+//! plan proves that a collection is a set, so every change of order is reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,20 +20,28 @@ const NAMES: [&str; 6] = ["name", "Name", "Sid", "id", "key", "device_name"];
 pub(crate) struct Pair {
     pub(crate) old: Option<usize>,
     pub(crate) new: Option<usize>,
-    /// Whether the item changes places with another one.
-    pub(crate) is_moved: bool,
+    /// Set if the item changes places with another one.
+    pub(crate) moved: Option<Move>,
+}
+
+/// Why an item changes places.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Move {
+    /// The items are in another order.
+    Reordered,
+    /// Both sides are sorted by content, as a set is, and the item's edit gives it another place.
+    Resorted,
 }
 
 /// Lists every item of both sides once, in the new order.
 pub(crate) fn pairs(old: &[Side<'_>], new: &[Side<'_>], may_be_sets: bool) -> Vec<Pair> {
     if old.len() == 1 && new.len() == 1 {
-        return vec![Pair { old: Some(0), new: Some(0), is_moved: false }];
+        return vec![Pair { old: Some(0), new: Some(0), moved: None }];
     }
     let [old_keys, new_keys] = [old, new]
         .map(|items| items.iter().map(|item| (item.value, item.unknown.any_true())).collect::<Vec<_>>());
-    // By old index. These pairs keep their order.
-    let mut partners: BTreeMap<usize, usize> = BTreeMap::new();
-    let (mut removed, mut added, mut removed_at) = (Vec::new(), Vec::new(), vec![0; old.len()]);
+    let (mut partners, mut removed_at) = (Vec::new(), vec![0; old.len()]);
+    let (mut removed, mut added) = (Vec::new(), Vec::new());
     for (before, after) in align(&old_keys, &new_keys) {
         removed_at[before.clone()].fill(after.start);
         if old_keys[before.clone()] == new_keys[after.clone()] {
@@ -45,27 +54,53 @@ pub(crate) fn pairs(old: &[Side<'_>], new: &[Side<'_>], may_be_sets: bool) -> Ve
         removed.extend(old_objects);
         added.extend(new_objects);
     }
-    let mut crossing = Vec::new();
-    for (before, after) in most_similar(old, new, &removed, &added) {
-        let follows = partners.range(..before).next_back().is_none_or(|(_, other)| *other < after);
-        if follows && partners.range(before..).next().is_none_or(|(_, other)| *other > after) {
-            partners.insert(before, after);
-        } else {
-            crossing.push((before, after));
+    partners.extend(most_similar(old, new, &removed, &added));
+    partners.sort_unstable();
+    let (mut stays, mut cause) = (vec![true; partners.len()], Move::Reordered);
+    if !partners.is_sorted_by_key(|(_, after)| after) {
+        // In a set, only an edit moves an item. In a list, the fewest items move, and if possible the unedited ones, so
+        // that they are named.
+        let may_be_set = may_be_sets && is_in_set_order(old) && is_in_set_order(new);
+        cause = if may_be_set { Move::Resorted } else { cause };
+        stays = heaviest_in_order(&partners, |(before, after)| {
+            let is_edited = old_keys[before] != new_keys[after];
+            let rank = if may_be_set { [!is_edited, true] } else { [true, is_edited] };
+            [before == after, rank[0], rank[1]].map(usize::from)
+        });
+    }
+    let mut pairs: Vec<_> = (0..new.len()).map(|at| Pair { old: None, new: Some(at), moved: None }).collect();
+    let mut unpaired: BTreeSet<usize> = (0..old.len()).collect();
+    for ((before, after), stays) in partners.into_iter().zip(stays) {
+        // Only a block has a heading that can say that it moved.
+        if stays || is_object(old[before]) && is_object(new[after]) {
+            pairs[after] = Pair { old: Some(before), new: Some(after), moved: (!stays).then_some(cause) };
+            unpaired.remove(&before);
         }
     }
-    let is_unordered = crossing.is_empty() || may_be_sets && is_in_set_order(old) && is_in_set_order(new);
-    let mut pairs: Vec<_> =
-        (0..new.len()).map(|at| Pair { old: None, new: Some(at), is_moved: false }).collect();
-    let mut unpaired: BTreeSet<usize> = (0..old.len()).collect();
-    let kept = partners.into_iter().map(|pair| (pair, false));
-    for ((before, after), is_moved) in kept.chain(crossing.into_iter().map(|pair| (pair, !is_unordered))) {
-        pairs[after] = Pair { old: Some(before), new: Some(after), is_moved };
-        unpaired.remove(&before);
-    }
-    pairs.splice(..0, unpaired.into_iter().map(|at| Pair { old: Some(at), new: None, is_moved: false }));
+    pairs.splice(..0, unpaired.into_iter().map(|at| Pair { old: Some(at), new: None, moved: None }));
     pairs.sort_by_key(|pair| pair.new.or(pair.old.map(|index| removed_at[index])));
     pairs
+}
+
+/// Selects the pairs that keep their order and have the greatest total weight. `pairs` are sorted by old position.
+fn heaviest_in_order(pairs: &[(usize, usize)], weight: impl Fn((usize, usize)) -> [usize; 3]) -> Vec<bool> {
+    // The best chain that ends at each new position: its weight and its last pair. The weights ascend.
+    let mut chains = BTreeMap::<usize, ([usize; 3], usize)>::new();
+    let mut previous = Vec::with_capacity(pairs.len());
+    for (index, pair @ (_, after)) in pairs.iter().copied().enumerate() {
+        let best = chains.range(..after).next_back().map(|(_, chain)| *chain);
+        let (own, earlier) = (weight(pair), best.unwrap_or_default().0);
+        let total: [usize; 3] = std::array::from_fn(|rank| own[rank] + earlier[rank]);
+        previous.push(best.map(|(_, last)| last));
+        while let Some((&end, _)) = chains.range(after..).next().filter(|(_, chain)| chain.0 <= total) {
+            chains.remove(&end);
+        }
+        chains.insert(after, (total, index));
+    }
+    let mut selected = vec![false; pairs.len()];
+    let last = chains.last_key_value().map(|(_, chain)| chain.1);
+    std::iter::successors(last, |index| previous[*index]).for_each(|index| selected[index] = true);
+    selected
 }
 
 fn is_object(item: Side<'_>) -> bool {

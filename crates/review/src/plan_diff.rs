@@ -11,8 +11,8 @@ use crate::read::{Plan, describe};
 use crate::resource_diff::ResourceDiff;
 use crate::seen::SENSITIVE;
 use crate::{
-    Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSteps, Review, Seen, Step, StepKind,
-    ValueChange, Warning,
+    Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSecrets, PlanSteps, Review, Seen, Step,
+    StepKind, ValueChange, Warning,
 };
 
 /// Everything that a plan does.
@@ -93,6 +93,9 @@ impl PlanDiff {
     /// If the input is not a plan.
     pub fn read(json: &[u8], is_masked: bool, max_bytes: usize) -> Result<Self, Error> {
         let (mut review, sources) = serde_json::from_slice::<Plan<true>>(json)?.into_review();
+        let secrets = PlanSecrets::scan(&mut serde_json::Deserializer::from_slice(json), &mut |_, _, _| {})?;
+        secrets.hide(review.free_texts_mut());
+        let secrets = &secrets.finder;
         let (mut diffs, mut bytes) = (Vec::new(), 0);
         let mut add = |diff: &mut dyn FnMut() -> ResourceDiff| {
             if bytes <= max_bytes {
@@ -104,13 +107,13 @@ impl PlanDiff {
         for (change, source) in review.changes.iter_mut().zip(&sources.changes) {
             let mut json = source.parse();
             describe(change, &json, false);
-            add(&mut || ResourceDiff::of_resource(change, std::mem::take(&mut json)));
+            add(&mut || ResourceDiff::of_resource(change, std::mem::take(&mut json), secrets));
         }
         for (at, change) in review.relevant_drift() {
-            add(&mut || ResourceDiff::of_resource(change, sources.drift[at].parse()));
+            add(&mut || ResourceDiff::of_resource(change, sources.drift[at].parse(), secrets));
         }
         for (output, source) in review.outputs.iter().zip(&sources.outputs) {
-            add(&mut || ResourceDiff::of_output(&output.name, &source.parse()));
+            add(&mut || ResourceDiff::of_output(&output.name, &source.parse(), secrets));
         }
         let mut plan = Self::outline(&review, false);
         for (entry, ResourceDiff { identity, edits, values }) in plan.entries.iter_mut().zip(diffs) {

@@ -1,5 +1,6 @@
 //! The diff of one resource or output.
 
+use crate::finder::Finder;
 use crate::layout::{self, Edit};
 use crate::notation::short;
 use crate::tree::Node;
@@ -30,12 +31,12 @@ impl ResourceDiff {
         self.identity.len() + lines.chain(texts).sum::<usize>()
     }
 
-    pub(crate) fn of_output(name: &str, json: &Json) -> Self {
-        let tree = compare::change(json, Some(name));
+    pub(crate) fn of_output(name: &str, json: &Json, secrets: &Finder) -> Self {
+        let tree = compare::change(json, Some(name), secrets);
         Self { identity: String::new(), edits: layout::edits(&tree), values: tree.values() }
     }
 
-    pub(crate) fn of_resource(change: &Change, mut json: Json) -> Self {
+    pub(crate) fn of_resource(change: &Change, mut json: Json, secrets: &Finder) -> Self {
         if let (Action::Forget, Json::Object(sides)) = (&change.action, &mut json) {
             // The resource itself stays as it is.
             for (before, after) in [("before", "after"), ("before_sensitive", "after_sensitive")] {
@@ -43,7 +44,7 @@ impl ResourceDiff {
                 sides.insert(after.to_owned(), value);
             }
         }
-        let mut tree = compare::change(&json, None);
+        let mut tree = compare::change(&json, None, secrets);
         let (values, mut identity, mut context) = (tree.values(), String::new(), Vec::new());
         if let Node::Object(_, members) = &mut tree {
             identity = identity_of(members);

@@ -1,89 +1,81 @@
-//! Finds the copies of a resource's sensitive values that providers leave in unmarked attributes.
+//! Hides the copies of sensitive values that providers leave in unmarked attributes.
 
 use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
+use crate::finder::Finder;
+use crate::marked::Marked;
 use crate::seen::SENSITIVE;
+use crate::sensitive::SIDES;
 use crate::{Json, document};
 
-/// Shorter secrets would match unrelated values by chance.
-const MIN_SECRET_LEN: usize = 4;
+/// Shorter secrets would match unrelated values of their own resource by chance.
+pub(crate) const MIN_OWN_LEN: usize = 4;
+/// The same for other resources, and for the parts of a document.
+pub(crate) const MIN_SHARED_LEN: usize = 6;
 
+/// The secrets to hide in one resource.
 #[derive(Default)]
-pub(crate) struct Secrets(BTreeSet<String>);
+pub(crate) struct Secrets<'s> {
+    /// Those of the whole plan or state.
+    shared: Option<&'s Finder>,
+    own: Finder,
+    /// The values in its sensitive documents. Most are harmless, so they are hidden only in its other documents.
+    parts: Finder,
+}
 
-impl Secrets {
-    /// Adds the marked strings, also as they are escaped inside JSON.
-    pub(crate) fn collect(&mut self, value: &Json, marks: &Json) {
-        if !marks.any_true() {
-            return;
+impl<'s> Secrets<'s> {
+    /// The secrets of a `change` object with complete marks.
+    pub(crate) fn of(change: &Json, shared: &'s Finder) -> Self {
+        let mut marked = Marked::default();
+        for (value, marks) in SIDES {
+            marked.add(change.member(value), change.member(marks));
         }
-        let all = marks.covers(value).then_some(&Json::Bool(true));
-        match value {
-            Json::Text(text) if text.len() >= MIN_SECRET_LEN => {
-                let quoted = value.to_string();
-                let escaped = &quoted[1..quoted.len() - 1];
-                let by_terraform =
-                    escaped.replace('&', r"\u0026").replace('<', r"\u003c").replace('>', r"\u003e");
-                self.0.extend([text.clone(), escaped.to_owned(), by_terraform]);
-            }
-            Json::List(items) => {
-                for (index, item) in items.iter().enumerate() {
-                    self.collect(item, all.unwrap_or(marks.item(index)));
-                }
-            }
-            Json::Object(members) => {
-                for (key, member) in members {
-                    self.collect(member, all.unwrap_or(marks.member(key)));
-                }
-            }
-            _ => {}
+        let finder =
+            |texts: &BTreeSet<String>, min| Finder::new(texts.iter().filter(|text| text.len() >= min));
+        Self {
+            shared: Some(shared),
+            own: finder(&marked.whole, MIN_OWN_LEN),
+            parts: finder(&marked.parts, MIN_SHARED_LEN),
         }
     }
 
     pub(crate) fn are_in(&self, text: &str) -> bool {
-        self.occur_in(text) || self.encoded_in(text).is_some()
+        self.hidden(text).is_some()
     }
 
     /// Replaces each secret with a placeholder, also inside base64.
     pub(crate) fn hide(&self, text: &str) -> String {
-        if self.occur_in(text) {
-            return self.replace(text);
-        }
-        match self.encoded_in(text) {
-            Some(plain) if document::decoded(text).is_some() => BASE64_STANDARD.encode(self.replace(&plain)),
-            Some(_) => SENSITIVE.to_owned(),
-            None => text.to_owned(),
-        }
+        self.hidden(text).unwrap_or_else(|| text.to_owned())
     }
 
-    fn occur_in(&self, text: &str) -> bool {
-        self.0.iter().any(|secret| text.contains(secret))
-    }
-
-    /// The decoded text, if it is base64 and contains a secret.
-    fn encoded_in(&self, text: &str) -> Option<String> {
-        self.0.first()?;
-        let plain = String::from_utf8_lossy(&document::decoded_bytes(text)?).into_owned();
-        self.occur_in(&plain).then_some(plain)
-    }
-
-    fn replace(&self, text: &str) -> String {
-        // Mark all matches first, so that overlapping secrets leave no fragment.
-        let mut hidden = vec![false; text.len()];
-        for (start, found) in self.0.iter().flat_map(|secret| text.match_indices(secret)) {
-            hidden[start..start + found.len()].fill(true);
+    /// `None` if the text has no secret.
+    fn hidden(&self, text: &str) -> Option<String> {
+        if self.own.is_empty() && self.shared.is_none_or(Finder::is_empty) {
+            return None;
         }
-        let mut shown = String::new();
-        for (index, char) in text.char_indices() {
-            if !hidden[index] {
-                shown.push(char);
-            } else if index == 0 || !hidden[index - 1] {
-                shown.push_str(SENSITIVE);
+        self.replaced(text).or_else(|| {
+            let plain = self.replaced(&String::from_utf8_lossy(&document::decoded_bytes(text)?))?;
+            let is_document = document::decoded(text).is_some();
+            Some(if is_document { BASE64_STANDARD.encode(plain) } else { SENSITIVE.to_owned() })
+        })
+    }
+
+    fn replaced(&self, text: &str) -> Option<String> {
+        let parts = Some(&self.parts).filter(|parts| !parts.is_empty() && document::is_document(text));
+        let finders = [self.shared, Some(&self.own), parts].into_iter().flatten();
+        let mut matches: Vec<_> = finders.flat_map(|finder| finder.matches(text)).collect();
+        matches.sort_unstable_by_key(|range| range.start);
+        // Overlapping and adjacent secrets get one placeholder, and leave no fragment.
+        let (mut shown, mut end) = (String::new(), None);
+        for range in matches {
+            if end.is_none_or(|end| end < range.start) {
+                shown.extend([&text[end.unwrap_or(0)..range.start], SENSITIVE]);
             }
+            end = end.max(Some(range.end));
         }
-        shown
+        Some(shown + &text[end?..])
     }
 }

@@ -4,7 +4,7 @@ use crate::Json;
 use crate::masked::MASKED_NUMBER;
 
 /// Each side of a change, with the member that marks its sensitive parts.
-const SIDES: [(&str, &str); 2] = [("before", "before_sensitive"), ("after", "after_sensitive")];
+pub(crate) const SIDES: [(&str, &str); 2] = [("before", "before_sensitive"), ("after", "after_sensitive")];
 
 /// Adds the sensitivity marks that terraform leaves out of a `change` object, and shortens each of its `replace_paths`
 /// that leads into a sensitive value, whose keys are sensitive too. `resource_type` is empty for an output.

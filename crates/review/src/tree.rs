@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::notation::path_text;
+use crate::pairing::Move;
 use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::{Json, LineKind, Seen, ValueChange};
 
@@ -25,7 +26,7 @@ pub(crate) struct Leaf {
 pub(crate) struct Item {
     /// The new position, or the old one of a removed item.
     pub(crate) index: usize,
-    pub(crate) moved_from: Option<usize>,
+    pub(crate) moved_from: Option<(usize, Move)>,
     pub(crate) forces_replacement: bool,
     pub(crate) node: Node,
 }
@@ -69,8 +70,15 @@ impl Node {
             }
             Self::List(_, items) => {
                 for Item { index, moved_from, forces_replacement, node } in items {
-                    let (Some(old), Self::Same(value)) = (moved_from, node) else {
+                    let (Some((old, _)), Self::Same(value)) = (moved_from, node) else {
                         below(position(*index), node);
+                        if let Some((old, _)) = moved_from {
+                            let (before, after) = (Some(position(*old)), Some(position(*index)));
+                            let forces_replacement = *forces_replacement;
+                            let moved = Leaf { before, after, forces_replacement, only_sensitivity: false };
+                            let members = vec![("(position)".to_owned(), Self::Leaf(moved))];
+                            below(position(*index), &Self::Object(LineKind::Changed, members));
+                        }
                         continue;
                     };
                     let leaf = |before, after| {
@@ -111,7 +119,7 @@ fn seen(value: Option<&Json>) -> Seen {
     }
 }
 
-fn plain(value: &Json) -> Value {
+pub(crate) fn plain(value: &Json) -> Value {
     match value {
         Json::Null => Value::Null,
         Json::Bool(value) => (*value).into(),

@@ -1,14 +1,12 @@
 //! Attribute-level changes of resources and outputs.
 
-use std::collections::HashMap;
-use std::fmt;
+use std::collections::{HashMap, HashSet};
 use std::io::Read;
 
 use schemars::JsonSchema;
-use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::value::RawValue;
+use serde::{Deserialize, Serialize};
 
+use crate::plan_secrets::{CHANGES, DRIFT, Key, OUTPUTS, PlanSecrets};
 use crate::read::Source;
 use crate::resource_diff::ResourceDiff;
 use crate::tree::Leaf;
@@ -38,9 +36,6 @@ impl ValueChange {
     }
 }
 
-/// A resource's address and deposed key.
-type Key = (String, Option<String>);
-
 impl Values {
     fn new(address: &str, diff: Option<ResourceDiff>) -> Self {
         let address = address.to_owned();
@@ -62,13 +57,10 @@ impl Values {
     /// [`Error`] if the input is not a plan, or cannot be read.
     pub fn read(json: impl Read, of: &[Change], of_drift: bool) -> Result<Vec<Self>, Error> {
         let key = |change: &Change| (change.address.clone(), change.deposed.clone());
-        let mut found: HashMap<Key, Option<Source>> = of.iter().map(|change| (key(change), None)).collect();
-        let list = if of_drift { "resource_drift" } else { "resource_changes" };
-        let mut json = serde_json::Deserializer::from_reader(json);
-        Plan { list, found: &mut found }.deserialize(&mut json)?;
+        let (found, secrets) = find(json, if of_drift { DRIFT } else { CHANGES }, of.iter().map(key))?;
         let of_change = |change: &Change| {
-            let source = found.get(&key(change)).and_then(Option::as_ref);
-            Self::new(&change.address, source.map(|source| ResourceDiff::of_resource(change, source.parse())))
+            let diff = |source: &Source| ResourceDiff::of_resource(change, source.parse(), &secrets.finder);
+            Self::new(&change.address, found.get(&key(change)).map(diff))
         };
         Ok(of.iter().map(of_change).collect())
     }
@@ -78,90 +70,25 @@ impl Values {
     /// # Errors
     /// [`Error`] when the input is not a plan, or can't be read.
     pub fn read_outputs(json: impl Read, of: &[OutputChange]) -> Result<Vec<Self>, Error> {
-        #[derive(Deserialize)]
-        struct Outputs {
-            output_changes: Option<HashMap<String, Box<RawValue>>>,
-        }
-
-        let mut all = serde_json::from_reader::<_, Outputs>(json)?.output_changes.unwrap_or_default();
+        let (found, secrets) = find(json, OUTPUTS, of.iter().map(|output| (output.name.clone(), None)))?;
         let of_output = |OutputChange { name, .. }: &OutputChange| {
-            let source = all.remove(name).map(|change| Source { resource_type: String::new(), change });
-            Self::new(name, source.map(|source| ResourceDiff::of_output(name, &source.parse())))
+            let diff = |source: &Source| ResourceDiff::of_output(name, &source.parse(), &secrets.finder);
+            Self::new(name, found.get(&(name.clone(), None)).map(diff))
         };
         Ok(of.iter().map(of_output).collect())
     }
 }
 
-/// Deserializes one list of the plan, and skips the rest.
-struct Plan<'f> {
-    list: &'static str,
-    found: &'f mut HashMap<Key, Option<Source>>,
-}
-
-impl<'de> DeserializeSeed<'de> for Plan<'_> {
-    type Value = ();
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Plan<'_> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a plan")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        while let Some(name) = map.next_key::<String>()? {
-            if name == self.list {
-                map.next_value_seed(Resources(&mut *self.found))?;
-            } else {
-                map.next_value::<IgnoredAny>()?;
-            }
-        }
-        Ok(())
-    }
-}
-
-struct Resources<'f>(&'f mut HashMap<Key, Option<Source>>);
-
-impl<'de> DeserializeSeed<'de> for Resources<'_> {
-    type Value = ();
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_any(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Resources<'_> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a list of changes")
-    }
-
-    fn visit_unit<E>(self) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
-        while let Some(resource) = list.next_element::<Resource>()? {
-            if let Some(place) = self.0.get_mut(&(resource.address, resource.deposed)) {
-                *place = Some(Source { resource_type: resource.kind, change: resource.change });
-            }
-        }
-        Ok(())
-    }
-}
-
-#[derive(Deserialize)]
-struct Resource {
-    #[serde(default)]
-    address: String,
-    #[serde(default, rename = "type")]
-    kind: String,
-    deposed: Option<String>,
-    change: Box<RawValue>,
+/// Reads the wanted changes of one list, and the plan's secrets.
+fn find(
+    json: impl Read,
+    list: &str,
+    wanted: impl Iterator<Item = Key>,
+) -> Result<(HashMap<Key, Source>, PlanSecrets), Error> {
+    let (wanted, mut found) = (wanted.collect::<HashSet<_>>(), HashMap::new());
+    let secrets =
+        PlanSecrets::scan(&mut serde_json::Deserializer::from_reader(json), &mut |own, key, source| {
+            found.extend((own == list && wanted.contains(&key)).then_some((key, source)));
+        })?;
+    Ok((found, secrets))
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The warning about a failed check, which the plan's JSON reports too.
 const CHECK_IN_LOG: &str = "Check block assertion failed";
 const MAX_WARNINGS: usize = 50;
-const MAX_DETAIL_CHARS: usize = 1000;
+const MAX_DETAIL_CHARS: usize = 4000;
 
 /// A warning of Terraform or a provider, or a failed check.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -14,7 +14,7 @@ const MAX_DETAIL_CHARS: usize = 1000;
 pub struct Warning {
     /// The heading.
     pub summary: String,
-    /// The explanation.
+    /// The explanation, with its line breaks.
     pub detail: String,
     /// The addresses or source positions that it concerns.
     pub places: Vec<String>,
@@ -23,13 +23,24 @@ pub struct Warning {
 impl Warning {
     pub(crate) const FAILED_CHECK: &str = "Check failed";
 
-    /// Puts the detail on one line, and shortens it.
+    /// Shortens the detail.
     pub(crate) fn new(summary: &str, detail: &str, places: Vec<String>) -> Self {
-        let mut detail = detail.split_whitespace().collect::<Vec<_>>().join(" ");
+        let mut detail = detail.trim().lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
         if let Some((end, _)) = detail.char_indices().nth(MAX_DETAIL_CHARS) {
             detail.replace_range(end.., "…");
         }
         Self { summary: summary.trim().to_owned(), detail, places }
+    }
+
+    /// Whether the detail is shown only on request. That of a failed check is what tells it from others.
+    #[must_use]
+    pub fn is_folded(&self) -> bool {
+        self.summary != Self::FAILED_CHECK
+    }
+
+    /// The printable lines of the detail.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        self.detail.lines().map(crate::line::printable)
     }
 
     /// Finds the warnings in a log, with or without colors.
@@ -80,7 +91,7 @@ impl Warning {
                 None => words.push(line),
             }
         }
-        Self::new(summary, &words.join(" "), places)
+        Self::new(summary, &words.join("\n"), places)
     }
 }
 
@@ -94,7 +105,7 @@ mod tests {
         let framed: String = plain.lines().map(|line| format!("\u{1b}[33m│\u{1b}[0m {line}\n")).collect();
         let expected = Warning {
             summary: "Deprecated".into(),
-            detail: "Use d instead.".into(),
+            detail: "Use d\ninstead.".into(),
             places: vec!["a.b[\"x\"]".into()],
         };
         assert_eq!(

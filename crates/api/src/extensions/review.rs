@@ -4,7 +4,7 @@ use std::io::Read;
 use std::sync::Arc;
 
 use ::review::edits::{Edits, Grouper};
-use ::review::{Review, Values};
+use ::review::{PlanSecrets, Review, Values};
 use store::Digest;
 
 use crate::jsonapi::{ApiError, Parameter, Result};
@@ -69,7 +69,11 @@ pub(super) async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
     if let Some(review) = reviews.get(key) {
         return Ok(review);
     }
-    let review = Arc::new(read(on, digest, |plan| Review::read(plan)).await?);
+    let mut review = read(on, digest, |plan| Review::read(plan)).await?;
+    if review.free_texts_mut().next().is_some() {
+        read(on, digest, |plan| PlanSecrets::read(plan)).await?.hide(review.free_texts_mut());
+    }
+    let review = Arc::new(review);
     reviews.insert(key, &review);
     Ok(review)
 }

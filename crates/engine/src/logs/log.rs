@@ -68,7 +68,9 @@ pub(crate) async fn persist(
                 };
                 runner::run_files::blocking(erase).await?;
             }
-            if let Some(mask) = secrets::mask_of_run(context, run).await? {
+            let of_plan =
+                if stage == Stage::Plan { secrets::marked_in_plan(context, run).await } else { None };
+            for mask in secrets::mask_of_run(context, run).await?.into_iter().chain(of_plan) {
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);

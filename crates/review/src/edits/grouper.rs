@@ -6,7 +6,8 @@ use super::merge::{self, Forms};
 use super::{Block, Edits, Section, SharedWarning, Target};
 use crate::plan_diff::Entry;
 use crate::resource_diff::OVERHEAD;
-use crate::{Action, Line, PlanDiff, Step, StepKind, Warning};
+use crate::seen::UNKNOWN;
+use crate::{Action, Line, LineKind, PlanDiff, Step, StepKind, Warning};
 
 /// The maximum number of blocks that a section's summary names.
 const MAX_SUMMARY_BLOCKS: usize = 2;
@@ -50,6 +51,16 @@ struct Part {
     forms: Forms,
 }
 
+impl Part {
+    /// Such an edit follows from the others, which therefore come first.
+    fn only_becomes_unknown(&self) -> bool {
+        let is_unknown = |line: &Line| {
+            line.kind == LineKind::Changed && line.note.is_empty() && line.text.ends_with(UNKNOWN)
+        };
+        self.forms.iter().all(|(lines, _)| lines.first().is_some_and(is_unknown))
+    }
+}
+
 impl From<Variants> for Part {
     fn from(Variants { path, order, forms }: Variants) -> Self {
         Self { path, order, forms: forms.into_iter().collect() }
@@ -77,10 +88,12 @@ impl Grouper {
 
     fn warn(&mut self, plan: usize, Warning { summary, detail, places }: Warning) {
         // Without a detail, a check's address is all that tells it from others.
-        let key = (summary, detail.is_empty().then(|| places.clone()), detail);
-        let index = *self.warning_indexes.entry(key).or_insert_with_key(|(summary, _, detail)| {
+        let address = detail.is_empty().then(|| places.clone());
+        // Terraform wraps the same words in different places.
+        let key = (summary, address, Vec::from_iter(detail.split_whitespace()).join(" "));
+        let index = *self.warning_indexes.entry(key).or_insert_with_key(|(summary, ..)| {
             self.bytes += 2 * (OVERHEAD + summary.len() + detail.len());
-            let warning = Warning { summary: summary.clone(), detail: detail.clone(), places: Vec::new() };
+            let warning = Warning { summary: summary.clone(), detail, places: Vec::new() };
             self.warnings.push(SharedWarning { warning, plans: Vec::new() });
             self.warnings.len() - 1
         });
@@ -139,7 +152,9 @@ impl Grouper {
             let is_included = parts.is_some();
             let mut parts = parts.unwrap_or_default();
             // The edits of an update come from different resources, whose indexes cannot be compared.
-            parts.sort_by_cached_key(|part| (note.is_none().then(|| part.path.clone()), part.order));
+            parts.sort_by_cached_key(|part| {
+                (part.only_becomes_unknown(), note.is_none().then(|| part.path.clone()), part.order)
+            });
             let block = Block {
                 kind,
                 action,

@@ -1,6 +1,6 @@
 //! Prints edits for a terminal.
 
-use super::{Block, Edits, Listed, Row};
+use super::{Block, Edits, Listed, Row, SharedWarning};
 use crate::{Action, LineKind, StepKind, printable};
 
 /// More addresses of a repeated edit are counted.
@@ -34,30 +34,23 @@ pub struct Printer<'p> {
 }
 
 impl Printer<'_> {
-    /// Prints the warnings, the edits and the drift, each part followed by an empty line.
+    /// Prints the destructions, the warnings, the other edits and the drift, each part followed by an empty line.
     #[must_use]
     pub fn lines(&self, edits: &Edits) -> Vec<String> {
         let mut parts: Vec<(String, Vec<String>)> = Vec::new();
         let heading = |text: &str| (self.paint)(Tone::Heading, text);
-        let shown = if self.expands { usize::MAX } else { Edits::VISIBLE_WARNINGS };
-        let more = edits.warnings.len().saturating_sub(shown);
-        let more = (more > 0).then(|| format!("  … {}", text::count(more, "more warning")));
-        let warnings = edits.warnings.iter().take(shown).flat_map(|one| {
-            let summary = (self.paint)(Tone::Changed, &printable(&one.warning.summary));
-            let detail =
-                (!one.warning.detail.is_empty()).then(|| format!("    {}", printable(&one.warning.detail)));
-            [format!("  {summary}{}", self.aside(Tone::Faint, &one.scope(self.names)))]
-                .into_iter()
-                .chain(detail)
-        });
-        parts.push((heading("Warnings"), warnings.chain(more).collect()));
-        let blocks = |kind| {
-            edits.blocks().filter(|block| block.kind == kind).flat_map(|block| self.block(block)).collect()
+        let blocks = |is_wanted: &dyn Fn(&Block) -> bool| {
+            edits.blocks().filter(|block| is_wanted(block)).flat_map(|block| self.block(block)).collect()
         };
         if self.names.is_empty() {
-            parts.push((heading("Changes"), blocks(StepKind::Resource)));
-            parts.push((heading("Actions to invoke"), blocks(StepKind::Invocation)));
-            parts.push((heading("Outputs"), blocks(StepKind::Output)));
+            let is_first = |block: &Block| block.is_destructive() && !edits.warnings.is_empty();
+            parts.push((heading("Destructive changes"), blocks(&is_first)));
+            parts.push((
+                heading("Changes"),
+                blocks(&|block| block.kind == StepKind::Resource && !is_first(block)),
+            ));
+            parts.push((heading("Actions to invoke"), blocks(&|block| block.kind == StepKind::Invocation)));
+            parts.push((heading("Outputs"), blocks(&|block| block.kind == StepKind::Output)));
         }
         for section in edits.sections.iter().filter(|_| !self.names.is_empty()) {
             let summary = printable(&section.summary);
@@ -73,12 +66,36 @@ impl Printer<'_> {
                 [format!("  {}", printable(&names.join(", ")))].into_iter().chain(blocks).collect(),
             ));
         }
+        let destructive = edits.sections.iter().filter(|section| section.destructive).count();
+        let position = if self.names.is_empty() { 1 } else { destructive };
+        parts.insert(position, (heading("Warnings"), self.warnings(&edits.warnings)));
         parts.push((
             heading("Changed outside Terraform"),
             edits.drift.iter().flat_map(|block| self.block(block)).collect(),
         ));
         let parts = parts.into_iter().filter(|(_, lines)| !lines.is_empty());
         parts.flat_map(|(title, lines)| [title].into_iter().chain(lines).chain([String::new()])).collect()
+    }
+
+    fn warnings(&self, warnings: &[SharedWarning]) -> Vec<String> {
+        let shown = if self.expands { usize::MAX } else { Edits::VISIBLE_WARNINGS };
+        let mut lines = Vec::new();
+        for one @ SharedWarning { warning, .. } in warnings.iter().take(shown) {
+            let summary = (self.paint)(Tone::Changed, &printable(&warning.summary));
+            lines.push(format!("  {summary}{}", self.aside(Tone::Faint, &one.scope(self.names))));
+            match warning.lines().count() {
+                count @ 1.. if warning.is_folded() && !self.expands => {
+                    lines.push(format!(
+                        "    {}",
+                        (self.paint)(Tone::Faint, &format!("… {}", text::count(count, "line")))
+                    ));
+                }
+                _ => lines.extend(warning.lines().map(|line| format!("    {line}").trim_end().to_owned())),
+            }
+        }
+        let more = warnings.len().saturating_sub(shown);
+        lines.extend((more > 0).then(|| format!("  … {}", text::count(more, "more warning"))));
+        lines
     }
 
     fn aside(&self, tone: Tone, text: &str) -> String {

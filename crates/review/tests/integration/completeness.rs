@@ -2,23 +2,25 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use review::{Line, LineKind, Review, Seen, Values};
+use review::edits::Printer;
+use review::{Line, LineKind, PlanDiff, Review, Seen, Values, Warning};
 use serde_json::{Value, json};
 
 use crate::reading::{plan, read, values};
+use crate::recorded::grouped;
 
-fn lines(mut change: Value) -> Vec<Line> {
+pub(crate) fn lines(mut change: Value) -> Vec<Line> {
     change["actions"] = json!(["update"]);
     let plan = plan(vec![json!({ "change": change })]);
     Values::read(plan.to_string().as_bytes(), &read(&plan).changes, false).unwrap().remove(0).lines
 }
 
-fn diff(before: impl Into<Value>, after: impl Into<Value>) -> Vec<Line> {
+pub(crate) fn diff(before: impl Into<Value>, after: impl Into<Value>) -> Vec<Line> {
     lines(json!({ "before": { "x": before.into() }, "after": { "x": after.into() } }))
 }
 
 /// The lines that are not folded, with their notes.
-fn visible(lines: &[Line]) -> Vec<String> {
+pub(crate) fn visible(lines: &[Line]) -> Vec<String> {
     let text = |line: &Line| {
         let note = if line.note.is_empty() { String::new() } else { format!(" # {}", line.note) };
         format!("{}{} {}{note}", " ".repeat(line.depth), line.kind.mark(), line.text)
@@ -96,6 +98,49 @@ fn null_that_becomes_empty_is_never_folded() {
 fn long_value_that_becomes_unknown_is_one_change() {
     let change = json!({ "before": { "x": "a\nb" }, "after": {}, "after_unknown": { "x": true } });
     assert_eq!(visible(&lines(change)), ["~ x -> (known after apply)", " - x # old value", "  - a", "  - b"]);
+}
+
+#[test]
+fn edit_precedes_folded_value_that_becomes_unknown() {
+    let metadata = json!([{ "chart": "app", "notes": "a\n".repeat(50), "version": "1.0" }]);
+    let change = json!({
+        "actions": ["update"],
+        "before": { "metadata": metadata, "version": "1.0" }, "after": { "version": "1.1" },
+        "after_unknown": { "metadata": true },
+    });
+    let plan = plan(vec![json!({ "address": "helm_release.app", "change": change })]).to_string();
+
+    let edits = grouped([PlanDiff::read(plan.as_bytes(), false, usize::MAX).unwrap()]);
+
+    let printed = |expands| Printer { names: &[], expands, paint: &|_, text| text.to_owned() }.lines(&edits);
+    let lines = Vec::from_iter(printed(false)[2..].iter().map(|line| line.trim().to_owned()));
+    assert_eq!(
+        lines,
+        ["~ version = \"1.0\" -> \"1.1\"", "~ metadata -> (known after apply)", "… old value, 54 lines", ""]
+    );
+    assert!(printed(true).iter().any(|line| line.contains("- chart = \"app\"")));
+}
+
+#[test]
+fn destructions_precede_folded_warnings() {
+    let resource =
+        |address: &str, action: &str| json!({ "address": address, "change": { "actions": [action] } });
+    let plan = plan(vec![resource("a.new", "create"), resource("a.db", "delete")]).to_string();
+    let mut diff = PlanDiff::read(plan.as_bytes(), false, usize::MAX).unwrap();
+    diff.warnings = Warning::in_log("│ Warning: Deprecated\n│\n│ Use instead:\n│   b = 1\n");
+    let (edits, paint) = (grouped([diff]), &|_, text: &str| text.to_owned());
+
+    let printed = |names, expands| Printer { names, expands, paint }.lines(&edits).join("\n");
+
+    let single =
+        "Destructive changes\n    - a.db\n\nWarnings\n  Deprecated\n    … 2 lines\n\nChanges\n    + a.new\n";
+    assert_eq!(printed(&[], false), single);
+    let change = printed(&["net"], true);
+    assert!(
+        change.starts_with("Destructive:")
+            && change.ends_with("  Deprecated\n    Use instead:\n      b = 1\n"),
+        "{change}"
+    );
 }
 
 #[test]

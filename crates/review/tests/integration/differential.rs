@@ -39,7 +39,7 @@ fn shown(edits: &Edits, plan: usize) -> BTreeMap<(bool, String), Shown<'_>> {
 }
 
 fn faults(Printed { heading, facts: theirs }: &Printed, shown: &Shown<'_>) -> Vec<String> {
-    let ours = Facts::of_lines(shown.identity, shown.lines.iter().copied());
+    let ours = Facts::of_lines(shown.identity, &mut shown.lines.iter().copied());
     let mut faults = Vec::new();
     let mut require = |fault: &str, facts: &[Fact], within: &[&[Fact]]| {
         let absent = facts.iter().filter(|fact| !within.iter().any(|facts| facts.contains(fact)));

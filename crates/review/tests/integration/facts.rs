@@ -138,13 +138,29 @@ impl Facts {
     }
 
     /// Reads our lines.
-    pub(crate) fn of_lines<'l>(identity: &str, lines: impl Iterator<Item = &'l Line>) -> Self {
+    pub(crate) fn of_lines<'l>(identity: &str, lines: &mut dyn Iterator<Item = &'l Line>) -> Self {
         let (mut facts, mut outer) = (Self::default(), Vec::<(String, bool)>::new());
         facts.add_line(LineKind::Unchanged, identity, "");
         for line in lines {
             outer.truncate(line.depth);
             let (name, is_text) = outer.last().cloned().unwrap_or_default();
             facts.forces_replacement |= line.note.contains("forces replacement");
+            if line.kind == LineKind::Folded && line.note.starts_with("old value") {
+                let removed = |text: &str| {
+                    let (indent, text) = text.split_once("- ").unwrap();
+                    Line {
+                        kind: LineKind::Removed,
+                        depth: indent.len() / 2,
+                        text: text.to_owned(),
+                        emphasis: 0..0,
+                        note: String::new(),
+                    }
+                };
+                facts.old.extend(
+                    Self::of_lines("", &mut Vec::from_iter(line.text.lines().map(removed)).iter()).old,
+                );
+                continue;
+            }
             if is_text {
                 line.text.lines().for_each(|text| facts.add_text(line.kind, text));
                 continue;

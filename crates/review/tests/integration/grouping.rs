@@ -38,7 +38,7 @@ fn edited_rules_keep_their_ports() {
             Values::read(FILES[&format!("{name}.json")].as_bytes(), &review(&name).changes, false).unwrap();
         let paths: Vec<_> =
             values[0].changes.iter().map(|change| change.path.split_once('.').unwrap().1).collect();
-        assert_eq!(paths, ["cidr_blocks[0]"; 2]);
+        assert_eq!(paths, ["cidr_blocks[0]", "cidr_blocks[0]", "(position)"]);
         let text = printed(&format!("{engine}/two-cidrs"), false);
         assert!(
             text.contains("from_port = 22,") && text.contains("from_port = 9100,") && !text.contains("moved"),
@@ -163,7 +163,7 @@ fn failed_checks_name_their_instances() {
         edits.warnings.iter().map(|one| format!("{} {}", one.warning.detail, one.scope(&[]))).collect();
     assert_eq!(
         shown,
-        ["Too short. module.m[0].check.c, module.m[2].check.c", "Reserved. module.m[0].check.c"]
+        ["Too\nshort. module.m[0].check.c, module.m[2].check.c", "Reserved. module.m[0].check.c"]
     );
 }
 
@@ -179,7 +179,7 @@ fn many_warnings_do_not_push_edits_out_of_view() {
             lines.iter().any(|line| line.contains("35 more warnings")),
         )
     };
-    assert_eq!([first_destroy(false), first_destroy(true)], [(Some(9), true), (Some(43), false)]);
+    assert_eq!([first_destroy(false), first_destroy(true)], [(Some(1), true), (Some(1), false)]);
 }
 
 #[test]

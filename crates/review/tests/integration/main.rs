@@ -5,5 +5,7 @@ mod completeness;
 mod differential;
 mod facts;
 mod grouping;
+mod order;
 mod reading;
 mod recorded;
+mod secrets;

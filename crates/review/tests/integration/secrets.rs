@@ -1,0 +1,114 @@
+//! A sensitive value is hidden wherever the plan repeats it.
+
+use review::state::State;
+use review::{PlanDiff, PlanSecrets, Review, Values};
+use serde_json::{Value, json};
+
+use crate::reading::plan;
+
+const SECRET: &str = "x7Kq-29fLm";
+
+/// Everything that a reviewer can get of the plan.
+fn shown(plan: &Value) -> String {
+    let json = plan.to_string();
+    let review = Review::read(json.as_bytes()).unwrap();
+    let diff = PlanDiff::read(json.as_bytes(), false, usize::MAX).unwrap();
+    let values = Values::read(json.as_bytes(), &review.changes, false).unwrap();
+    json!([diff, values, Values::read_outputs(json.as_bytes(), &review.outputs).unwrap()]).to_string()
+}
+
+fn with_copy() -> Value {
+    let side =
+        |replicas: u8| json!({ "metadata": json!({ "pin": SECRET, "replicas": replicas }).to_string() });
+    let change = json!({ "actions": ["delete", "create"], "before": side(1), "after": side(2) });
+    let mut plan = plan(vec![json!({ "address": "a.copy", "change": change })]);
+    plan["output_changes"] =
+        json!({ "url": { "actions": ["create"], "after": format!("db://{SECRET}@host") } });
+    plan["checks"] =
+        json!([{ "address": {}, "status": "fail", "instances": [{ "problems": [{ "message": SECRET }] }] }]);
+    plan
+}
+
+#[test]
+fn secret_of_any_part_of_the_plan_is_hidden_in_other_resources() {
+    let unchanged = |value: Value| json!({ "actions": ["no-op"], "after": { "result": value }, "after_sensitive": { "result": true } });
+    let many = Vec::from_iter((0..40).map(|n| format!("other-secret-{n}")).chain([SECRET.to_owned()]));
+    let data = json!({ "values": { "value": SECRET }, "sensitive_values": { "value": true } });
+    let sources: [&dyn Fn(&mut Value); 5] = [
+        &|plan| {
+            plan["resource_changes"].as_array_mut().unwrap().push(json!({ "change": unchanged(json!(many)) }))
+        },
+        &|plan| {
+            plan["resource_drift"] =
+                json!([{ "change": unchanged(json!(format!("db:\n  password: '{SECRET}'\n"))) }])
+        },
+        &|plan| {
+            plan["prior_state"] =
+                json!({ "values": { "root_module": { "child_modules": [{ "resources": [data] }] } } })
+        },
+        &|plan| {
+            plan["output_changes"]["key"] =
+                json!({ "actions": ["no-op"], "after": SECRET, "after_sensitive": true })
+        },
+        &|plan| {
+            plan["variables"] = json!({ "key": { "value": SECRET } });
+            plan["configuration"] =
+                json!({ "root_module": { "variables": { "key": { "sensitive": true } } } });
+        },
+    ];
+    assert!(shown(&with_copy()).contains(SECRET));
+
+    for (index, add) in sources.iter().enumerate() {
+        let mut plan = with_copy();
+        add(&mut plan);
+
+        let shown = shown(&plan);
+        assert!(!shown.contains(SECRET) && shown.contains("replicas = 1 -> 2"), "{index}: {shown}");
+        assert!(PlanSecrets::read(plan.to_string().as_bytes()).unwrap().for_log().any(|text| text == SECRET));
+    }
+}
+
+#[test]
+fn values_of_a_sensitive_document_are_hidden_in_its_resource() {
+    let before = json!({
+        "chart": "postgresql", "values": [format!("\"image\": \"postgresql\"\n\"pin\": \"{SECRET}\"\n")],
+        "metadata": [{ "values": json!({ "image": "postgresql", "pin": SECRET }).to_string() }],
+    });
+    let change = json!({ "actions": ["delete"], "before": before, "before_sensitive": { "values": [true] } });
+
+    let shown = shown(&plan(vec![json!({ "change": change })]));
+
+    assert!(!shown.contains(SECRET) && shown.contains(r#"chart = \"postgresql\""#), "{shown}");
+}
+
+#[test]
+fn sensitive_output_of_a_whole_resource_hides_only_its_secrets() {
+    let mut plan = with_copy();
+    plan["output_changes"]["size"] = json!({ "actions": ["create"], "after": "db.t3.micro" });
+    let database = json!({ "password": SECRET, "size": "db.t3.micro" });
+    plan["output_changes"]["db"] =
+        json!({ "actions": ["no-op"], "after": database, "after_sensitive": true });
+
+    let shown = shown(&plan);
+
+    assert!(!shown.contains(SECRET) && shown.contains("db.t3.micro"), "{shown}");
+}
+
+#[test]
+fn resource_of_a_state_has_no_secret() {
+    let marked = json!({ "attributes": { "result": SECRET }, "sensitive_attributes": [[{ "type": "get_attr", "value": "result" }]] });
+    let copy = json!({ "index_key": "a", "status": "tainted", "attributes": {
+        "url": format!("db://{SECRET}"), "api_token": "abc", "pin": 471_100, "size": 3, "unset": null,
+    } });
+    let resource = |name: &str, instance| json!({ "mode": "managed", "type": "t", "name": name, "instances": [instance] });
+    let state = json!({ "version": 4, "resources": [resource("marked", marked), resource("copy", copy)] })
+        .to_string();
+    let state = State::parse(state.as_bytes()).unwrap();
+
+    let shown = state.resource("t.copy[\"a\"]", &|text| text == "471100").unwrap();
+
+    let hidden = "(sensitive value)";
+    assert_eq!(shown.values, json!({ "api_token": hidden, "pin": hidden, "size": 3, "url": hidden }));
+    assert_eq!((shown.lines[2].text.as_str(), shown.status.as_deref()), ("size = 3", Some("tainted")));
+    assert!(state.resource("t.copy", &|_| false).is_none());
+}
