@@ -1,7 +1,7 @@
 //! Approvals and freezes.
 
 use lifecycle::catalog::{BlockerKind, ReasonKind};
-use wire::{Comment, Freeze, NewConfirmation, NewFreeze, RunApprovals};
+use wire::{Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals};
 
 use crate::{Client, ClientError, Run, RunAction};
 
@@ -46,6 +46,16 @@ impl Client {
     pub async fn awaited_approvals(&self) -> Result<Vec<RunApprovals>, ClientError> {
         self.get_json(self.extension_url(["organizations", self.organization().await?, "approvals"]), &[])
             .await
+    }
+
+    /// Returns the order, rules, freezes and policy sets that bind a workspace.
+    pub async fn governance(&self, workspace_id: &str) -> Result<Governance, ClientError> {
+        self.get_json(self.extension_url(["workspaces", workspace_id, "governance"]), &[]).await
+    }
+
+    /// Returns the users who may act in a workspace.
+    pub async fn permitted_users(&self, workspace_id: &str) -> Result<PermittedUsers, ClientError> {
+        self.get_json(self.extension_url(["workspaces", workspace_id, "permitted-users"]), &[]).await
     }
 
     /// Lists the freezes that have not ended.

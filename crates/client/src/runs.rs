@@ -169,6 +169,16 @@ impl Client {
         self.act(self.extension_url(["runs", id, "actions", "waive"]), &body(comment)).await
     }
 
+    /// A run's cause, commit, authors, approvers and engine.
+    pub async fn run_origin(&self, id: &str) -> Result<wire::RunOrigin, ClientError> {
+        self.get_json(self.extension_url(["runs", id, "origin"]), &[]).await
+    }
+
+    /// The URL of a run's page in the web UI.
+    pub async fn run_page(&self, workspace: &str, id: &str) -> Result<Url, ClientError> {
+        Ok(self.url(["app", self.organization().await?, "workspaces", workspace, "runs", id]))
+    }
+
     /// The commits that a run would ship.
     pub async fn unapplied_commits(&self, id: &str) -> Result<wire::UnappliedCommits, ClientError> {
         self.get_json(self.extension_url(["runs", id, "commits"]), &[]).await

@@ -40,6 +40,20 @@ impl Client {
         }
     }
 
+    /// A resource's attributes without secrets, and up to `limit` of its newest changes.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] if the workspace has no trace of the address, or the user may not read its state.
+    pub async fn resource(
+        &self,
+        workspace_id: &str,
+        address: &str,
+        limit: usize,
+    ) -> Result<wire::ResourceDetails, ClientError> {
+        let query = [("address", address.to_owned()), ("limit", limit.to_string())];
+        self.for_state().get_json(self.extension_url(["workspaces", workspace_id, "resource"]), &query).await
+    }
+
     /// Restores an earlier state as a new state version.
     ///
     /// # Errors

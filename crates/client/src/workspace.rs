@@ -54,6 +54,11 @@ impl Workspace {
         self.signalbox.terraform_version_in_use.as_deref().unwrap_or(&self.terraform_version)
     }
 
+    /// The configured engine's name: `Terraform` or `OpenTofu`.
+    pub fn engine_title(&self) -> &'static str {
+        if self.commands.engine == "tofu" { "OpenTofu" } else { "Terraform" }
+    }
+
     /// Why the Terraform version could not be determined.
     pub fn terraform_version_unknown(&self) -> Option<&str> {
         self.signalbox.terraform_version_unknown.as_deref()

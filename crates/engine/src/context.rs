@@ -107,6 +107,8 @@ pub(crate) struct Context {
     pub(crate) sweeping: tokio::sync::Mutex<()>,
     /// Held while the search index is updated.
     pub(crate) indexing: tokio::sync::Mutex<()>,
+    /// Held while the history of resources is extended.
+    pub(crate) indexing_history: tokio::sync::Mutex<()>,
     /// The data directory's free space, if it is too low to start runs.
     pub(crate) low_space: watch::Sender<Option<LowSpace>>,
     /// A copy of the stored freezes.
@@ -193,6 +195,7 @@ impl Context {
             recent_parts: RecentParts::default(),
             called_repositories: CalledRepositories::default(),
             indexing: tokio::sync::Mutex::default(),
+            indexing_history: tokio::sync::Mutex::default(),
             low_space: watch::Sender::new(None),
             freezes: watch::Sender::default(),
             changing_freezes: Arc::default(),

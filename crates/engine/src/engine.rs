@@ -113,6 +113,14 @@ impl Engine {
         run_variables::plain(&self.context, run).await
     }
 
+    /// The engine that made the run's plan, or else the one that the run's settings select.
+    pub async fn engine_of(&self, run: &Run) -> Result<versions::Engine, store::Error> {
+        if let Some(engine) = run.plan.as_ref().and_then(|plan| plan.engine) {
+            return Ok(engine);
+        }
+        Ok(self.context.engine_of(&self.context.settings_of_run(run).await?.unwrap_or_default()))
+    }
+
     /// Returns the run's directory.
     pub fn run_dir(&self, run: RunId) -> RunDir {
         RunDir::new(&self.context.data_dir, run)

@@ -79,7 +79,7 @@ pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_r
 pub use outage::Outage;
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BackendLocation, Cancel, Cause,
-    ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
+    ChangeOutline, ChangeSource, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
     ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, DeletedPlanExport, Delivery,
     Destination, ExecutionMode, FAILED_HOOK, FileInventory, ForgeLinks, Inventory, InventorySources,
     JobRecord, JobUpdate, JournalEntry, Labels, Link, Links, Lock, Membership, NamePattern,
@@ -87,12 +87,13 @@ pub use record::{
     Object, ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit,
     PlanSummary, PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet,
     PolicySetVersion, Project, PullRequestLink, RecordedOutputs, Relink, Repeated, ReservedTagKey,
-    ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, SCHEDULE,
-    Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateStorage, StateUpload,
-    StateVersion, StoredRelations, TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team,
-    TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory,
-    VariableSet, VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace,
-    WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
+    ResourceChange, ResourceEvent, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask,
+    RunTrigger, RunUpdate, SALT, SCHEDULE, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding,
+    StateStorage, StateUpload, StateVersion, StoredRelations, TagKind, TaskResult, TaskStageRecord,
+    TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy,
+    UnindexedChanges, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue, VcsRepo,
+    Verdict, Visibility, Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
+    change_id,
 };
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,

@@ -35,6 +35,7 @@ mod discovery;
 mod document;
 mod effective;
 mod error;
+mod governance;
 mod limits;
 mod module;
 mod new_run;
@@ -42,6 +43,7 @@ mod notification;
 mod null_if_empty;
 mod oauth_client;
 mod organization;
+mod origin;
 mod overrides;
 mod page;
 mod policy;
@@ -60,6 +62,7 @@ mod search;
 mod settings;
 mod ssh_key;
 mod stage;
+mod state_resource;
 mod state_version;
 mod stream;
 mod team;
@@ -101,6 +104,7 @@ pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
 pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};
 pub use error::{ErrorEntry, ErrorSource, Errors};
+pub use governance::{ApprovalRule, Governance, PermittedUsers};
 pub use limits::WorkspaceLimits;
 pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
 pub use new_run::{CreateRun, NewRun, RunExtras};
@@ -116,6 +120,7 @@ pub use organization::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships,
 };
+pub use origin::RunOrigin;
 pub use overrides::{EarlierRun, NewOverride, RunOverride};
 pub use page::{Meta, PageLinks, Pagination};
 pub use policy::{
@@ -159,6 +164,7 @@ pub use stage::{
     PlanActions, PlanAttributes, PlanExport, PlanExportAttributes, PlanExportRelationships, PlanPermissions,
     PlanRelationships, ResourceCounts, SENTINEL_MOCKS,
 };
+pub use state_resource::{ResourceDetails, ResourceEvent};
 pub use state_version::{
     Counts, NewStateVersion, ResourceBlock, StateContents, StateOutput, StateOutputAttributes, StateResource,
     StateResourceAttributes, StateVersion, StateVersionAttributes, StateVersionRelationships,

@@ -25,6 +25,9 @@ pub struct RunOverride {
     pub effect: String,
     /// Why the caller cannot override it; `null` if they can.
     pub refusal: Option<String>,
+    /// If the caller cannot, the users who have the permission to.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub permitted: Vec<String>,
     /// Whether it ships the run's unapplied commits.
     pub ships: bool,
     /// Whether it also confirms the plan, with its warnings.

@@ -8,7 +8,7 @@ use authz::Authorizer;
 use store::{AuditEntry, AuditEvent, AuditResource};
 
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
-use crate::operation::{AuthorizedRequest, JsonLines, OnDaemon, Raw};
+use crate::operation::{AuthorizedRequest, JsonLines, OnDaemon, Plain, Raw};
 use crate::reader::Reader;
 
 pub(super) const PARAMETERS: [Parameter; 2] = [
@@ -34,6 +34,27 @@ pub(super) async fn export(
         lines.push(b'\n');
     }
     Ok(Raw::with(lines, []))
+}
+
+pub(super) const NEWEST_PARAMETERS: [Parameter; 2] = [
+    Parameter::new("before", "The cursor of the last entry of the previous page."),
+    Parameter::new("q", "Selects the entries that contain this text, such as a user or a workspace."),
+];
+
+const NEWEST_PAGE_SIZE: u32 = 100;
+const MAX_TEXT_BYTES: usize = 500;
+
+pub(super) async fn newest(on: OnDaemon, request: AuthorizedRequest) -> Result<Plain<Vec<wire::AuditLine>>> {
+    let Reader { api, user } = &on.reader;
+    let (before, text) = (parameter(&request.query, "before")?, request.query.get("q").unwrap_or_default());
+    if text.len() > MAX_TEXT_BYTES || text.contains('\0') {
+        return Err(ApiError::bad_parameter(
+            "q",
+            format!("q must be text of at most {MAX_TEXT_BYTES} bytes"),
+        ));
+    }
+    let entries = api.store().newest_audit_entries(before, text, NEWEST_PAGE_SIZE).await?;
+    Ok(Plain(entries.into_iter().map(|entry| line(entry, &user.authorizer)).collect()))
 }
 
 fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> Result<Option<T>> {

@@ -137,7 +137,7 @@ pub(super) async fn end_freeze(on: OnDaemon, request: AuthorizedRequest<EndedFre
     Ok(Accepted)
 }
 
-fn freeze(ListedFreeze { freeze, is_active, from, minutes }: ListedFreeze) -> wire::Freeze {
+pub(super) fn freeze(ListedFreeze { freeze, is_active, from, minutes }: ListedFreeze) -> wire::Freeze {
     let mut document = wire::Freeze::default();
     (document.name, document.workspaces, document.reason) = (freeze.name, freeze.workspaces, freeze.reason);
     (document.is_active, document.started_by) = (is_active, freeze.started_by);

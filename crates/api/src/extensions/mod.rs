@@ -11,13 +11,16 @@ mod effective_variables;
 mod events;
 mod execution;
 mod file_settings;
+mod governance;
 mod interruptions;
 mod limits;
 mod log;
 mod modules;
+mod origin;
 mod overrides;
 mod policy_sets;
 mod progress;
+mod resource;
 mod review;
 mod run;
 mod search;
@@ -105,6 +108,19 @@ pub(crate) fn operations() -> Vec<Operation> {
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
+        get("/api/signalbox/v1/workspaces/{workspace}/resource", Action::ReadState)
+            .summary("Reads a resource's attributes, except secrets, and the runs and states that changed it.")
+            .parameters(&resource::PARAMETERS)
+            .to(resource::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/governance", Action::Read)
+            .summary("Reads a workspace's order, approval rules, freezes and policy sets.")
+            .to(governance::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/permitted-users", Action::Read)
+            .summary("Lists the users who may start, confirm and stop runs, or release the lock.")
+            .to(governance::permitted_users),
+        get("/api/signalbox/v1/runs/{run}/origin", Action::Read)
+            .summary("Reads a run's cause, commit, authors, approvers and engine.")
+            .to(origin::show),
         get("/api/signalbox/v1/workspaces/{workspace}/effective-variables", Action::ReadVariables)
             .summary("Lists the variables of the next run, each with its source and what it overrides.")
             .to(effective_variables::list),
@@ -196,6 +212,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .parameters(&audit_log::PARAMETERS)
             .conflicts()
             .to(audit_log::export),
+        get("/api/signalbox/v1/audit-log/newest", OrganizationPermissionSet::OWN)
+            .summary("Lists up to 100 entries of the audit log, newest first. An empty list marks the end.")
+            .parameters(&audit_log::NEWEST_PARAMETERS)
+            .to(audit_log::newest),
     ];
     all.into_iter()
         .chain(changes::operations())

@@ -20,10 +20,12 @@ pub(super) async fn create(on: OnRun, request: AuthorizedRequest<NewOverride>) -
     Ok(Accepted)
 }
 
-fn document(Override { code, effect, refusal, ships, confirms, discards }: Override) -> RunOverride {
+fn document(
+    Override { code, effect, refusal, permitted, ships, confirms, discards }: Override,
+) -> RunOverride {
     let mut document = RunOverride::default();
     (document.code, document.effect, document.refusal) = (code.to_owned(), effect, refusal);
-    (document.ships, document.confirms) = (ships, confirms);
+    (document.permitted, document.ships, document.confirms) = (permitted, ships, confirms);
     document.discards = discards.into_iter().map(earlier_run).collect();
     document
 }

@@ -204,7 +204,11 @@ impl WorkspacesState {
             checkouts::trim(&self.context.data_dir, Trim::Expired);
             if self.context.sweeps {
                 let context = self.context.clone();
-                async_util::spawn(async move { search_index::update(&context).await });
+                async_util::spawn(async move {
+                    for workspace in search_index::update(&context).await {
+                        crate::upkeep::resource_history::update(&context, workspace).await;
+                    }
+                });
             }
             if !self.context.pending_cleanup.is_empty() {
                 async_util::spawn(retry_cleanups(self.context.clone()));

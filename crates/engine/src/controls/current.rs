@@ -14,6 +14,7 @@ use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
 
+use crate::Engine;
 use crate::context::Context;
 
 const MAX_CACHED: usize = 20_000;
@@ -28,6 +29,13 @@ pub(super) fn rules_of<'c>(
         .approvals
         .values()
         .filter(move |rule| is_bound && config.names_of(&workspace.name).any(|name| rule.covers(name)))
+}
+
+impl Engine {
+    /// The approval rules that cover a workspace, whatever its plan.
+    pub fn approval_rules(&self, workspace: &Workspace) -> Vec<ApprovalConfig> {
+        rules_of(&self.config(), workspace).cloned().collect()
+    }
 }
 
 impl Context {

@@ -21,6 +21,8 @@ pub struct Override {
     pub effect: String,
     /// Why the caller cannot override it, even together with the run's other codes.
     pub refusal: Option<String>,
+    /// If the caller cannot, the users who have the permission to.
+    pub permitted: Vec<String>,
     /// Whether it lets the run's commits go ahead of a check.
     pub ships: bool,
     /// Whether it also confirms the plan.
@@ -152,6 +154,7 @@ impl Engine {
             found.push(Override {
                 code,
                 effect: subject.effect(obstacle),
+                permitted: if refusal.is_some() { self.permitted(&subject, obstacle) } else { Vec::new() },
                 refusal,
                 ships,
                 confirms,
@@ -240,30 +243,45 @@ impl Engine {
         obstacle: Obstacle,
         chosen: &[Obstacle],
     ) -> Result<Vec<Run>, Refusal> {
-        let Obstructed { caller, run, workspace, readiness, .. } = subject;
+        let Obstructed { caller, run, .. } = subject;
+        self.may_lift(*caller, subject, obstacle)?;
+        match obstacle {
+            Obstacle::Queue => self.runs_ahead(subject, chosen).await,
+            Obstacle::Freezes | Obstacle::Rules
+                if run.state == State::PolicyOverride && !chosen.contains(&Obstacle::Policies) =>
+            {
+                let why = "the plan cannot be confirmed while its policies fail; also override policy-failed";
+                Err(Refusal::Conflict(why.to_owned()))
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    fn may_lift(
+        &self,
+        caller: Principal<'_>,
+        subject: &Obstructed<'_>,
+        obstacle: Obstacle,
+    ) -> Result<(), Refusal> {
+        let Obstructed { run, workspace, readiness, .. } = subject;
         let action = if obstacle == Obstacle::Policies { Action::OverridePolicies } else { Action::Apply };
-        self.authorize_on(*caller, run, workspace, action)?;
+        self.authorize_on(caller, run, workspace, action)?;
         if let Some(ending) = &readiness.ending {
             return Err(Refusal::Conflict(format!("the run is about to end: {ending}")));
         }
-        match obstacle {
-            Obstacle::Queue => return self.runs_ahead(subject, chosen).await,
-            Obstacle::Freezes | Obstacle::Rules => {
-                let what =
-                    Overridden { freezes: obstacle == Obstacle::Freezes, rules: obstacle == Obstacle::Rules };
-                let has_failed_policies = run.state == State::PolicyOverride;
-                // The policies are overridden first.
-                let state = if has_failed_policies { State::PolicyChecked } else { run.state };
-                self.may_override(*caller, &Run { state, ..Run::clone(run) }, workspace, what, readiness)?;
-                if has_failed_policies && !chosen.contains(&Obstacle::Policies) {
-                    let why =
-                        "the plan cannot be confirmed while its policies fail; also override policy-failed";
-                    return Err(Refusal::Conflict(why.to_owned()));
-                }
-            }
-            Obstacle::Order | Obstacle::Failure | Obstacle::Policies => {}
+        let what = Overridden { freezes: obstacle == Obstacle::Freezes, rules: obstacle == Obstacle::Rules };
+        if !what.freezes && !what.rules {
+            return Ok(());
         }
-        Ok(Vec::new())
+        // The policies are overridden first.
+        let state = if run.state == State::PolicyOverride { State::PolicyChecked } else { run.state };
+        self.may_override(caller, &Run { state, ..Run::clone(run) }, workspace, what, readiness)
+    }
+
+    fn permitted(&self, subject: &Obstructed<'_>, obstacle: Obstacle) -> Vec<String> {
+        let mut users = self.authorizer().members(subject.workspace.organization);
+        users.retain(|user| self.may_lift(Principal::User(user), subject, obstacle).is_ok());
+        users
     }
 
     /// The runs that must be stopped for this one to start, provided that it then does.

@@ -28,6 +28,7 @@ pub(super) struct Plan {
     state: Option<StateVersionId>,
     generated_configuration: bool,
     plain_variables: Option<Digest>,
+    engine: Option<versions::Engine>,
 }
 
 impl Plan {
@@ -55,6 +56,7 @@ impl Plan {
             approvals: Box::default(),
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),
+            engine: self.engine,
         }
     }
 }
@@ -85,6 +87,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     };
     Ok(Plan {
         file,
+        engine: context.settings_of_run(run).await?.map(|settings| context.engine_of(&settings)),
         digest: plan.digest,
         json: json.digest,
         masked_json: keep(masked).await?,

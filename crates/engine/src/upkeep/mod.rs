@@ -2,6 +2,7 @@
 
 pub(crate) mod clean_up;
 pub(crate) mod leftovers;
+pub(crate) mod resource_history;
 pub(crate) mod restored;
 pub(crate) mod retention;
 pub(crate) mod search_index;

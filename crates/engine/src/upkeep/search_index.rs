@@ -31,18 +31,19 @@ impl Engine {
     }
 }
 
-/// Reindexes outdated workspaces. Any that fail stay outdated, which searches report.
-pub(crate) async fn update(context: &Context) {
+/// Reindexes outdated workspaces, and returns them. Any that fail stay outdated, which searches report.
+pub(crate) async fn update(context: &Context) -> Vec<WorkspaceId> {
     let _guard = context.indexing.lock().await;
     let outdated = context.store.outdated_inventories(&Visibility::All).await;
-    for sources in outdated
+    let outdated = outdated
         .inspect_err(|error| tracing::warn!(%error, "cannot read the search index"))
-        .unwrap_or_default()
-    {
+        .unwrap_or_default();
+    for sources in outdated.iter().copied() {
         if let Err(error) = Box::pin(index(context, sources)).await {
             tracing::warn!(%error, workspace = %sources.workspace, "cannot index the workspace for search");
         }
     }
+    outdated.into_iter().map(|sources| sources.workspace).collect()
 }
 
 async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadStateError> {
@@ -75,7 +76,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
         (None, None) => BTreeSet::new(),
     };
     let settings = context.settings(&workspace).await?.unwrap_or_default();
-    let engine = context.runner.programs().engine(&settings.engine, context.runner.host());
+    let engine = context.engine_of(&settings);
     let version =
         plan.map(|plan| plan.terraform_version.clone()).or(state.map(|state| state.meta.terraform_version));
     let components =

@@ -72,6 +72,11 @@ pub struct PublicSettings {
 }
 
 impl Context {
+    /// The engine that these settings select, which a path to a binary can also do.
+    pub(crate) fn engine_of(&self, settings: &Settings) -> Engine {
+        self.runner.programs().engine(&settings.engine, self.runner.host())
+    }
+
     /// Returns the current public settings of these workspaces, omitting removed ones.
     pub(crate) async fn public_settings(
         &self,

@@ -18,7 +18,8 @@ mod plan_export;
 mod policy;
 mod relations;
 mod reserved_tag_key;
-pub(crate) mod resources;
+pub(crate) mod resource_change;
+mod resources;
 mod run;
 mod run_filter;
 mod run_results;
@@ -64,6 +65,7 @@ pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use relations::StoredRelations;
 pub use reserved_tag_key::ReservedTagKey;
+pub use resource_change::{ChangeSource, ResourceChange, ResourceEvent, UnindexedChanges};
 pub use resources::Resources;
 pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Repeated, Run, RunOptions, SCHEDULE,

@@ -70,6 +70,9 @@ pub struct PlanSummary {
     pub approvals: Box<Approvals>,
     /// The Terraform version that created the plan.
     pub terraform_version: String,
+    /// The engine that created the plan; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub engine: Option<versions::Engine>,
 }
 
 impl PlanSummary {

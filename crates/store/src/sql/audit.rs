@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
 
+use super::pattern::literal;
 use super::read::{Record, json, time};
 use crate::Error;
 use crate::db::{Bind as _, Db, Row, Statement, query};
@@ -90,6 +91,27 @@ pub(crate) async fn page(
         .bind(after.map_or(0, |cursor| cursor.seq))
         .bind(since.map(time).unwrap_or_default())
         .bind(i64::from(limit));
+    entries(db, &select).await
+}
+
+/// The entries that contain `text`, ignoring case, newest first.
+pub(crate) async fn newest(
+    db: &mut Db,
+    before: Option<AuditCursor>,
+    text: &str,
+    limit: u32,
+) -> Result<Vec<AuditEntry>, Error> {
+    let select = format!(
+        r"{SELECT} WHERE seq < $1 AND lower(event) LIKE lower($2) ESCAPE '\' ORDER BY seq DESC LIMIT $3"
+    );
+    let select = Statement::new(select)
+        .bind(before.map_or(i64::MAX, |cursor| cursor.seq))
+        .bind(format!("%{}%", literal(text)))
+        .bind(i64::from(limit));
+    entries(db, &select).await
+}
+
+async fn entries(db: &mut Db, select: &Statement) -> Result<Vec<AuditEntry>, Error> {
     let (mut rows, mut entries, mut bytes) = (select.fetch(db), Vec::new(), 0);
     while bytes < PAGE_BYTES
         && let Some(row) = rows.try_next().await?

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 24] = [
+const TABLES: [&str; 25] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -32,6 +32,7 @@ const TABLES: [&str; 24] = [
     "audit_baseline",
     "inventories",
     "archive_parts",
+    "resource_changes",
 ];
 
 /// The tables with an auto-incrementing `seq`.

@@ -24,6 +24,7 @@ mod read;
 pub(crate) mod recovery;
 pub(crate) mod references;
 pub(crate) mod repair;
+pub(crate) mod resource_changes;
 pub(crate) mod retention;
 pub(crate) mod run_files;
 pub(crate) mod runs;

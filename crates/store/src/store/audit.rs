@@ -68,6 +68,16 @@ impl Records {
         sql::audit::page(db, after, since, limit).await
     }
 
+    /// The entries before a cursor that contain `text`, newest first. Only an empty page marks the end.
+    pub async fn newest_audit_entries(
+        &self,
+        before: Option<AuditCursor>,
+        text: &str,
+        limit: u32,
+    ) -> Result<Vec<AuditEntry>, Error> {
+        sql::audit::newest(&mut self.reader().await?, before, text, limit).await
+    }
+
     /// The last baseline given to [`Store::record_config_audit`].
     pub async fn config_audit_baseline(&self) -> Result<Option<String>, Error> {
         sql::audit::baseline(&mut self.reader().await?).await

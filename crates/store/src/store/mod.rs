@@ -14,6 +14,7 @@ mod modules;
 mod objects;
 mod plaintext;
 mod recovery;
+mod resource_changes;
 mod retention;
 mod rollout;
 mod run_files;

@@ -1,8 +1,11 @@
-//! Changes, the order by plan, and the search index.
+//! Changes, the order by plan, the search index, and the history of resources.
 
 use lifecycle::{Event, Facts, State};
 use serde_json::json;
-use store::{Inventory, PageRequest, Run, Store, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder};
+use store::{
+    ChangeSource, Inventory, PageRequest, ResourceChange, Run, Store, Visibility, Workspace, WorkspaceFilter,
+    WorkspaceOrder,
+};
 
 use super::{PLANNED, at, event, new_run, through, workspace};
 
@@ -67,4 +70,30 @@ pub(crate) async fn inventory_tracks_workspace_changes(store: Store) {
     assert_eq!(scan().await, [inventory]);
     store.delete_workspace(app.id, at(9)).await.unwrap();
     assert_eq!(scan().await, []);
+}
+
+pub(crate) async fn resource_history_matches_whole_addresses(store: Store) {
+    let (app, address) = (workspace(&store, "app").await, "a.b[\"%_\\\"]");
+    let change = |address: &str, moved_from: Option<&str>| ResourceChange {
+        address: address.to_owned(),
+        moved_from: moved_from.map(str::to_owned),
+        ..ResourceChange::default()
+    };
+    let all = [change(address, None), change(&address.to_uppercase(), None), change("a.c", Some(address))];
+    discarded_plan(&store, &app, "", 0).await;
+    for (index, change) in (1..).zip(all.clone()) {
+        let run = super::finished(&store, &app).await;
+        for _ in 0..2 {
+            store.index_changes(ChangeSource::Run(run.id), at(index), vec![change.clone()]).await.unwrap();
+        }
+    }
+
+    let history = store.resource_history(app.id, address, 9).await.unwrap();
+
+    assert_eq!(
+        Vec::from_iter(history.into_iter().map(|event| event.change)),
+        [all[2].clone(), all[0].clone()]
+    );
+    assert!(store.unindexed_changes(app.id, 9).await.unwrap().is_empty());
+    assert_eq!(store.newest_audit_entries(None, "%", 9).await.unwrap().len(), 0);
 }

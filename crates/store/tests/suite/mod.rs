@@ -111,7 +111,8 @@ macro_rules! conformance_of {
             across_workspaces:
                 change_lists_visible_current_runs
                 workspaces_sort_by_plan_counts
-                inventory_tracks_workspace_changes;
+                inventory_tracks_workspace_changes
+                resource_history_matches_whole_addresses;
             settings:
                 queries_track_workspace_lifecycle;
             deliveries:

@@ -197,6 +197,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
     let run = through(&store, &run, &TO_CONFIRMATION[..2]).await;
     assert_eq!((run.version, run.updated_at, run.state_changed_at), (3, at(3), at(3)));
     let plan = PlanSummary {
+        engine: None,
         provider_schemas: None,
         state: None,
         generated_configuration: false,

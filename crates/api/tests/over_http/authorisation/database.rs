@@ -7,12 +7,13 @@ use std::rc::Rc;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, SqliteConnection, query_scalar};
 
-/// Writes one `SELECT` for each table of the schema. SQLite's own tables hold no records.
+/// Writes one `SELECT` for each table of the schema. SQLite's own tables hold no records, and a read may extend the index
+/// `resource_changes`.
 const SELECTS: &str = r#"
     SELECT 'SELECT ''' || t.name || ': '' || ' || group_concat('quote("' || c.name || '")', ' || '', '' || ')
         || ' FROM "' || t.name || '"'
     FROM sqlite_schema t, pragma_table_info(t.name) c
-    WHERE t.type = 'table' AND t.name NOT LIKE 'sqlite%' GROUP BY t.name"#;
+    WHERE t.type = 'table' AND t.name NOT LIKE 'sqlite%' AND t.name <> 'resource_changes' GROUP BY t.name"#;
 
 /// Every row as text, after the name of its table.
 #[derive(Clone, Default)]

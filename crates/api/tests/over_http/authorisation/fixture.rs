@@ -24,7 +24,8 @@ pub(super) const SSH_KEY: &str =
     "-----BEGIN OPENSSH PRIVATE KEY-----\nWriteOnlyCredential\n-----END OPENSSH PRIVATE KEY-----";
 
 pub(super) const STATE: &str = r#"{"version":4,"serial":3,"lineage":"abc","terraform_version":"1.11.4",
-    "outputs":{"address":{"value":"10.0.0.1","type":"string"}},"resources":[]}"#;
+    "outputs":{"address":{"value":"10.0.0.1","type":"string"}},
+    "resources":[{"mode":"data","type":"a","name":"b","provider":"provider[\"a.b/c/d\"]","instances":[{"attributes":{}}]}]}"#;
 
 /// The fixture for each state of its run. Each is created once, because a copy is much cheaper.
 #[derive(Default)]
@@ -80,6 +81,7 @@ impl Fixture {
         };
         let version = store.put_configuration_version(configuration, uploaded, now).await.unwrap();
         let plan = PlanSummary {
+            engine: None,
             additions: 1,
             destructions: 0,
             plan_digest: blob.digest,
@@ -214,6 +216,7 @@ impl Fixture {
             ("organization", "acme".to_owned()),
             ("name", "network".to_owned()),
             ("change", store::change_id(&[]).to_string()),
+            ("address", "data.a.b".to_owned()),
             ("q", "engine".to_owned()),
             ("workspace", workspace.to_string()),
             ("project", project.clone()),

@@ -310,6 +310,7 @@ impl Seeding {
 /// A plan that adds two resources and destroys one.
 pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
     PlanSummary {
+        engine: None,
         provider_schemas: None,
         state: None,
         generated_configuration: false,

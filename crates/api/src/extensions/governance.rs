@@ -1,0 +1,91 @@
+//! What governs a workspace, and who may act in it.
+
+use std::collections::HashMap;
+
+use authz::Principal;
+use config::{ApprovalConfig, ChangeAction};
+use lifecycle::access::{Action, DAEMON};
+use lifecycle::id::OrganizationId;
+use store::{Object, PolicySet};
+use wire::{ApprovalRule, Governance, PermittedUsers};
+
+use super::controls::freeze;
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, OnWorkspace, Plain};
+
+pub(super) async fn show(
+    OnWorkspace { reader, workspace, .. }: OnWorkspace,
+    _: AuthorizedRequest,
+) -> Result<Plain<Governance>> {
+    let (engine, store, mut governance) = (reader.api.engine(), reader.api.store(), Governance::default());
+    reader.api.watcher().refresh_unit_order().await;
+    let visible = store.workspaces().await?.into_iter().filter(|one| {
+        one.organization == workspace.organization
+            && (one.removed_at.is_none() || one.id == workspace.id)
+            && reader.user.access(one).allows(Action::Read)
+    });
+    let names: HashMap<_, _> = visible.map(|one| (one.id, one.name)).collect();
+    for (id, parents) in engine.dependencies_among(&names.keys().copied().collect()).await? {
+        if id == workspace.id {
+            governance.upstream = parents.iter().filter_map(|parent| names.get(parent)).cloned().collect();
+        } else if parents.contains(&workspace.id) {
+            governance.downstream.extend(names.get(&id).cloned());
+        }
+    }
+    governance.upstream.sort();
+    governance.downstream.sort();
+
+    governance.approval_rules = engine.approval_rules(&workspace).into_iter().map(rule).collect();
+    let authorizer = &reader.user.authorizer;
+    let covers = |pattern: &String| {
+        workspace.organization == OrganizationId::CONFIG_FILE
+            && authorizer.config.names_of(&workspace.name).any(|name| text::matches_wildcard(pattern, name))
+    };
+    for mut freeze in engine.freezes().into_iter().map(freeze) {
+        freeze.workspaces.retain(covers);
+        governance.freezes.extend((!freeze.workspaces.is_empty()).then_some(freeze));
+    }
+    governance.policy_sets = authorizer.policy_sets_of(&workspace).map(|set| set.name.clone()).collect();
+    for id in authorizer.policy_sets_of_api(&workspace) {
+        // A damaged set applies too.
+        let set: Option<Object<PolicySet>> = store.object(id).await.ok();
+        governance.policy_sets.push(set.map_or_else(|| id.to_string(), |set| set.name().to_owned()));
+    }
+    Ok(Plain(governance))
+}
+
+fn rule(ApprovalConfig { name, teams, count, filter, override_teams, .. }: ApprovalConfig) -> ApprovalRule {
+    let word = |action: &ChangeAction| match action {
+        ChangeAction::Create => "create",
+        ChangeAction::Update => "update",
+        ChangeAction::Delete => "delete",
+    };
+    let mut rule = ApprovalRule::default();
+    (rule.name, rule.count, rule.teams, rule.override_teams) = (name, count, teams, override_teams);
+    (rule.actions, rule.addresses) =
+        (filter.actions.iter().map(word).map(str::to_owned).collect(), filter.addresses);
+    rule
+}
+
+pub(super) async fn permitted_users(
+    OnWorkspace { reader, workspace, .. }: OnWorkspace,
+    _: AuthorizedRequest,
+) -> Result<Plain<PermittedUsers>> {
+    let (authorizer, mut permitted) = (&reader.user.authorizer, PermittedUsers::default());
+    let holder = workspace.lock.as_ref().map(|lock| lock.by.as_str());
+    for user in authorizer.members(workspace.organization) {
+        let access = authorizer.workspace_permissions(Principal::User(&user), &workspace);
+        let unlocks = if holder.is_some_and(|by| by == user || by == DAEMON) {
+            Action::Lock
+        } else {
+            Action::ForceUnlock
+        };
+        let PermittedUsers { queue, apply, stop, unlock, .. } = &mut permitted;
+        for (users, action) in
+            [(queue, Action::QueueRun), (apply, Action::Apply), (stop, Action::Discard), (unlock, unlocks)]
+        {
+            users.extend(access.allows(action).then(|| user.clone()));
+        }
+    }
+    Ok(Plain(permitted))
+}

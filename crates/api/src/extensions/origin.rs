@@ -1,0 +1,84 @@
+//! The cause, code and people of runs.
+
+use std::collections::{BTreeSet, HashMap};
+
+use lifecycle::RunCause;
+use lifecycle::access::DAEMON;
+use lifecycle::id::RunId;
+use store::{Commit, Run};
+use wire::RunOrigin;
+
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, OnRun, Plain};
+use crate::reader::Reader;
+
+pub(super) async fn show(on: OnRun, _: AuthorizedRequest) -> Result<Plain<RunOrigin>> {
+    Ok(Plain(of_runs(&on.reader, &[&on.run]).await?.remove(&on.run.id).unwrap_or_default()))
+}
+
+pub(super) async fn of_runs(reader: &Reader, runs: &[&Run]) -> Result<HashMap<RunId, RunOrigin>> {
+    let versions = Vec::from_iter(runs.iter().filter_map(|run| run.configuration_version));
+    let versions = reader.api.store().configuration_versions_with(&versions).await?;
+    let upstream = Vec::from_iter(runs.iter().filter_map(|run| Some(run.options.triggered_by?.workspace)));
+    let (upstream, mut origins) = (reader.visible_of(upstream).await?, HashMap::new());
+    for run in runs {
+        let fetched = run.configuration_version.and_then(|id| versions.get(&id)?.commit.as_ref());
+        let upstream =
+            run.options.triggered_by.and_then(|by| Some(upstream.get(&by.workspace)?.name.as_str()));
+        let mut origin = document(run, fetched, upstream);
+        reader.api.engine().engine_of(run).await?.title().clone_into(&mut origin.engine);
+        origins.insert(run.id, origin);
+    }
+    Ok(origins)
+}
+
+fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>) -> RunOrigin {
+    let (pinned, approvals, mut origin) =
+        (run.options.commit.as_deref(), run.approvals(), RunOrigin::default());
+    origin.cause = cause(run, upstream);
+    origin.commit = pinned.map(|commit| &commit.sha).or(fetched.map(|commit| &commit.sha)).cloned();
+    origin.commit_subject =
+        fetched.and_then(|commit| Some(commit.message.as_ref()?.lines().next()?.to_owned()));
+    origin.commit_url = pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone()));
+    let counted = approvals.authors.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users);
+    origin.authors = distinct(counted);
+    if origin.authors.is_empty() {
+        let proposer = pinned.and_then(|commit| Some(&commit.pull_request()?.author));
+        origin.authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
+    }
+    origin.approvers = distinct(approvals.confirmations.iter().map(|one| &one.by).chain(&run.confirmed_by));
+    origin.overridden_by = distinct(approvals.overridden.values().chain(approvals.overridden_rules.values()));
+    origin.is_auto_applied = run.has_launched_apply() && origin.approvers.is_empty();
+    origin
+}
+
+fn distinct<'n>(names: impl IntoIterator<Item = &'n String>) -> Vec<String> {
+    BTreeSet::from_iter(names).into_iter().cloned().collect()
+}
+
+/// `upstream` is the triggering workspace, if the caller can see it.
+fn cause(run: &Run, upstream: Option<&str>) -> String {
+    let pinned = run.options.commit.as_deref();
+    if let Some(commit) = &run.options.deleted_in {
+        return format!("Its root was deleted in {commit:.10}");
+    }
+    match run.facts.cause {
+        _ if run.options.triggered_by.is_some_and(|by| by.workspace == run.workspace) => {
+            "An outdated plan was repeated".to_owned()
+        }
+        RunCause::Push => match pinned.map(|commit| &commit.reference) {
+            Some(name) if name.tag().is_some() => format!("Push of the tag {}", name.as_str()),
+            Some(name) => format!("Push to {}", name.as_str()),
+            None => "Push".to_owned(),
+        },
+        RunCause::PullRequest => match pinned.and_then(|commit| commit.pull_request()) {
+            Some(link) => format!("Pull request #{}", link.number),
+            None => "Pull request".to_owned(),
+        },
+        RunCause::Trigger => format!("Apply in {}", upstream.unwrap_or("another workspace")),
+        RunCause::Schedule => "Schedule".to_owned(),
+        RunCause::DriftCheck => "Drift check".to_owned(),
+        RunCause::User | RunCause::Command if run.created_by == DAEMON => "Started by the daemon".to_owned(),
+        RunCause::User | RunCause::Command => format!("Started by {}", run.created_by),
+    }
+}

@@ -1,0 +1,148 @@
+//! Derives the history of resources from the plans of applies, and from uploaded states. No run waits for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_util::blocking;
+use lifecycle::id::{StateVersionId, WorkspaceId};
+use review::{Action, Review};
+use runner::Mask;
+use store::{ChangeSource, ResourceChange, ResourceEvent, UnindexedChanges, Workspace};
+
+use crate::Engine;
+use crate::context::Context;
+use crate::logs::secrets;
+
+/// How many sources are indexed before another workspace gets a turn.
+const BATCH: u32 = 20;
+/// How long a request waits for the index.
+const TIME_LIMIT: Duration = Duration::from_secs(3);
+
+/// A hash of each instance of a state, by address.
+type Hashes = BTreeMap<String, u64>;
+
+impl Engine {
+    /// The newest changes of an address, and whether every apply and state version has been read for them.
+    pub async fn resource_history(
+        &self,
+        workspace: &Workspace,
+        address: &str,
+        limit: usize,
+    ) -> Result<(Vec<ResourceEvent>, bool), store::Error> {
+        let (context, store, id) = (self.context.clone(), &self.context.store, workspace.id);
+        let mut is_complete = store.unindexed_changes(id, 1).await?.is_empty();
+        if !is_complete {
+            // It continues after the time limit.
+            let updating = async_util::spawn(async move { update(&context, id).await });
+            let _ = tokio::time::timeout(TIME_LIMIT, updating).await;
+            is_complete = store.unindexed_changes(id, 1).await?.is_empty();
+        }
+        let address = secrets::masked(self.mask_of(workspace).await?.as_ref(), address.to_owned()).await?;
+        Ok((store.resource_history(id, &address, limit).await?, is_complete))
+    }
+}
+
+/// Indexes what the workspace's history lacks, newest first. After an error, the next call continues.
+pub(crate) async fn update(context: &Context, workspace: WorkspaceId) {
+    loop {
+        let _turn = context.indexing_history.lock().await;
+        match Box::pin(index_batch(context, workspace)).await {
+            Ok(true) => {}
+            Ok(false) => return,
+            Err(error) => return tracing::warn!(%error, %workspace, "cannot index the history of resources"),
+        }
+    }
+}
+
+/// Returns whether there was anything to index.
+async fn index_batch(context: &Context, workspace: WorkspaceId) -> Result<bool, store::Error> {
+    let store = &context.store;
+    let UnindexedChanges { runs, states } = store.unindexed_changes(workspace, BATCH).await?;
+    for id in &runs {
+        let run = store.run(*id).await?;
+        let changes =
+            unless_lost(context.masked_review(&run).await)?.flatten().map(planned).unwrap_or_default();
+        store.index_changes(ChangeSource::Run(run.id), run.state_changed_at, changes).await?;
+    }
+    if states.is_empty() {
+        return Ok(!runs.is_empty());
+    }
+    // The key in an address can be a secret.
+    let mask = secrets::of_workspace(context, &store.workspace(workspace).await?).await?;
+    let mut last_read = None;
+    for (id, previous) in states {
+        let after = match last_read.take() {
+            Some((other, hashes)) if other == id => hashes,
+            _ => hashes(context, id).await?,
+        };
+        let changes = match previous {
+            Some(previous) => {
+                let (_, before) = last_read.insert((previous, hashes(context, previous).await?));
+                before.as_ref().zip(after.as_ref()).map(|(before, after)| differences(Some(before), after))
+            }
+            None => after.as_ref().map(|after| differences(None, after)),
+        };
+        let changes = masked(changes.unwrap_or_default(), mask.clone()).await;
+        store
+            .index_changes(ChangeSource::State(id), store.state_version(id).await?.created_at, changes)
+            .await?;
+    }
+    Ok(true)
+}
+
+/// A plan or a state that is damaged or deleted adds nothing to the history, and must not block it.
+fn unless_lost<T>(read: Result<T, store::Error>) -> Result<Option<T>, store::Error> {
+    match read {
+        Err(error) if !error.is_transient() => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+/// `None` if the state cannot be read.
+async fn hashes(context: &Context, id: StateVersionId) -> Result<Option<Hashes>, store::Error> {
+    let digest = context.store.state_version(id).await?.digest;
+    let Some(bytes) = unless_lost(context.store.blobs().read(digest).await)? else { return Ok(None) };
+    Ok(blocking(move || Some(review::state::State::parse(&bytes).ok()?.hashes())).await)
+}
+
+fn planned(review: Review) -> Vec<ResourceChange> {
+    let changes = review.changes.into_iter().filter(|change| change.action != Action::Read);
+    let entry = |change: review::Change| ResourceChange {
+        address: match change.deposed {
+            Some(key) => format!("{} (deposed {key})", change.address),
+            None => change.address,
+        },
+        action: change.action.as_str().to_owned(),
+        attributes: change.attributes,
+        moved_from: change.previous_address,
+    };
+    changes.map(entry).collect()
+}
+
+/// Without an earlier state, it is unknown where the resources came from.
+fn differences(before: Option<&Hashes>, after: &Hashes) -> Vec<ResourceChange> {
+    let change = |address: &String| {
+        let action = match (before.map(|before| before.get(address)), after.get(address)) {
+            (None, _) => "first-stored",
+            (Some(old), new) if old == new => return None,
+            (Some(None), _) => "added",
+            (_, None) => "removed",
+            _ => "changed",
+        };
+        Some(ResourceChange {
+            address: address.clone(),
+            action: action.to_owned(),
+            ..ResourceChange::default()
+        })
+    };
+    let addresses = before.into_iter().flat_map(Hashes::keys).chain(after.keys());
+    addresses.collect::<BTreeSet<_>>().into_iter().filter_map(change).collect()
+}
+
+async fn masked(changes: Vec<ResourceChange>, mask: Option<Arc<Mask>>) -> Vec<ResourceChange> {
+    let Some(mask) = mask else { return changes };
+    let masked =
+        move |change: ResourceChange| ResourceChange { address: mask.masked(change.address), ..change };
+    blocking(move || changes.into_iter().map(masked).collect()).await
+}

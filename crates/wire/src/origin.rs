@@ -1,0 +1,41 @@
+//! Why a run exists, and who is responsible for it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A run's cause, code and people.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct RunOrigin {
+    /// What queued the run, such as `Push to main`.
+    pub cause: String,
+    /// The commit's hash.
+    pub commit: Option<String>,
+    /// The first line of the commit's message.
+    pub commit_subject: Option<String>,
+    /// The commit's page on its forge.
+    pub commit_url: Option<String>,
+    /// The users that an approval rule counts as authors. Without a rule, the author of the pull request or the commit.
+    pub authors: Vec<String>,
+    /// Everyone who has confirmed the plan.
+    pub approvers: Vec<String>,
+    /// The users who have overridden a freeze or an approval rule.
+    pub overridden_by: Vec<String>,
+    /// Whether the apply started without a confirmation.
+    pub is_auto_applied: bool,
+    /// `Terraform` or `OpenTofu`.
+    pub engine: String,
+}
+
+impl RunOrigin {
+    /// Who let the plan through, such as `ada, grace (override)` or `auto-apply`.
+    pub fn approval(&self) -> String {
+        let others = self.overridden_by.iter().filter(|user| !self.approvers.contains(user));
+        let named = self.approvers.iter().chain(others).map(|user| match self.overridden_by.contains(user) {
+            true => format!("{user} (override)"),
+            false => user.clone(),
+        });
+        named.chain(self.is_auto_applied.then(|| "auto-apply".to_owned())).collect::<Vec<_>>().join(", ")
+    }
+}
