@@ -36,7 +36,7 @@ workspace "app" {
 }
 "#;
 
-fn commit(repository: &Path, module: &str, message: &str) {
+pub fn commit(repository: &Path, module: &str, message: &str) {
     std::fs::create_dir_all(repository.join("app")).unwrap();
     std::fs::write(repository.join("app/main.tf"), module).unwrap();
     std::fs::write(
@@ -61,7 +61,7 @@ fn commit(repository: &Path, module: &str, message: &str) {
     }
 }
 
-fn cli(world: &World, arguments: &str, status: i32) {
+pub fn cli(world: &World, arguments: &str, status: i32) {
     let output = world.cli("owner").args(arguments.split(' ')).output().unwrap();
     assert_eq!(output.status.code(), Some(status), "{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -10,6 +10,7 @@ mod real_plans;
 #[path = "../blackbox/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "what the black-box tests stand on")]
 mod support;
+mod week;
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::path::PathBuf;

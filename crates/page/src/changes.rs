@@ -9,14 +9,14 @@ use askama::Template;
 use axum::extract::{Form, Path, Query};
 use axum::http::StatusCode;
 use axum::response::Html;
-use client::Decision;
+use client::{Decision, Tone};
 use review::Filter;
 use review::edits::{Section, SharedWarning};
 use serde::Deserialize;
 use wire::{ChangeReview, ChangeRun, ChangeSummary, SelectedRun};
 
 use crate::frame::{Layout, page};
-use crate::graph::Graph;
+use crate::graph::{Graph, Step};
 use crate::parts::PageLinks;
 use crate::plan::{Blocks, PlanQuery, Plans};
 use crate::problem::{Problem, Result};
@@ -87,7 +87,16 @@ struct Notice {
 
 impl<'a> ChangePage<'a> {
     fn new(visitor: &CurrentUser, organization: &'a str, change: &'a ChangeReview) -> Self {
-        let (frame, graph) = (Layout::new(visitor, organization, "changes"), Graph::of(&change.runs));
+        let step = |run: &'a ChangeRun| Step {
+            workspace: &run.workspace,
+            depends_on: &run.depends_on,
+            level: run.level,
+            label: run.state_label(),
+            tone: crate::parts::tone(Tone::of_label(&run.state, run.state_label())),
+            link: link(organization, run),
+        };
+        let graph = Graph::of(&Vec::from_iter(change.runs.iter().map(step)));
+        let frame = Layout::new(visitor, organization, "changes");
         let names = change.workspaces();
         let link = |plan: usize| change.runs.get(plan).map(|run| link(organization, run)).unwrap_or_default();
         let (plans, mut listed) = (Plans { names: &names, link: &link }, HashSet::new());
@@ -123,9 +132,25 @@ impl<'a> ChangePage<'a> {
         link(self.organization, run)
     }
 
-    /// Returns the ungrouped runs, either with or without remarks.
-    fn ungrouped(&self, with_remarks: bool) -> Vec<&ChangeRun> {
-        self.change.ungrouped().into_iter().filter(|run| run.remarks().is_empty() != with_remarks).collect()
+    /// They come first, and the warnings follow them.
+    fn destructive_sections(&self) -> usize {
+        self.sections.iter().filter(|view| view.section.destructive).count()
+    }
+
+    /// The runs that are in no section, and have an error or a warning.
+    fn failed(&self) -> Vec<&ChangeRun> {
+        self.change.ungrouped().into_iter().filter(|run| !run.remarks().is_empty()).collect()
+    }
+
+    /// The other runs that are in no section, under a heading that says why.
+    fn without_edits(&self) -> Vec<(&'static str, Vec<&ChangeRun>)> {
+        let others =
+            self.change.ungrouped().into_iter().filter(|run| run.remarks().is_empty() && self.can_decide());
+        let (planned, unplanned): (Vec<_>, Vec<_>) = others.partition(|run| run.counts.is_some());
+        [("Not planned", unplanned), ("No changes", planned)]
+            .into_iter()
+            .filter(|(_, runs)| !runs.is_empty())
+            .collect()
     }
 
     /// A filter hides parts of the plans, so nothing can be decided with one.

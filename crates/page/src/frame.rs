@@ -13,6 +13,7 @@ use crate::session::CurrentUser;
 pub(crate) struct Layout {
     /// The signed-in user's name.
     pub(crate) user: String,
+    pub(crate) is_owner: bool,
     /// The current organization, if any.
     pub(crate) organization: Option<String>,
     /// The active navigation section, such as `workspaces` or `tokens`.
@@ -26,6 +27,24 @@ pub(crate) struct Layout {
 impl Layout {
     pub(crate) fn new(visitor: &CurrentUser, organization: &str, part: &'static str) -> Self {
         Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
+    }
+
+    /// The path and the label of each section of an organization.
+    pub(crate) fn sections(&self) -> Vec<(&'static str, &'static str)> {
+        let all = [
+            ("workspaces", "Workspaces"),
+            ("changes", "Changes"),
+            ("runs", "Runs"),
+            ("approvals", "Approvals"),
+            ("freezes", "Freezes"),
+            ("search", "Search"),
+            ("variable-sets", "Variable sets"),
+            ("policies", "Policies"),
+            ("modules", "Modules"),
+            ("agents", "Agents"),
+            ("people", "Users"),
+        ];
+        all.into_iter().chain(self.is_owner.then_some(("audit", "Audit log"))).collect()
     }
 
     /// Returns the URL path of a static asset.
@@ -44,6 +63,7 @@ pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
 pub(crate) fn frame_of(visitor: &CurrentUser, part: &'static str) -> Layout {
     Layout {
         user: visitor.name.clone(),
+        is_owner: visitor.is_owner,
         organization: None,
         part,
         rejected_reload: visitor.rejected_reload.clone(),

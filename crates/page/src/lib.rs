@@ -31,6 +31,7 @@ mod account;
 mod agents;
 mod approvals;
 mod assets;
+mod audit;
 mod bidi;
 mod changes;
 #[cfg(feature = "oidc")]
@@ -41,6 +42,8 @@ mod decide;
 mod discovery_cache;
 mod form;
 mod frame;
+mod freezes;
+mod governance;
 mod graph;
 mod guard;
 mod live;
@@ -49,16 +52,20 @@ mod log;
 mod log_lines;
 mod login;
 mod manage;
+mod modules;
 mod organization;
 mod overrides;
 mod parts;
 mod plan;
 mod problem;
 mod progress;
+mod remedies;
+mod resource;
 mod resource_change;
 mod run;
 mod run_actions;
 mod run_filter;
+mod run_list;
 mod run_path;
 mod search;
 mod session;
@@ -107,6 +114,13 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
         .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
         .route("/app/{organization}/approvals", get(approvals::show))
+        .route("/app/{organization}/runs", get(run_list::show))
+        .route("/app/{organization}/runs/{run}", get(run_list::find))
+        .route("/app/{organization}/freezes", get(freezes::list))
+        .route("/app/{organization}/freezes/new", get(freezes::new).post(freezes::start))
+        .route("/app/{organization}/freezes/end", post(freezes::end))
+        .route("/app/{organization}/audit", get(audit::show))
+        .route("/app/{organization}/modules", get(modules::show))
         .route("/app/{organization}/search", get(search::show))
         .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))
@@ -114,6 +128,8 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/workspaces/{workspace}", get(workspace::show))
         .route("/app/{organization}/workspaces/{workspace}/runs", get(workspace::show).post(workspace::start))
         .route("/app/{organization}/workspaces/{workspace}/state", get(state::show).post(state::roll_back))
+        .route("/app/{organization}/workspaces/{workspace}/governance", get(governance::show))
+        .route("/app/{organization}/workspaces/{workspace}/state/resource", get(resource::show))
         .route("/app/{organization}/workspaces/{workspace}/state/diff", get(state::diff))
         .route("/app/{organization}/workspaces/{workspace}/state/{id}/download", get(state::download))
         .route("/app/{organization}/workspaces/{workspace}/variables", get(workspace::variables))

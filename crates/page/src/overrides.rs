@@ -7,6 +7,8 @@ use wire::{RunOverride, UnappliedCommits};
 #[derive(Default)]
 pub(crate) struct OverrideForm {
     pub(crate) choices: Vec<RunOverride>,
+    /// The choices, and the overrides that the user cannot make.
+    pub(crate) all: Vec<RunOverride>,
     /// What the choices would ship.
     pub(crate) commits: UnappliedCommits,
 }
@@ -16,12 +18,21 @@ impl OverrideForm {
         if !run.may_have_overrides() {
             return Ok(Self::default());
         }
-        let mut choices = client.overrides(&run.id).await?;
-        choices.retain(|one| one.refusal.is_none());
+        let all = client.overrides(&run.id).await?;
+        let choices = Vec::from_iter(all.iter().filter(|one| one.refusal.is_none()).cloned());
         // The run must stay readable while its repository is not.
         let ships = choices.iter().any(|one| one.ships);
         let commits = if ships { client.unapplied_commits(&run.id).await.ok() } else { None };
-        Ok(Self { choices, commits: commits.unwrap_or_default() })
+        Ok(Self { choices, all, commits: commits.unwrap_or_default() })
+    }
+
+    /// The failures that only other users can override. A wait names them in its remedy.
+    pub(crate) fn of_others(&self, run: &Run) -> Vec<&RunOverride> {
+        let is_wait = |one: &RunOverride| run.wait_reasons().iter().any(|wait| wait.code == one.code);
+        self.all
+            .iter()
+            .filter(|one| one.refusal.is_some() && !one.permitted.is_empty() && !is_wait(one))
+            .collect()
     }
 
     /// Whether a choice also confirms the plan.

@@ -101,6 +101,20 @@ pub(crate) const fn tone(tone: Tone) -> &'static str {
     }
 }
 
+/// Names who can take an action: `ada or grace can`.
+pub(crate) fn who_can(users: &[String]) -> String {
+    const MAX_NAMED: usize = 5;
+    let mut named = Vec::from_iter(users.iter().take(MAX_NAMED).cloned());
+    named.extend((users.len() > MAX_NAMED).then(|| text::count(users.len() - MAX_NAMED, "other")));
+    format!("{} can", if named.is_empty() { "no one".to_owned() } else { text::listed(&named, "or") })
+}
+
+/// Encodes query parameters, without the empty ones.
+pub(crate) fn query<'p>(pairs: impl IntoIterator<Item = (&'p str, &'p str)>) -> String {
+    let given = pairs.into_iter().filter(|(_, value)| !value.is_empty());
+    url::form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish()
+}
+
 /// Formats a step's duration, CPU time and peak memory.
 pub(crate) fn took(step: &ExecutedStep) -> String {
     let seconds = |millis: u64| format!("{}.{}s", millis / 1000, millis / 100 % 10);
@@ -120,6 +134,20 @@ pub(crate) fn passed(policies: usize) -> String {
 pub(crate) fn title(run: &Run) -> &str {
     let line = run.message.lines().next().unwrap_or_default().trim();
     if line.is_empty() { &run.id } else { line }
+}
+
+/// The user who queued a run. For the daemon's runs, the author of the pull request or the commit.
+pub(crate) fn by(run: &Run) -> &str {
+    let user = run.created_by.as_ref().filter(|name| *name != lifecycle::access::DAEMON);
+    let proposer = || Some(&run.signalbox.commit.as_ref()?.pull_request.as_ref()?.author);
+    let author = || {
+        run.commit
+            .as_ref()
+            .filter(|_| run.trigger_reason != "manual" && run.trigger_reason != "run_trigger")?
+            .sender_username
+            .as_ref()
+    };
+    user.or_else(proposer).or_else(author).or(run.created_by.as_ref()).map_or("", String::as_str)
 }
 
 /// The pagination links of a list.

@@ -152,6 +152,8 @@ impl Plans<'_> {
 #[derive(Default)]
 pub(crate) struct PlanView {
     pub(crate) query: PlanQuery,
+    /// The destructive changes, if there are warnings to put them above.
+    pub(crate) destructive: Blocks,
     pub(crate) warnings: Vec<review::edits::SharedWarning>,
     /// Each list with its heading.
     pub(crate) lists: Vec<(&'static str, Blocks)>,
@@ -162,14 +164,18 @@ impl PlanView {
         let plans = Plans { names: NO_NAMES, link: &|_| run.to_owned() };
         let max = if shows_all { usize::MAX } else { DEFAULT_BLOCK_LIMIT };
         let list = |id, kind| plans.first_blocks(id, edits.blocks().filter(|block| block.kind == kind), max);
+        let mut changes = list("changes", StepKind::Resource);
+        let above =
+            edits.blocks().filter(|block| block.is_destructive() && !edits.warnings.is_empty()).count();
+        let destructive = Blocks { blocks: changes.blocks.drain(..above.min(max)).collect(), more: 0 };
         let mut lists = vec![
-            ("", list("changes", StepKind::Resource)),
+            ("", changes),
             ("Actions to invoke", list("actions", StepKind::Invocation)),
             ("Outputs", list("outputs", StepKind::Output)),
             ("Changed outside Terraform", plans.first_blocks("drift", edits.drift.iter(), max)),
         ];
-        lists.retain(|(_, list)| !list.blocks.is_empty());
-        Self { query, warnings: edits.warnings, lists }
+        lists.retain(|(_, list)| !list.blocks.is_empty() || list.more > 0);
+        Self { query, destructive, warnings: edits.warnings, lists }
     }
 }
 

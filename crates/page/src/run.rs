@@ -18,6 +18,7 @@ use crate::log::Excerpt;
 use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
 use crate::problem::{Problem, Result};
+use crate::remedies::{Remedies, Wait};
 use crate::run_actions::AvailableActions;
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
@@ -87,6 +88,10 @@ struct RunPage {
     decision: AvailableActions,
     overrides: OverrideForm,
     approvals: Option<wire::RunApprovals>,
+    origin: wire::RunOrigin,
+    waits: Vec<Wait>,
+    /// The users whose confirmation the plan needs.
+    confirmers: Vec<String>,
     can_retry: bool,
     review: Option<Review>,
     plan: PlanView,
@@ -152,17 +157,33 @@ async fn render(
     let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
     let has_waiting_plan = run.state().is_some_and(State::has_waiting_plan);
     let approvals = if has_waiting_plan { client.approvals(id).await.ok() } else { None };
+    let (overrides, origin) = futures::try_join!(OverrideForm::of(client, &run), client.run_origin(id))?;
+    let decision = AvailableActions::of(&run, review.as_ref(), Timestamp::now());
+    let decision = decision.with_approvals(&run, approvals.as_ref(), &visitor.name);
+    let needs_names = decision.others.is_some() || !run.wait_reasons().is_empty();
+    let permitted = if needs_names { here.permitted_users(&workspace.id).await? } else { Default::default() };
+    let remedies = Remedies {
+        client: &here,
+        user: &visitor.name,
+        place: &place,
+        run: &run,
+        workspace: &workspace,
+        actions: &decision,
+        overrides: &overrides.all,
+        approvals: approvals.as_ref(),
+        permitted: &permitted,
+    };
+    let moments = moments(&events, &origin.cause);
     let page_of = RunPage {
-        overrides: OverrideForm::of(client, &run).await?,
+        waits: Box::pin(remedies.waits()).await?,
+        confirmers: remedies.confirmers(),
+        overrides,
+        origin,
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
         frame: Layout::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),
         progress: crate::progress::section(client, &run, &place).await,
-        decision: AvailableActions::of(&run, review.as_ref(), Timestamp::now()).with_approvals(
-            &run,
-            approvals.as_ref(),
-            &visitor.name,
-        ),
+        decision,
         approvals,
         can_retry: run.is_final() && workspace.permissions.can_queue_run,
         failed_policies,
@@ -171,7 +192,7 @@ async fn render(
         run,
         review,
         plan,
-        moments: moments(&events),
+        moments,
         tabs,
         log,
         steps,
@@ -207,11 +228,17 @@ fn checks_policies(run: &Run) -> bool {
     }
 }
 
-/// Converts run events to timeline entries.
-fn moments(events: &[RunEvent]) -> Vec<TimelineEntry> {
+/// Converts run events to timeline entries. `cause` is why the run was queued.
+fn moments(events: &[RunEvent], cause: &str) -> Vec<TimelineEntry> {
     let moment = |event: &RunEvent| TimelineEntry {
         at: event.created_at,
-        what: if event.description.is_empty() { event.action.to_string() } else { event.description.clone() },
+        what: match event.description.as_str() {
+            "" => event.action.to_string(),
+            text if text.strip_prefix("Queued by ") == Some(lifecycle::access::DAEMON) => {
+                format!("Queued: {cause}")
+            }
+            text => text.to_owned(),
+        },
         badge: match &*event.action {
             RunEventAttributes::APPROVED => Some(("good", "Approval")),
             RunEventAttributes::WITHDRAWN => Some(("faint", "Withdrawal")),

@@ -1,10 +1,11 @@
-//! The filters of a workspace's list of runs.
+//! The filters of a list of runs.
 
 use client::{Run, RunFilter, RunSearch};
 use lifecycle::State;
 use lifecycle::wire::run_status;
 use serde::Deserialize;
 
+use crate::parts::by;
 use crate::sorting::Heading;
 
 /// The query parameters of the run list.
@@ -69,14 +70,14 @@ impl RunQuery {
             let order = match self.order().trim_start_matches('-') {
                 "state" => one.state_label().cmp(other.state_label()),
                 "plan" => one.plan_counts().cmp(&other.plan_counts()),
-                "user" => one.created_by.cmp(&other.created_by),
+                "user" => by(one).cmp(by(other)),
                 _ => one.created_at.cmp(&other.created_at),
             };
             if self.order().starts_with('-') { order.reverse() } else { order }
         });
     }
 
-    pub(crate) fn criteria(&self, workspace_id: &str) -> (RunFilter, RunSearch) {
+    pub(crate) fn criteria(&self, workspace_id: Option<&str>) -> (RunFilter, RunSearch) {
         let list = |text: &String| Some(text.clone()).filter(|text| !text.is_empty()).into_iter().collect();
         let search = RunSearch {
             operations: list(&self.operation),
@@ -84,7 +85,7 @@ impl RunQuery {
             text: self.q.trim().to_owned(),
             ..RunSearch::default()
         };
-        (RunFilter { workspace_id: Some(workspace_id.to_owned()), statuses: list(&self.status) }, search)
+        (RunFilter { workspace_id: workspace_id.map(str::to_owned), statuses: list(&self.status) }, search)
     }
 
     pub(crate) fn statuses(&self) -> Vec<Choice> {

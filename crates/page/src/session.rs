@@ -24,6 +24,8 @@ pub(crate) struct CurrentUser {
     pub(crate) name: String,
     /// The user's ID.
     pub(crate) id: String,
+    /// Whether the user is an owner of the config file's organization.
+    pub(crate) is_owner: bool,
     /// The last rejected config reload, which only owners can see.
     pub(crate) rejected_reload: Option<RejectedReload>,
     /// The blocks with `discover` that have a problem. Only owners get them.
@@ -77,16 +79,23 @@ impl FromRequestParts<Site> for CurrentUser {
             Ok(account) => {
                 let name = account.attributes.username.clone();
                 let status = client.config_status().await.ok();
-                let mut discovery = if status.is_some() {
-                    client.discovery_status().await.unwrap_or_default()
-                } else {
-                    Vec::new()
-                };
+                let is_owner = status.is_some();
+                let mut discovery =
+                    if is_owner { client.discovery_status().await.unwrap_or_default() } else { Vec::new() };
                 discovery.retain(|block| block.problem().is_some());
                 let rejected_reload = status.and_then(|status| status.rejected_reload);
                 let mut freezes = client.freezes().await.unwrap_or_default();
                 freezes.retain(|freeze| freeze.is_active);
-                Ok(Self { client, name, id: account.id, rejected_reload, discovery, freezes, session })
+                Ok(Self {
+                    client,
+                    name,
+                    id: account.id,
+                    is_owner,
+                    rejected_reload,
+                    discovery,
+                    freezes,
+                    session,
+                })
             }
             Err(ClientError::Unauthorized { .. }) => Err(sign_in()),
             Err(error) => Err(Problem::from(error).into_response()),
@@ -102,8 +111,9 @@ pub(crate) struct Next {
 
 /// Returns `next` if it is a web UI path, and otherwise `/app`, to prevent open redirects.
 pub(crate) fn safe_redirect(next: &str) -> &str {
-    let is_own =
-        next.starts_with("/app") && !next.contains(['\\', '\n', '\r']) && !next.starts_with("/app/sign-");
+    let is_own = next.starts_with("/app")
+        && !next.contains(|char: char| char == '\\' || char.is_control())
+        && !next.starts_with("/app/sign-");
     if is_own { next } else { "/app" }
 }
 

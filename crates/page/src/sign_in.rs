@@ -65,11 +65,12 @@ pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result
 pub(crate) async fn sign_in_with_link(
     State(site): State<Site>,
     Path(code): Path<String>,
+    Query(Next { next }): Query<Next>,
 ) -> Result<Response> {
     let used = "This link was already used, or is more than ten minutes old.";
     let token = site.redeem_sign_in_link(&code).ok_or_else(|| Problem::not_found(used))?;
     match begin(&site, &token).await? {
-        Ok(cookie) => Ok((cookie, Redirect::to("/app")).into_response()),
+        Ok(cookie) => Ok((cookie, Redirect::to(safe_redirect(&next))).into_response()),
         Err(refused) => Err(Problem::not_found(refused)),
     }
 }

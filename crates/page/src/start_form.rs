@@ -9,7 +9,7 @@ use crate::form::lines;
 #[serde(default)]
 pub(crate) struct StartForm {
     pub(crate) message: String,
-    /// `apply`, `auto-apply`, `plan-only`, `destroy` or `refresh-only`.
+    /// `apply`, `auto-apply`, `plan-only`, `destroy`, `refresh-only` or `empty-apply`.
     pub(crate) kind: String,
     pub(crate) targets: String,
     pub(crate) replace: String,
@@ -23,6 +23,7 @@ impl StartForm {
         NewRun {
             message: Some(self.message.trim().to_owned()).filter(|message| !message.is_empty()),
             is_destroy: self.kind == "destroy",
+            allow_empty_apply: self.kind == "empty-apply",
             plan_only: (self.kind == "plan-only").then_some(true),
             // The workspace's auto-apply setting applies only if the user selected it.
             auto_apply: (self.kind != "auto-apply").then_some(false),

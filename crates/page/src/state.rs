@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use crate::frame::{Layout, page};
 use crate::problem::{Problem, Result, unless_hidden};
+use crate::resource::{ResourceList, ResourceQuery};
 use crate::session::CurrentUser;
 use crate::workspace_head::{ItemPath, WorkspaceHeader, WorkspacePath};
 
@@ -23,8 +24,8 @@ struct StatePage {
     head: WorkspaceHeader,
     outputs: Vec<Output>,
     versions: Vec<StateHistoryEntry>,
-    /// The resource addresses in the current state.
-    addresses: Option<Vec<String>>,
+    resources: Option<ResourceList>,
+    query: ResourceQuery,
     /// The error, if the current state is unreadable.
     invalid: Option<String>,
     /// Whether the workspace has no stored state, or the user may not read it.
@@ -58,7 +59,11 @@ fn unless_invalid<T>(
     Ok(unless_hidden(read)?.flatten())
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
+pub(crate) async fn show(
+    visitor: CurrentUser,
+    Path(place): Path<WorkspacePath>,
+    Query(query): Query<ResourceQuery>,
+) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
@@ -67,7 +72,8 @@ pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>)
     page(&StatePage {
         backend: head.workspace.signalbox.state_kept_by.clone().filter(|by| by != "signalbox"),
         invalid,
-        addresses,
+        resources: addresses.map(|addresses| ResourceList::of(addresses, &query)),
+        query,
         frame,
         head,
         is_hidden: outputs.is_none() && versions.as_ref().is_none_or(|versions| versions.items.is_empty()),

@@ -66,7 +66,7 @@ async fn render(
     start: StartForm,
 ) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(visitor, place, "runs").await?;
-    let (filter, search) = query.criteria(&head.workspace.id);
+    let (filter, search) = query.criteria(Some(&head.workspace.id));
     let found = client.search_runs(&filter, &search, query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| {
         format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort))

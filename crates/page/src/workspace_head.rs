@@ -29,8 +29,18 @@ pub(crate) fn can_create_in(project: &Project) -> bool {
 
 impl WorkspacePath {
     pub(crate) fn address(&self) -> String {
-        format!("/app/{}/workspaces/{}", self.organization, self.workspace)
+        workspace_path(&self.organization, &self.workspace)
     }
+}
+
+pub(crate) fn workspace_path(organization: &str, workspace: &str) -> String {
+    format!("/app/{organization}/workspaces/{workspace}")
+}
+
+/// Whether the user can release the lock without force.
+pub(crate) fn can_unlock(workspace: &Workspace, user: &str) -> bool {
+    workspace.permissions.can_unlock
+        && matches!(&workspace.locked_by, Some(LockedBy::User(by)) if by == user || by == lifecycle::access::DAEMON)
 }
 
 /// The header of every workspace page.
@@ -98,10 +108,8 @@ impl WorkspaceHeader {
         }
     }
 
-    /// Whether the user can release the lock without force.
     pub(crate) fn can_unlock(&self, user: &str) -> bool {
-        self.workspace.permissions.can_unlock
-            && self.locked_by().is_some_and(|by| by == user || by == lifecycle::access::DAEMON)
+        can_unlock(&self.workspace, user)
     }
 
     pub(crate) fn source(&self) -> String {

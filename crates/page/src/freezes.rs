@@ -1,0 +1,120 @@
+//! Lists, starts and ends freezes.
+
+use askama::Template;
+use axum::extract::{Form, Path, Query};
+use axum::response::{Html, Redirect, Response};
+use client::Client;
+use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
+use wire::{Freeze, NewFreeze, RunApprovals};
+
+use crate::form::{Field, FormPage, Submitted, lines, require};
+use crate::frame::{Layout, page};
+use crate::problem::Result;
+use crate::session::CurrentUser;
+
+/// In hours, with their labels.
+const DURATIONS: [(&str, &str); 6] = [
+    ("", "Until it is ended"),
+    ("1", "1 hour"),
+    ("4", "4 hours"),
+    ("24", "1 day"),
+    ("72", "3 days"),
+    ("168", "1 week"),
+];
+
+#[derive(Template)]
+#[template(path = "freezes.html")]
+struct FreezesPage {
+    frame: Layout,
+    organization: String,
+    /// Each with the applies that its end starts, if the user can end it.
+    freezes: Vec<(Freeze, Option<Vec<RunApprovals>>)>,
+    /// Empty for an owner, and if the user cannot see who they are.
+    owners: Vec<String>,
+}
+
+pub(crate) async fn list(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
+    let (client, mut freezes) = (visitor.client.in_organization(&organization), Vec::new());
+    for freeze in client.freezes().await? {
+        let can_end = visitor.is_owner && freeze.started_by.is_some();
+        let applies = if can_end { Some(client.frozen_applies(&freeze.name).await?) } else { None };
+        freezes.push((freeze, applies));
+    }
+    let owners = if visitor.is_owner { Vec::new() } else { owners(&client).await.unwrap_or_default() };
+    page(&FreezesPage {
+        frame: Layout::new(&visitor, &organization, "freezes"),
+        organization,
+        freezes,
+        owners,
+    })
+}
+
+async fn owners(client: &Client) -> Option<Vec<String>> {
+    let (members, teams) = futures::try_join!(client.members(), client.teams()).ok()?;
+    let team = teams.items.into_iter().find(|team| team.name == "owners")?;
+    Some(members.items.into_iter().filter(|one| one.teams.contains(&team.id)).map(|one| one.name).collect())
+}
+
+fn path(organization: &str) -> String {
+    format!("/app/{organization}/freezes")
+}
+
+fn form(visitor: &CurrentUser, organization: &str, workspaces: &str) -> Result<FormPage> {
+    require(visitor.is_owner, "start a freeze; an owner can")?;
+    let fields = vec![
+        Field::area("workspaces", "Workspaces", workspaces)
+            .required(true)
+            .help("One name or pattern per line, such as prod-*. Use * for all."),
+        Field::line("reason", "Reason", "").required(true),
+        Field::select("until", "Duration", "", DURATIONS)
+            .help("Plans continue, and so do applies that have already started."),
+    ];
+    let (frame, parent) =
+        (Layout::new(visitor, organization, "freezes"), ("Freezes".to_owned(), path(organization)));
+    Ok(FormPage::new(frame, "Freeze applies", parent, fields).button("Start the freeze"))
+}
+
+#[derive(Deserialize)]
+pub(crate) struct NewQuery {
+    #[serde(default)]
+    workspaces: String,
+}
+
+pub(crate) async fn new(
+    visitor: CurrentUser,
+    Path(organization): Path<String>,
+    Query(NewQuery { workspaces }): Query<NewQuery>,
+) -> Result<Response> {
+    form(&visitor, &organization, &workspaces)?.show()
+}
+
+pub(crate) async fn start(
+    visitor: CurrentUser,
+    Path(organization): Path<String>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (form, hours, mut freeze) =
+        (form(&visitor, &organization, "")?, submitted.text("until"), NewFreeze::default());
+    if DURATIONS.iter().all(|(known, _)| *known != hours) {
+        return form.refuse(&submitted, "Choose one of the durations.");
+    }
+    freeze.until = hours.parse().ok().map(|hours| Timestamp::now() + SignedDuration::from_hours(hours));
+    (freeze.workspaces, freeze.reason) = (lines(&submitted.text("workspaces")), submitted.text("reason"));
+    form.finish(&submitted, visitor.client.start_freeze(&freeze).await.map(|_| path(&organization)))
+}
+
+#[derive(Deserialize)]
+pub(crate) struct EndForm {
+    name: String,
+}
+
+pub(crate) async fn end(
+    visitor: CurrentUser,
+    Path(organization): Path<String>,
+    Form(EndForm { name }): Form<EndForm>,
+) -> Result<Redirect> {
+    require(visitor.is_owner, "end a freeze; an owner can")?;
+    visitor.client.end_freeze(&name).await?;
+    Ok(Redirect::to(&path(&organization)))
+}
