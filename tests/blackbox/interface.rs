@@ -39,7 +39,7 @@ fn collect_flags(world: &World, command: &str, found: &mut BTreeSet<String>) {
         match (indent, words.peek()) {
             (_, None) => {}
             (0, _) => section = line,
-            (2, Some(&name)) if section == "Commands:" && name != "help" => {
+            (2, Some(&name)) if section.ends_with("ommands:") && name != "help" => {
                 let subcommand = format!("{command} {name}");
                 found.insert(format!("signalbox{subcommand}"));
                 collect_flags(world, &subcommand, found);
@@ -100,6 +100,7 @@ async fn json_fields_are_stable() {
         "logs net",
         "output net",
         "state list net",
+        "state show net terraform_data.thing",
         "state history net",
         "state diff net",
         "state pull net --output net.tfstate",
@@ -125,6 +126,9 @@ async fn json_fields_are_stable() {
         "encryption key",
         "login-config",
         "page",
+        "open net",
+        "whoami",
+        "version",
         "backup backup.tar.gz",
         "sentinel apply policies/rules/p.sentinel",
     ] {

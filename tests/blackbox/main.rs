@@ -46,6 +46,7 @@ mod permissions;
 mod policies;
 mod policy_evaluations;
 mod queue;
+mod resources;
 mod review;
 mod run_tasks;
 mod run_variables;

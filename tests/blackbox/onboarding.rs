@@ -85,7 +85,7 @@ async fn init_next_steps_migrate_existing_state() {
 
     let said = account.run_ok("init");
     let steps = next(&said);
-    assert_eq!((steps.len(), steps[3].as_str()), (4, "signalbox page"), "{said}");
+    assert_eq!((steps.len(), steps[3].as_str()), (4, "signalbox open"), "{said}");
     assert!(
         steps[0].starts_with("signalbox serve --config ") && said.contains("user ada, an owner"),
         "{said}"

@@ -118,6 +118,53 @@ async fn cli_sign_in_link_is_single_use() {
 }
 
 #[tokio::test]
+async fn open_leads_to_a_workspace_or_a_run() {
+    let world = Setup::new().workspace("run-book", terraform::SIMPLE).start();
+    let started = world.cli("operator").args(["run", "start", "run-book", "--json"]).output().unwrap();
+    let run: serde_json::Value = serde_json::from_slice(&started.stdout).unwrap();
+    let (id, workspace) = (run["id"].as_str().unwrap(), "/app/acme/workspaces/run-book");
+
+    for (target, expected) in
+        [("run-book", workspace.to_owned()), (&id[..10], format!("{workspace}/runs/{id}"))]
+    {
+        let link = world.cli("operator").args(["open", target]).output().unwrap().stdout;
+        let mut answer = http().get(String::from_utf8(link).unwrap().trim()).send().await.unwrap();
+        let cookie = answer.headers()[SET_COOKIE].to_str().unwrap().split(';').next().unwrap().to_owned();
+        while let Some(path) = answer.headers().get(LOCATION) {
+            let url = format!("{}{}", world.daemon().address, path.to_str().unwrap());
+            answer = http().get(url).header(COOKIE, &cookie).send().await.unwrap();
+        }
+
+        assert_eq!((answer.status(), answer.url().path()), (StatusCode::OK, &*expected));
+    }
+    assert_eq!(run["url"], format!("{}{workspace}/runs/{id}", world.daemon().address));
+}
+
+#[tokio::test]
+async fn only_owners_freeze_and_read_the_audit_log() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let (owner, operator) =
+        (Visitor::sign_in(&world, "owner").await, Visitor::sign_in(&world, "operator").await);
+    let (path, form) = ("/app/acme/freezes/new", "workspaces=net&reason=%3Cb%3E&until=4");
+
+    let refused = [operator.post(path, form).await.0, operator.get("/app/acme/audit").await.0];
+    let mistyped = owner.post(path, "workspaces=nte&reason=x&until=").await;
+    owner.post(path, form).await;
+
+    assert_eq!(refused, [StatusCode::FORBIDDEN; 2]);
+    assert!(mistyped.1.contains("no workspace matches"), "{}", mistyped.1);
+    let listed = operator.get("/app/acme/freezes").await.1;
+    assert!(
+        listed.contains("start or end one: owner")
+            && listed.contains("&#60;b&#62;")
+            && !listed.contains("End the freeze")
+    );
+    assert!(world.client("owner").freezes().await.unwrap()[0].until.is_some());
+    let audit = owner.get("/app/acme/audit?q=FREEZES").await.1;
+    assert!(audit.contains("POST freezes") && !audit.contains("authentication-tokens"), "{audit}");
+}
+
+#[tokio::test]
 async fn rejects_cross_site_requests() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;

@@ -76,19 +76,21 @@ async fn run_show_lists_most_destructive_changes_first() {
     }
     let changes: Vec<&str> = shown
         .lines()
-        .skip_while(|line| *line != "Warnings")
+        .skip_while(|line| *line != "Destructive changes")
         .take_while(|line| *line != "Timeline")
         .filter(|line| !line.starts_with("      "))
         .map(str::trim)
         .collect();
     let expected = [
+        "Destructive changes",
+        "- terraform_data.gone  no longer in the configuration",
+        "-/+ terraform_data.replaced  can't be updated in place: triggers_replace",
+        "",
         "Warnings",
         "Check failed  (check.health)",
         "it does not answer",
         "",
         "Changes",
-        "- terraform_data.gone  no longer in the configuration",
-        "-/+ terraform_data.replaced  can't be updated in place: triggers_replace",
         "~ terraform_data.kept  input, output",
         "+ terraform_data.new",
         "> terraform_data.new_name  moved from terraform_data.old_name",
@@ -227,4 +229,21 @@ async fn interactive_confirm_shows_plan_and_prompts() {
     // `--yes` skips the prompt.
     assert!(confirm(&["--yes", "--follow"]).ends().await.success());
     world.reaches(&run, "Applied").await;
+}
+
+#[tokio::test]
+async fn include_pattern_stays_within_only() {
+    let world =
+        Setup::new().workspace("dev-a", terraform::SIMPLE).workspace("prod-a", terraform::SIMPLE).start();
+    let status = |line: &str| world.cli("operator").args(line.split(' ')).output().unwrap().status.code();
+    assert_eq!(
+        ["run start * --auto-apply --follow", "run start * --destroy --follow"].map(status),
+        [Some(0), Some(4)]
+    );
+
+    let confirmed = status("change confirm latest --yes --only dev-* --include * --follow");
+
+    assert_eq!((confirmed, world.resources("dev-a").await.len()), (Some(0), 0));
+    assert_eq!(world.workspace("prod-a").await.current_run.unwrap().state_name(), "Needs Confirmation");
+    assert_eq!(status("run discard prod-a --yes"), Some(0));
 }

@@ -216,6 +216,16 @@ pub(crate) struct RunDetails<'a> {
     overrides: Vec<SnakeCase<'a, RunOverride>>,
     /// The plan's authors and approvals; `null` unless it waits for more than the usual confirmation.
     approvals: Option<SnakeCase<'a, RunApprovals>>,
+    /// The cause, commit, authors, approvers and engine.
+    origin: Option<SnakeCase<'a, wire::RunOrigin>>,
+}
+
+/// A run's document with the URL of its page.
+#[derive(Serialize)]
+pub(crate) struct WithUrl<'a, T> {
+    #[serde(flatten)]
+    pub(crate) document: T,
+    pub(crate) url: &'a str,
 }
 
 #[derive(Serialize)]
@@ -292,6 +302,7 @@ impl<'a> RunDetails<'a> {
             events: events.collect(),
             overrides: Vec::new(),
             approvals: None,
+            origin: None,
         }
     }
 
@@ -299,8 +310,10 @@ impl<'a> RunDetails<'a> {
         self,
         overrides: &'a [RunOverride],
         approvals: Option<&'a RunApprovals>,
+        origin: Option<&'a wire::RunOrigin>,
     ) -> Self {
         Self {
+            origin: origin.map(SnakeCase),
             overrides: overrides.iter().map(SnakeCase).collect(),
             approvals: approvals.map(SnakeCase),
             ..self

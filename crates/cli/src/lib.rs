@@ -16,6 +16,7 @@ mod exact_json;
 pub mod failure;
 pub mod follow;
 mod freeze;
+mod governance;
 mod import;
 mod json_output;
 mod login;
@@ -25,6 +26,7 @@ mod manage;
 mod module;
 mod names;
 mod next_steps;
+mod open;
 pub mod output;
 mod outputs;
 pub mod paint;
@@ -40,6 +42,7 @@ mod sentinel;
 mod sort;
 mod state;
 mod state_diff;
+mod state_show;
 mod table;
 pub mod terminal;
 mod variable;
@@ -113,14 +116,12 @@ pub fn run(command: Command, global: &Global, output: Output) -> Result<ExitCode
         Command::Logout { daemon } => resolve_address(daemon.as_deref().map(with_scheme), global)
             .and_then(|address| login::logout(&address, output))
             .map(|()| Exit::Success.into()),
-        Command::Page => with_daemon(global, output, async |context| {
-            let link = context.client.sign_in_link().await?;
-            match output.json {
-                true => output.document(&serde_json::json!({ "link": link }), false)?,
-                false => output.print(&format!("{link}\n"))?,
-            }
-            Ok(Exit::Success)
+        Command::Open { target } => with_daemon(global, output, async |context| {
+            open::run(target.as_deref(), context).await.map(|()| Exit::Success)
         }),
+        Command::Whoami => {
+            with_daemon(global, output, async |context| login::whoami(context).await.map(|()| Exit::Success))
+        }
         Command::Import(args::import::ImportCommand::Tfe(args)) => {
             run_async(import::tfe(args, global, output)).map(Into::into)
         }

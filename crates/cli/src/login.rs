@@ -1,9 +1,10 @@
-//! `signalbox login` and `signalbox logout`.
+//! `signalbox login`, `logout` and `whoami`.
 
 use client::Client;
 use serde_json::json;
 
 use super::args::Global;
+use super::context::Context;
 use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;
@@ -49,6 +50,23 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
         "logged out of {}; the daemon accepts the token until it is removed from the config file\n",
         terminal::line(address)
     ))
+}
+
+pub(crate) async fn whoami(Context { client, output }: &Context) -> Result<(), Failure> {
+    let (user, address) =
+        (client.account().await?.attributes.username, client.address().as_str().trim_end_matches('/'));
+    // A token that is no user's may not list members.
+    let listed = tokio::try_join!(client.members(), client.teams()).ok();
+    let teams = listed.iter().flat_map(|(members, teams)| {
+        let own = members.items.iter().find(|member| member.name == user);
+        teams.items.iter().filter(move |team| own.is_some_and(|own| own.teams.contains(&team.id)))
+    });
+    let teams = Vec::from_iter(teams.map(|team| team.name.as_str()));
+    if output.json {
+        return output.document(&json!({ "user": user, "teams": teams, "address": address }), false);
+    }
+    let teams = if teams.is_empty() { String::new() } else { format!(" (teams: {})", teams.join(", ")) };
+    output.print(&(terminal::line(&format!("{user} at {address}{teams}")) + "\n"))
 }
 
 /// Reads the token from stdin without echo.

@@ -8,7 +8,7 @@ use super::failure::Failure;
 use super::terminal;
 
 /// Selects the newest run visible to the user.
-const LATEST: &str = "latest";
+pub(crate) const LATEST: &str = "latest";
 /// `run-` and 16 characters.
 const RUN_ID_LENGTH: usize = 20;
 /// How many recent runs are searched for an ID prefix.

@@ -20,6 +20,9 @@ use super::{names, state_diff, terminal, time};
 pub(crate) async fn run(command: StateCommand, context: &Context) -> Result<(), Failure> {
     match command {
         StateCommand::List { workspace } => list(&workspace.workspace, context).await,
+        StateCommand::Show { workspace, resource, limit } => {
+            super::state_show::run(&workspace.workspace, &resource, limit.into(), context).await
+        }
         StateCommand::Pull { workspace, state, output } => {
             pull(&workspace.workspace, state.as_deref(), output.as_deref(), context).await
         }

@@ -7,9 +7,9 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use super::args::workspace::WorkspaceCommand;
-use super::context::Context;
+use super::context::{Context, if_supported};
 use super::failure::Failure;
-use super::json_output::WorkspaceJson;
+use super::json_output::{WorkspaceJson, snake_case};
 use super::manage::workspaces;
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
@@ -181,12 +181,17 @@ fn list_text(
 
 async fn show(workspace: &LabeledWorkspace, warnings: &Warnings, context: &Context) -> Result<(), Failure> {
     let (output, settings) = (context.output, context.client.file_settings(&workspace.workspace.id).await?);
+    let governance = if_supported(context.client.governance(&workspace.workspace.id).await)?;
     if output.json {
         let mut shape = json!(WorkspaceJson::new(workspace, warnings));
         shape["file_settings"] = json!(settings);
+        shape["governance"] = snake_case(&governance);
         return output.document(&shape, false);
     }
     let mut text = show_text(workspace, warnings, Timestamp::now(), output.paint);
+    text.extend(
+        governance.map(|all| super::governance::sections(&workspace.workspace.name, &all, output.paint)),
+    );
     for (title, settings) in settings.sections() {
         let mut table = Table::new([title, ""]);
         settings
@@ -250,7 +255,10 @@ fn show_text(
     }
     field("Directory", &terminal::line(&workspace.working_directory));
     let terraform = workspace.terraform_version_unknown().map(|why| format!("version unknown: {why}"));
-    field("Terraform", &terminal::line(terraform.as_deref().unwrap_or(workspace.terraform_version_in_use())));
+    field(
+        workspace.engine_title(),
+        &terminal::line(terraform.as_deref().unwrap_or(workspace.terraform_version_in_use())),
+    );
     field("Created", &time::exact_and_ago(workspace.created_at, now));
     field("Changed", &time::exact_and_ago(workspace.latest_change_at, now));
     text

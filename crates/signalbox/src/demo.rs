@@ -217,7 +217,7 @@ impl Demo {
              next\ndaemon would have resumed the run. The daemon is now stopped, and its directory is \
              deleted.\n\nNext steps:\n  signalbox init DIRECTORY                 write a config file for your \
              terraform configurations\n  signalbox serve --config signalbox.hcl   start the daemon\n  signalbox run \
-             start WORKSPACE --follow   start your first run\n  signalbox page                           print a \
+             start WORKSPACE --follow   start your first run\n  signalbox open                           print a \
              sign-in link for the web UI",
         );
     }

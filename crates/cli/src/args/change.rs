@@ -32,8 +32,9 @@ pub(crate) enum ChangeCommand {
     Confirm {
         #[command(flatten)]
         decision: DecisionArgs,
-        /// Also confirm this workspace's plan, although it is destructive or has warnings; repeatable
-        #[arg(long, value_name = "WORKSPACE")]
+        /// Also confirm the plans of these workspaces, although they are destructive or have warnings; repeatable. A pattern
+        /// with `*` stays within --only
+        #[arg(long, value_name = "PATTERN")]
         include: Vec<String>,
         /// Confirm only the plans that `change show` printed with this token, without a prompt
         #[arg(long, value_name = "TOKEN")]

@@ -122,7 +122,14 @@ pub enum Command {
     /// Print a link that signs you in to the web UI
     ///
     /// The link works once, and expires after ten minutes.
-    Page,
+    #[command(alias = "page")]
+    Open {
+        /// The workspace or the run ID whose page the link opens. Default: the list of workspaces
+        #[arg(value_name = "WORKSPACE|RUN", add = ArgValueCompleter::new(complete::workspaces))]
+        target: Option<String>,
+    },
+    /// Print your user name, your teams and the daemon's address
+    Whoami,
     /// Print the Terraform CLI configuration for this daemon
     ///
     /// The output contains your token. Add it to ~/.terraformrc, or to the file in TF_CLI_CONFIG_FILE. `terraform plan` and
@@ -166,7 +173,7 @@ pub enum Command {
     Logs(LogsArgs),
     /// Print the outputs of a workspace
     Output(OutputArgs),
-    /// List, pull, compare and push the state of a workspace
+    /// Show resources, and pull, compare and push the state of a workspace
     #[command(subcommand)]
     State(StateCommand),
     /// Poll repositories, explain triggers, and plan pull requests
@@ -217,6 +224,17 @@ pub(crate) enum StateCommand {
     List {
         #[command(flatten)]
         workspace: WorkspaceArg,
+    },
+    /// Show a resource's attributes and history; sensitive values are hidden
+    Show {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+        /// The resource's address, from `signalbox state list`
+        #[arg(value_name = "ADDRESS")]
+        resource: String,
+        /// How many changes to list, at most 1000
+        #[arg(long, short = 'n', value_name = "NUMBER", default_value = "20", value_parser = clap::value_parser!(u16).range(..=1000))]
+        limit: u16,
     },
     /// Print or save a raw state file
     #[command(alias = "download")]

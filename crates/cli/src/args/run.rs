@@ -66,6 +66,9 @@ pub(crate) enum RunCommand {
     Discard {
         #[command(flatten)]
         action: ActionArgs,
+        /// Accepted as in the other commands; this one does not prompt
+        #[arg(long, short)]
+        yes: bool,
     },
     /// Cancel a run
     ///

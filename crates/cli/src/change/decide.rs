@@ -28,15 +28,20 @@ pub fn plans_to_confirm<'c>(
     let mut waiting = waiting.ok_or_else(|| {
         Failure::refused("a plan has changed or was decided since it was shown; nothing was confirmed", &help)
     })?;
-    if let Some(name) = include.iter().find(|name| waiting.iter().all(|run| run.workspace != **name)) {
+    // `--only 'dev-*' --include '*'` must not reach production.
+    let includes = |pattern: &String, run: &ChangeRun| {
+        *pattern == run.workspace || matches(run, only) && text::matches_wildcard(pattern, &run.workspace)
+    };
+    if let Some(pattern) = include.iter().find(|pattern| !waiting.iter().any(|run| includes(pattern, run))) {
         return Err(Failure::usage(
-            format!("--include {name} is not the name of a workspace whose plan you can confirm"),
+            format!("--include {pattern} matches no workspace whose plan you can confirm"),
             help,
         ));
     }
     check_patterns(change, only)?;
     waiting.retain(|run| {
-        include.contains(&run.workspace) || matches(run, only) && !run.needs_explicit_selection()
+        include.iter().any(|pattern| includes(pattern, run))
+            || matches(run, only) && !run.needs_explicit_selection()
     });
     let selected: HashSet<_> = waiting.iter().map(|run| &run.id).collect();
     for run in change

@@ -35,7 +35,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             act::withdraw(&action, context).await
         }
         RunCommand::Waiting => waiting::list(context).await.map(|()| Exit::Success),
-        RunCommand::Discard { mut action } => {
+        RunCommand::Discard { mut action, yes: _ } => {
             names::resolve_run(&mut action.run, context).await?;
             act::discard(&action, context).await
         }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use client::{ClientError, Run};
 use wire::RunOverride;
 
-use crate::context::Context;
+use crate::context::{Context, if_supported};
 use crate::paint::{self, Paint};
 use crate::terminal;
 
@@ -14,10 +14,7 @@ pub(super) async fn fetch(run: &Run, context: &Context) -> Result<Vec<RunOverrid
     if !run.may_have_overrides() {
         return Ok(Vec::new());
     }
-    match context.client.overrides(&run.id).await {
-        Err(ClientError::NotFound(_)) => Ok(Vec::new()),
-        found => found,
-    }
+    Ok(if_supported(context.client.overrides(&run.id).await)?.unwrap_or_default())
 }
 
 /// Lists each code with its effect, or with the reason why the user cannot override it.

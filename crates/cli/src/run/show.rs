@@ -7,11 +7,11 @@ use client::{PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
-use wire::{PolicyResult, RunApprovals, RunOverride, UnappliedCommits};
+use wire::{PolicyResult, RunApprovals, RunOrigin, RunOverride, UnappliedCommits};
 
-use super::super::context::Context;
+use super::super::context::{Context, if_supported};
 use super::super::failure::{Exit, Failure};
-use super::super::json_output::RunDetails;
+use super::super::json_output::{RunDetails, WithUrl};
 use super::super::next_steps::{confirm_command, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
@@ -36,6 +36,9 @@ pub(crate) struct RunReport {
     /// Fetched only for a plan that waits for more than the usual confirmation.
     approvals: Option<RunApprovals>,
     progress: Option<ApplyProgress>,
+    /// An older daemon has none.
+    origin: Option<RunOrigin>,
+    url: String,
 }
 
 pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit, Failure> {
@@ -46,7 +49,8 @@ pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit,
             &shown;
         let details =
             RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
-        output.document(&details.with_controls(overrides, approvals.as_ref()), false)?;
+        let details = details.with_controls(overrides, approvals.as_ref(), shown.origin.as_ref());
+        output.document(&WithUrl { document: details, url: &shown.url }, false)?;
     } else {
         output.print(&shown.render(Timestamp::now(), output.paint))?;
     }
@@ -76,6 +80,8 @@ impl RunReport {
         let is_controlled = run.has_changes && !run.is_final() && !run.wait_reasons().is_empty();
         let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
         Ok(Self {
+            origin: if_supported(client.run_origin(id).await)?,
+            url: client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into(),
             run,
             overrides,
             approvals,
@@ -130,11 +136,17 @@ impl RunReport {
         let id = paint.with(paint::HEADING, &terminal::line(&run.id));
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{id}  {}{canceling}", paint.state(run));
-        let approvals = self.approvals.iter().flat_map(|approvals| {
-            [("Authors", approvals.authors.join(", ")), ("Approvals", approvals.progress())]
-        });
-        let approvals = approvals.map(|(name, value)| (name, terminal::line(&value)));
-        for (name, value) in fields(run, checks, review.as_ref(), now).into_iter().chain(approvals) {
+        let origin = self.origin.clone().unwrap_or_default();
+        let authors =
+            self.approvals.iter().map(|approvals| &approvals.authors).find(|authors| !authors.is_empty());
+        let others = [
+            ("Authors", authors.unwrap_or(&origin.authors).join(", ")),
+            ("Approvals", self.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
+            ("Approved by", origin.approval()),
+            ("URL", self.url.clone()),
+        ];
+        let others = others.map(|(name, value)| (name, terminal::line(&value)));
+        for (name, value) in fields(run, &origin, checks, review.as_ref(), now).into_iter().chain(others) {
             if !value.is_empty() {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
@@ -203,13 +215,17 @@ pub(super) fn shipped(
     text + if *has_more { "  and possibly older ones\n" } else { "" }
 }
 
-fn fields(
+fn fields<'o>(
     run: &Run,
+    origin: &'o RunOrigin,
     checks: &[PolicyCheck],
     review: Option<&Review>,
     now: Timestamp,
-) -> Vec<(&'static str, String)> {
-    let queued = match &run.created_by {
+) -> Vec<(&'o str, String)> {
+    let engine = if origin.engine.is_empty() { "Terraform" } else { &origin.engine };
+    let is_automatic =
+        run.created_by.as_deref() == Some(lifecycle::access::DAEMON) && !origin.cause.is_empty();
+    let queued = match run.created_by.as_ref().filter(|_| !is_automatic) {
         Some(name) => format!("{} by {}", time::exact_and_ago(run.created_at, now), terminal::line(name)),
         None => time::exact_and_ago(run.created_at, now),
     };
@@ -247,6 +263,7 @@ fn fields(
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
         ("Message", terminal::line(&run.message)),
         ("Change", terminal::line(run.signalbox.change.as_deref().unwrap_or_default())),
+        ("Cause", if is_automatic { terminal::line(&origin.cause) } else { String::new() }),
         ("Queued", queued),
         ("Commit", commit(run)),
         (
@@ -272,7 +289,7 @@ fn fields(
         ("Targets", terminal::line(&run.options.target_addrs.join(", "))),
         ("Excludes", terminal::line(&run.signalbox.exclude_addrs.join(", "))),
         ("Replaces", terminal::line(&run.options.replace_addrs.join(", "))),
-        ("Terraform", terminal::line(run.terraform_version.as_deref().unwrap_or_default())),
+        (engine, terminal::line(run.terraform_version.as_deref().unwrap_or_default())),
         ("Plan", plan.unwrap_or_default()),
         ("Policies", checks.iter().map(policy_check).collect::<Vec<_>>().join("; ")),
         ("Apply", apply.unwrap_or_default()),
@@ -487,6 +504,8 @@ mod tests {
             commits: Default::default(),
             approvals: None,
             progress: None,
+            origin: None,
+            url: String::new(),
         };
         insta::assert_snapshot!("show", shown.render(at("2026-01-01T00:03:00Z"), Paint::new(false)));
     }

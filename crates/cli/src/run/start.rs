@@ -6,7 +6,7 @@ use super::super::args::{RetryArgs, StartArgs};
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
-use super::super::json_output::RunJson;
+use super::super::json_output::{RunJson, WithUrl};
 use super::super::{change, names, paint, rejected_reload, terminal, variable};
 
 /// Returns warnings about why the new run may not proceed as expected.
@@ -75,6 +75,7 @@ async fn report(
     for remark in remarks.into_iter().chain(hold) {
         output.note(&format!("{} {}", output.notes.with(paint::ATTENTION, "note:"), terminal::line(&remark)));
     }
+    let url = context.client.run_page(&workspace.name, &run.id).await?;
     if follows {
         if !output.json {
             output.note(&format!(
@@ -82,18 +83,20 @@ async fn report(
                 terminal::line(&run.id),
                 terminal::line(&workspace.name)
             ));
+            output.note(url.as_str());
         }
         return follow::follow(&run.id, Options::default(), context).await;
     }
     if output.json {
         let run = context.client.run(&run.id).await?;
-        output.document(&RunJson::new(&run), false)?;
+        output.document(&WithUrl { document: RunJson::new(&run), url: url.as_str() }, false)?;
     } else {
         output.print(&format!(
             "{}: queued in {}\n",
             terminal::line(&run.id),
             terminal::line(&workspace.name)
         ))?;
+        output.note(url.as_str());
         output.note(&format!("follow it with: signalbox logs -f {}", terminal::line(&run.id)));
     }
     Ok(Exit::Success)

@@ -17,6 +17,7 @@ mod discovery;
 mod doctor;
 #[cfg(daemon)]
 mod encryption;
+mod help;
 #[cfg(daemon)]
 mod init;
 mod one_dash;
@@ -35,7 +36,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser as _};
+use clap::{CommandFactory as _, FromArgMatches as _};
 use cli::failure::{Exit, Failure};
 use cli::output::Output;
 use tracing_subscriber::filter::LevelFilter;
@@ -74,6 +75,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Admin(command) => admin::run(command, &global, output),
         Command::Completions { shell } => completions(shell, output).map(|()| Exit::Success.into()),
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
+        Command::Version if output.json => output
+            .document(&serde_json::json!({ "version": env!("CARGO_PKG_VERSION") }), false)
+            .map(|()| Exit::Success.into()),
         Command::Version => output
             .print(concat!("signalbox ", env!("CARGO_PKG_VERSION"), "\n"))
             .map(|()| Exit::Success.into()),
@@ -89,7 +93,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = one_dash::with_two_dashes(Cli::command, arguments)?;
-    Cli::try_parse_from(&arguments).map_err(|error| verbs::with_suggestion(error, Cli::command, &arguments))
+    let matches = help::grouped(Cli::command()).try_get_matches_from(&arguments);
+    let parsed = matches.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
+    parsed.map_err(|error| verbs::with_suggestion(error, Cli::command, &arguments))
 }
 
 fn completions(shell: clap_complete::Shell, output: Output) -> Result<(), Failure> {

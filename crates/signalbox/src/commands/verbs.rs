@@ -85,7 +85,7 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
         ("", "outputs") | ("run" | "workspace" | "state", "output" | "outputs") => {
             "signalbox output WORKSPACE"
         }
-        ("", "pull") | ("state", "show" | "get") => "signalbox state pull WORKSPACE",
+        ("", "pull") | ("state", "get") => "signalbox state pull WORKSPACE",
         ("", "push") | ("state", "upload" | "import") => "signalbox state push WORKSPACE FILE",
         ("state", "mv" | "rm" | "replace-provider") => {
             "use terraform for that. If the configuration has its own backend, use it as it is; only if Signalbox stores \
@@ -131,7 +131,7 @@ mod tests {
             ("run logs net", "use `signalbox logs -f net`"),
             ("workspaces", "use `signalbox workspace list`"),
             ("workspace add net", "use `signalbox workspace create net`"),
-            ("state show net", "use `signalbox state pull net`"),
+            ("state get net", "use `signalbox state pull net`"),
             ("validate", "use `signalbox config check`"),
         ] {
             assert_eq!(hint(typed), meant, "{typed}");

@@ -59,7 +59,7 @@ pub(super) fn of(file: &Path, workspaces: &[Workspace]) -> Vec<Step> {
         }
         steps.push(step(format!("signalbox run start {name} --follow"), &purpose));
     }
-    steps.push(step("signalbox page".to_owned(), "prints a sign-in link for the web UI"));
+    steps.push(step("signalbox open".to_owned(), "prints a sign-in link for the web UI"));
     steps
 }
 

@@ -1,0 +1,88 @@
+//! A resource's attributes and history, and the secrets that resources copy from each other.
+
+use client::Stage;
+use serde_json::{Value, json};
+
+use crate::support::{Setup, World};
+
+const SECRET: &str = "x7Kq-29fLm";
+
+fn configuration(name: &str, size: &str, more: &str) -> String {
+    format!(
+        r#"
+resource "terraform_data" "secret" {{ input = sensitive("{SECRET}") }}
+resource "terraform_data" "{name}" {{
+  input = {{ size = "{size}", url = "db://{SECRET}@host" }}
+}}
+{more}"#
+    )
+}
+
+fn cli(world: &World, arguments: &[&str]) -> Result<String, String> {
+    let output = world.cli("operator").args(arguments).output().unwrap();
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    if output.status.success() { Ok(stdout) } else { Err(stderr) }
+}
+
+fn show(world: &World, address: &str) -> Value {
+    serde_json::from_str(&cli(world, &["state", "show", "net", address, "--json"]).unwrap()).unwrap()
+}
+
+fn actions(resource: &Value) -> Vec<&str> {
+    resource["history"].as_array().unwrap().iter().map(|event| event["action"].as_str().unwrap()).collect()
+}
+
+#[tokio::test]
+async fn history_has_applies_moves_and_rollbacks() {
+    let mut world = Setup::new().workspace("net", &configuration("db", "small", "")).start();
+    let edit =
+        |world: &World, text: String| std::fs::write(world.source("net").join("main.tf"), text).unwrap();
+    world.auto_applies("net", "Applied").await;
+    let first = world.state("net").await.unwrap()["serial"].to_string();
+    edit(&world, configuration("db", "large", ""));
+    let grown = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+    world.confirm(&grown).await;
+    world.reaches(&grown, "Applied").await;
+    assert_eq!(actions(&show(&world, "terraform_data.db")), ["update", "create"]);
+    world.kill_daemon();
+    world.start_daemon();
+    edit(
+        &world,
+        configuration("main", "large", "moved {\n from = terraform_data.db\n to = terraform_data.main\n}"),
+    );
+    world.auto_applies("net", "Applied").await;
+    let moved = show(&world, "terraform_data.db");
+    cli(&world, &["state", "rollback", "net", &first]).unwrap();
+
+    let resource = show(&world, "terraform_data.db");
+
+    assert_eq!(
+        (&moved["attributes"], &moved["history"][0]["moved_to"]),
+        (&Value::Null, &json!("terraform_data.main"))
+    );
+    assert_eq!(actions(&resource), ["added", "move", "update", "create"]);
+    assert_eq!(resource["attributes"]["input"], json!({ "size": "small", "url": "(sensitive value)" }));
+    let update = &resource["history"][2];
+    assert_eq!((&update["run"], &update["origin"]["approvers"]), (&json!(grown.id), &json!(["operator"])));
+    let text = cli(&world, &["state", "show", "net", "terraform_data.db"]).unwrap();
+    assert!(
+        text.contains("input.size = \"small\"")
+            && text.contains("approved by operator")
+            && !text.contains(SECRET),
+        "{text}"
+    );
+    let error = cli(&world, &["state", "show", "net", "terraform_data.bd"]).unwrap_err();
+    assert!(error.contains("did you mean terraform_data.db"), "{error}");
+}
+
+#[tokio::test]
+async fn copy_of_a_marked_value_is_hidden_in_review_and_stored_log() {
+    let world = Setup::new().workspace("net", &configuration("db", "small", "")).start();
+
+    let run = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+
+    let (shown, log) =
+        (cli(&world, &["run", "show", &run.id, "--json"]).unwrap(), world.log(&run, Stage::Plan).await);
+    assert!(shown.contains("small") && !shown.contains(SECRET), "{shown}");
+    assert!(log.contains("db://**********@host"), "{log}");
+}
