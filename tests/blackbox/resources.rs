@@ -52,6 +52,7 @@ async fn history_has_applies_moves_and_rollbacks() {
     );
     world.auto_applies("net", "Applied").await;
     let moved = show(&world, "terraform_data.db");
+    assert_eq!(actions(&show(&world, "terraform_data.main")), ["move", "update", "create"]);
     cli(&world, &["state", "rollback", "net", &first]).unwrap();
 
     let resource = show(&world, "terraform_data.db");
@@ -85,4 +86,24 @@ async fn copy_of_a_marked_value_is_hidden_in_review_and_stored_log() {
         (cli(&world, &["run", "show", &run.id, "--json"]).unwrap(), world.log(&run, Stage::Plan).await);
     assert!(shown.contains("small") && !shown.contains(SECRET), "{shown}");
     assert!(log.contains("db://**********@host"), "{log}");
+}
+
+#[tokio::test]
+async fn failed_stages_mask_copies_in_their_logs_and_errors() {
+    let world = Setup::new().workspace("net", &configuration("db", "small", "")).start();
+    world.auto_applies("net", "Applied").await;
+    let url = "terraform_data.db.output.url";
+    let command = format!("provisioner \"local-exec\" {{ command = \"echo ${{{url}}}; exit 1\" }}");
+
+    for (more, state, stage) in [
+        (format!("output \"n\" {{ value = tonumber({url}) }}"), "Plan Errored", Stage::Plan),
+        (format!("resource \"terraform_data\" \"job\" {{\n{command}\n}}"), "Apply Errored", Stage::Apply),
+    ] {
+        std::fs::write(world.source("net").join("main.tf"), configuration("db", "small", &more)).unwrap();
+        let run = world.auto_applies("net", state).await;
+
+        for text in [cli(&world, &["run", "show", &run.id]).unwrap(), world.log(&run, stage).await] {
+            assert!(text.contains("db://**********@host") && !text.contains(SECRET), "{text}");
+        }
+    }
 }

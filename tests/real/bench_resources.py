@@ -1,4 +1,4 @@
-"""Times the pages of a workspace's resources, with many resources and state versions, and with a tenth of each."""
+"""Times the resource pages with many resources and state versions, and with a tenth of each."""
 
 import argparse
 import json

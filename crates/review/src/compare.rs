@@ -132,12 +132,15 @@ impl Comparison<'_> {
     }
 
     fn leaf(&self, before: Side<'_>, after: Side<'_>, only_sensitivity: bool) -> Node {
-        // If one side is secret, so is the other, which may be nearly the same. A document that merely contains a secret
-        // is shown without it, or the secret would hide every other change in the document.
-        let is_secret = [before, after].iter().any(|side| {
-            side.is_sensitive()
-                || matches!(side.json(), Json::Text(text) if self.secrets.are_in(text) && !is_document(text))
-        });
+        // If only one side has a known secret, the other may be nearly the same. A document is shown without its secrets
+        // in any case, or they would hide every other change in it.
+        let has_secret = |side: Side<'_>| match side.json() {
+            Json::Text(text) => self.secrets.are_in(text) && !is_document(text),
+            Json::Number(digits) => self.secrets.are_in(digits),
+            _ => false,
+        };
+        let is_secret =
+            before.is_sensitive() || after.is_sensitive() || has_secret(before) != has_secret(after);
         let [old, new] = [before, after]
             .map(|side| (side.value.is_some() || side.unknown.any_true()).then(|| self.redact(side)));
         let only_secrets_differ =
@@ -162,6 +165,7 @@ impl Comparison<'_> {
             _ if side.is_unknown() => Json::Opaque(UNKNOWN.to_owned()),
             Json::Null => Json::Null,
             _ if side.is_sensitive() => Json::Opaque(SENSITIVE.to_owned()),
+            Json::Number(digits) if self.secrets.are_in(digits) => Json::Opaque(SENSITIVE.to_owned()),
             value @ (Json::Bool(_) | Json::Number(_)) => value.clone(),
             Json::Text(text) | Json::Opaque(text) => Json::Text(self.secrets.hide(text)),
             Json::List(_) => Json::List(side.items().into_iter().map(|item| self.redact(item)).collect()),

@@ -5,31 +5,38 @@ use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD_NO_PAD;
+
 use crate::Json;
 
 /// Up to this many texts are searched one by one, which is faster than building an automaton.
 const FEW: usize = 16;
 /// The automaton holds only so many bytes of each text, because a secret can have megabytes.
 const PREFIX_BYTES: usize = 32;
+/// The base64 of a shorter secret would match by chance.
+const MIN_ENCODED_BYTES: usize = 6;
 
 #[derive(Debug, Default)]
 pub(crate) struct Finder {
-    texts: Vec<String>,
+    /// Each spelling, and whether it is base64.
+    texts: Vec<(String, bool)>,
     prefixes: Option<AhoCorasick>,
 }
 
 impl Finder {
-    /// Finds each secret also as it is escaped inside JSON.
+    /// Finds each secret also as it is escaped inside JSON, and inside base64.
     pub(crate) fn new<'s>(secrets: impl IntoIterator<Item = &'s String>) -> Self {
         let spellings = |text: &String| {
             let quoted = Json::Text(text.clone()).to_string();
             let escaped = &quoted[1..quoted.len() - 1];
             let by_terraform =
                 escaped.replace('&', r"\u0026").replace('<', r"\u003c").replace('>', r"\u003e");
-            [text.clone(), escaped.to_owned(), by_terraform]
+            let plain = [text.clone(), escaped.to_owned(), by_terraform].map(|text| (text, false));
+            plain.into_iter().chain(encodings(text).into_iter().map(|text| (text, true)))
         };
         let texts = Vec::from_iter(secrets.into_iter().flat_map(spellings).collect::<BTreeSet<_>>());
-        let prefixes = texts.iter().map(|text| &text.as_bytes()[..text.len().min(PREFIX_BYTES)]);
+        let prefixes = texts.iter().map(|(text, _)| &text.as_bytes()[..text.len().min(PREFIX_BYTES)]);
         let prefixes = (texts.len() > FEW).then(|| AhoCorasick::new(prefixes).ok()).flatten();
         Self { texts, prefixes }
     }
@@ -38,16 +45,37 @@ impl Finder {
         self.texts.is_empty()
     }
 
-    /// The matches, which may overlap.
+    /// The matches, which may overlap. A match in base64 covers the whole encoded word.
     pub(crate) fn matches(&self, text: &str) -> Vec<Range<usize>> {
+        let range = |start: usize, (secret, is_encoded): &(String, bool)| {
+            let end = start + secret.len();
+            if !is_encoded {
+                return start..end;
+            }
+            let is_letter = |char: char| char.is_ascii_alphanumeric() || matches!(char, '+' | '/');
+            let rest = text[end..].trim_start_matches(is_letter).trim_start_matches('=');
+            text[..start].trim_end_matches(is_letter).len()..text.len() - rest.len()
+        };
         let Some(prefixes) = &self.prefixes else {
-            let found = self.texts.iter().flat_map(|secret| text.match_indices(secret));
-            return found.map(|(start, secret)| start..start + secret.len()).collect();
+            let found = self
+                .texts
+                .iter()
+                .flat_map(|one| text.match_indices(&one.0).map(|(start, _)| range(start, one)));
+            return found.collect();
         };
         let whole = |found: aho_corasick::Match| {
-            let (start, secret) = (found.start(), self.texts[found.pattern().as_usize()].as_bytes());
-            text.as_bytes()[start..].starts_with(secret).then_some(start..start + secret.len())
+            let (start, one) = (found.start(), &self.texts[found.pattern().as_usize()]);
+            text.as_bytes()[start..].starts_with(one.0.as_bytes()).then(|| range(start, one))
         };
         prefixes.find_overlapping_iter(text).filter_map(whole).collect()
     }
+}
+
+/// The letters of base64 that depend only on the secret, at each of its three possible offsets.
+fn encodings(secret: &str) -> Vec<String> {
+    let at = |offset: usize| {
+        let letters = BASE64_STANDARD_NO_PAD.encode(" ".repeat(offset) + secret);
+        letters[(offset * 8).div_ceil(6)..(offset + secret.len()) * 8 / 6].to_owned()
+    };
+    (0..3).filter(|_| secret.len() >= MIN_ENCODED_BYTES).map(at).collect()
 }

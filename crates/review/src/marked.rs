@@ -8,9 +8,12 @@ use crate::{Json, document};
 pub(crate) const SECRET_NAMES: [&str; 6] =
     ["password", "passphrase", "secret", "token", "private_key", "connection_string"];
 
+/// A shorter number is a port or a size, which other values contain by chance.
+const MIN_DIGITS: usize = 6;
+
 #[derive(Debug, Default)]
 pub(crate) struct Marked {
-    /// The marked strings, and the parts whose keys suggest a secret.
+    /// The marked strings, and the parts whose keys or characters suggest a secret.
     pub(crate) whole: BTreeSet<String>,
     /// The other values in marked documents.
     pub(crate) parts: BTreeSet<String>,
@@ -31,6 +34,7 @@ impl Marked {
                     None => {}
                 }
             }
+            Json::Number(digits) => self.whole.extend((digits.len() >= MIN_DIGITS).then(|| digits.clone())),
             Json::List(items) => {
                 for (index, item) in items.iter().enumerate() {
                     self.add(item, all.unwrap_or(marks.item(index)));
@@ -76,6 +80,15 @@ impl Marked {
     fn add_part(&mut self, key: &str, value: String) {
         let key = key.to_lowercase();
         let is_secret = SECRET_NAMES.iter().chain(&["_key", "apikey"]).any(|name| key.ends_with(name));
-        if is_secret { &mut self.whole } else { &mut self.parts }.insert(value);
+        if is_secret || looks_generated(&value) { &mut self.whole } else { &mut self.parts }.insert(value);
     }
+}
+
+/// Whether the text has a long word that mixes both cases with digits, or a long hexadecimal one.
+fn looks_generated(text: &str) -> bool {
+    text.split(|char: char| !char.is_ascii_alphanumeric()).any(|word| {
+        let kinds = [u8::is_ascii_lowercase, u8::is_ascii_uppercase, u8::is_ascii_digit];
+        word.len() >= 8 && kinds.iter().all(|is| word.as_bytes().iter().any(is))
+            || word.len() >= 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+    })
 }

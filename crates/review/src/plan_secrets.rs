@@ -15,7 +15,7 @@ use crate::masked::without_stars;
 use crate::read::Source;
 use crate::secrets::{MIN_SHARED_LEN, Secrets};
 use crate::seen::SENSITIVE;
-use crate::{Error, Json, document};
+use crate::{Error, Json};
 
 pub(crate) const CHANGES: &str = "resource_changes";
 pub(crate) const DRIFT: &str = "resource_drift";
@@ -29,7 +29,7 @@ type Each<'e> = &'e mut dyn FnMut(&str, Key, Source);
 /// The sensitive strings of a plan's resources, data sources, outputs and variables, whether or not they change.
 #[derive(Debug, Default)]
 pub struct PlanSecrets {
-    texts: BTreeSet<String>,
+    pub(crate) texts: BTreeSet<String>,
     pub(crate) finder: Finder,
 }
 
@@ -49,13 +49,6 @@ impl PlanSecrets {
         // A masked secret is already hidden everywhere.
         texts.retain(|text| text.len() >= MIN_SHARED_LEN && without_stars(text) != SENSITIVE);
         Ok(Self { finder: Finder::new(&texts), texts })
-    }
-
-    /// The secrets to mask in a log. A log mask also hides each line and each value of a document, and most of those are
-    /// harmless. So private keys are the only documents here.
-    pub fn for_log(&self) -> impl Iterator<Item = &String> {
-        let is_simple = |text: &str| !text.contains('\n') && document::json(text).is_none();
-        self.texts.iter().filter(move |text| is_simple(text) || text.starts_with("-----BEGIN "))
     }
 
     /// Replaces each secret in these texts with a placeholder.

@@ -56,11 +56,16 @@ impl<'s> Secrets<'s> {
         if self.own.is_empty() && self.shared.is_none_or(Finder::is_empty) {
             return None;
         }
-        self.replaced(text).or_else(|| {
-            let plain = self.replaced(&String::from_utf8_lossy(&document::decoded_bytes(text)?))?;
-            let is_document = document::decoded(text).is_some();
-            Some(if is_document { BASE64_STANDARD.encode(plain) } else { SENSITIVE.to_owned() })
-        })
+        let Some(plain) =
+            document::decoded_bytes(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        else {
+            return self.replaced(text);
+        };
+        match self.replaced(&plain) {
+            Some(plain) if document::decoded(text).is_some() => Some(BASE64_STANDARD.encode(plain)),
+            Some(_) => Some(SENSITIVE.to_owned()),
+            None => self.replaced(text),
+        }
     }
 
     fn replaced(&self, text: &str) -> Option<String> {

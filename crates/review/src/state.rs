@@ -198,6 +198,23 @@ impl<'s> State<'s> {
         changes
     }
 
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = &String> {
+        self.instances.keys()
+    }
+
+    /// The sensitive values.
+    pub(crate) fn marked(&self) -> BTreeSet<String> {
+        let mut marked = Marked::default();
+        for instance in self.instances.values().filter(|one| !one.sensitive_attributes.is_empty()) {
+            let Object { value, marks, .. } = instance.object();
+            marked.add(&value, &marks);
+        }
+        self.outputs
+            .values()
+            .for_each(|output| marked.add_named(output.member("value"), output.member("sensitive")));
+        marked.whole
+    }
+
     fn objects(&self) -> BTreeMap<String, Object> {
         let outputs = self.outputs.iter().map(|(name, output)| {
             let only = |member| Json::Object([("value".to_owned(), output.member(member).clone())].into());
@@ -211,18 +228,8 @@ impl<'s> State<'s> {
 }
 
 fn secrets(states: &[&State<'_>]) -> Finder {
-    let mut marked = Marked::default();
-    for state in states {
-        for instance in state.instances.values().filter(|one| !one.sensitive_attributes.is_empty()) {
-            let Object { value, marks, .. } = instance.object();
-            marked.add(&value, &marks);
-        }
-        state
-            .outputs
-            .values()
-            .for_each(|output| marked.add_named(output.member("value"), output.member("sensitive")));
-    }
-    Finder::new(marked.whole.iter().filter(|text| text.len() >= MIN_OWN_LEN))
+    let texts = Vec::from_iter(states.iter().flat_map(|state| state.marked()));
+    Finder::new(texts.iter().filter(|text| text.len() >= MIN_OWN_LEN))
 }
 
 fn metadata_changes(old: &Object, new: &Object) -> Vec<ValueChange> {

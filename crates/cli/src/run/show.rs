@@ -142,7 +142,7 @@ impl RunReport {
         let others = [
             ("Authors", authors.unwrap_or(&origin.authors).join(", ")),
             ("Approvals", self.approvals.as_ref().map(RunApprovals::progress).unwrap_or_default()),
-            ("Approved by", origin.approval()),
+            ("Approvers", origin.approval()),
             ("URL", self.url.clone()),
         ];
         let others = others.map(|(name, value)| (name, terminal::line(&value)));

@@ -9,7 +9,7 @@ use runner::{Log, RunDir, StoredLog, open_file};
 use store::{Blob, Digest, Run};
 
 use crate::context::Context;
-use crate::logs::secrets;
+use crate::logs::{marked, secrets};
 
 #[derive(Debug)]
 struct BlobLog(Blob);
@@ -68,9 +68,8 @@ pub(crate) async fn persist(
                 };
                 runner::run_files::blocking(erase).await?;
             }
-            let of_plan =
-                if stage == Stage::Plan { secrets::marked_in_plan(context, run).await } else { None };
-            for mask in secrets::mask_of_run(context, run).await?.into_iter().chain(of_plan) {
+            let marked = marked::mask(context, run, stage).await?;
+            for mask in secrets::mask_of_run(context, run).await?.into_iter().chain(marked) {
                 // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
@@ -123,5 +122,7 @@ pub(crate) async fn tail(context: &Context, run: &Run, stage: Stage) -> Result<S
     let Some(log) = open(context, run, stage).await? else { return Ok(String::new()) };
     let read = move || log.read(log.len(true)?.saturating_sub(LENGTH), LENGTH);
     let tail = async_util::spawn_blocking(read).await.ok().and_then(Result::ok).unwrap_or_default();
-    Ok(String::from_utf8_lossy(&tail).into_owned())
+    // A stored log is masked already.
+    let marked = if run.logs.contains_key(&stage) { None } else { marked::mask(context, run, stage).await? };
+    secrets::masked(marked.as_ref(), String::from_utf8_lossy(&tail).into_owned()).await
 }

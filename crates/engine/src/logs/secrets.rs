@@ -1,9 +1,6 @@
 //! Collects the values to mask for a run or a workspace.
 
-use review::PlanSecrets;
-use runner::run_files::open_optional;
 use std::collections::BTreeSet;
-use std::io::BufReader;
 use std::sync::Arc;
 
 use async_util::blocking;
@@ -14,9 +11,6 @@ use runner::{Mask, RunDir, Secrets, secret_files, variables};
 use store::{PlanSummary, Run, Settings, Workspace};
 
 use crate::context::Context;
-
-/// The longest values beyond this total are not masked, because a mask that is too large withholds the whole log.
-const MAX_MARKED_BYTES: usize = 1 << 20;
 
 /// The sensitive values in these settings, with a run's own values for variables that the workspace calls sensitive.
 fn secret_texts(settings: &Settings) -> Vec<String> {
@@ -62,23 +56,6 @@ pub(crate) async fn mask_of_run(context: &Context, run: &Run) -> Result<Option<A
         Some(secrets) if !secrets.is_empty() => Ok(blocking(move || secrets.mask()).await),
         _ => Ok(None),
     }
-}
-
-/// The mask for the values that the run's new plan marks as sensitive. Terraform prints their unmarked copies. `None` if the
-/// plan failed.
-pub(crate) async fn marked_in_plan(context: &Context, run: &Run) -> Option<Arc<Mask>> {
-    let path = RunDir::new(&context.data_dir, run.id).plan_json();
-    blocking(move || {
-        let secrets = PlanSecrets::read(BufReader::new(open_optional(&path).ok()??)).ok()?;
-        let (mut texts, mut bytes) = (Vec::from_iter(secrets.for_log().cloned()), 0);
-        texts.sort_by_key(String::len);
-        texts.retain(|text| {
-            bytes += text.len();
-            bytes <= MAX_MARKED_BYTES
-        });
-        Mask::of(&texts).map(Arc::new)
-    })
-    .await
 }
 
 /// The mask for these values.

@@ -65,6 +65,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let blobs = context.store.blobs();
     let path = run_dir.plan_json();
     let mask = secrets::mask_of_run(context, run).await?;
+    let state = crate::logs::marked::state(context, run).await?;
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     open_required(&run_dir.plan())?;
     let mut file = open_required(&path)?;
@@ -75,7 +76,12 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         // Mask now, because the run's secrets are unavailable once it finishes.
-        let masked = mask.map_or(Ok(false), |mask| mask.apply_to_json(&mut json))?.then_some(json);
+        let former = runner::Mask::of(&review::Maskable::of(&json, &state).former);
+        let mut is_masked = false;
+        for mask in mask.as_deref().into_iter().chain(&former) {
+            is_masked |= mask.apply_to_json(&mut json)?;
+        }
+        let masked = is_masked.then_some(json);
         Ok::<_, StageError>((plan, masked, schemas))
     });
     let (plan, json) =

@@ -1,5 +1,6 @@
 //! Derives the history of resources from the plans of applies, and from uploaded states. No run waits for it.
 
+use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(3);
 type Hashes = BTreeMap<String, u64>;
 
 impl Engine {
-    /// The newest changes of an address, and whether every apply and state version has been read for them.
+    /// The newest changes of a resource, also under its earlier addresses, and whether every apply and state version has been read for them.
     pub async fn resource_history(
         &self,
         workspace: &Workspace,
@@ -39,7 +40,18 @@ impl Engine {
             is_complete = store.unindexed_changes(id, 1).await?.is_empty();
         }
         let address = secrets::masked(self.mask_of(workspace).await?.as_ref(), address.to_owned()).await?;
-        Ok((store.resource_history(id, &address, limit).await?, is_complete))
+        let (mut events, mut next) = (Vec::new(), Some((address, Timestamp::MAX)));
+        while let Some((address, before)) = next.take().filter(|_| events.len() < limit) {
+            for event in store.resource_history(id, &address, before, limit - events.len()).await? {
+                let earlier = event.change.moved_from.clone().filter(|_| event.change.address == address);
+                next = earlier.map(|earlier| (earlier, event.at));
+                events.push(event);
+                if next.is_some() {
+                    break;
+                }
+            }
+        }
+        Ok((events, is_complete))
     }
 }
 

@@ -155,6 +155,7 @@ impl Grouper {
             parts.sort_by_cached_key(|part| {
                 (part.only_becomes_unknown(), note.is_none().then(|| part.path.clone()), part.order)
             });
+            let is_consequence = note.is_none() && parts.iter().all(Part::only_becomes_unknown);
             let block = Block {
                 kind,
                 action,
@@ -164,7 +165,17 @@ impl Grouper {
                     .then(|| parts.iter().flat_map(|part| merge::lines(&part.forms, &own)).collect()),
             };
             let repetition = if block.address().is_some() { 0 } else { own.len() };
-            ((kind, block.action.clone(), repetition, own, parts.first().map(|part| part.order)), block)
+            (
+                (
+                    kind,
+                    block.action.clone(),
+                    is_consequence,
+                    repetition,
+                    own,
+                    parts.first().map(|part| part.order),
+                ),
+                block,
+            )
         };
         let mut blocks: Vec<_> = updates
             .into_iter()

@@ -1,7 +1,7 @@
 //! A sensitive value is hidden wherever the plan repeats it.
 
 use review::state::State;
-use review::{PlanDiff, PlanSecrets, Review, Values};
+use review::{Maskable, PlanDiff, Review, Values};
 use serde_json::{Value, json};
 
 use crate::reading::plan;
@@ -64,8 +64,47 @@ fn secret_of_any_part_of_the_plan_is_hidden_in_other_resources() {
 
         let shown = shown(&plan);
         assert!(!shown.contains(SECRET) && shown.contains("replicas = 1 -> 2"), "{index}: {shown}");
-        assert!(PlanSecrets::read(plan.to_string().as_bytes()).unwrap().for_log().any(|text| text == SECRET));
+        assert!(Maskable::of(plan.to_string().as_bytes(), b"").all.contains(&SECRET.to_owned()));
     }
+}
+
+#[test]
+fn encoded_copies_and_numbers_are_hidden_but_edits_beside_them_are_not() {
+    let encoded =
+        |prefix: &str| base64::Engine::encode(&base64::prelude::BASE64_STANDARD, format!("{prefix}{SECRET}"));
+    let side = |host: &str| {
+        let manifest = format!(
+            "a: {}\nb: {}\nc: {}\ndsn: Gen3rated99\nhost: {host}\n",
+            encoded(""),
+            encoded("u"),
+            encoded("u:")
+        );
+        json!({ "manifest": manifest, "url": format!("db://{SECRET}@{host}"), "rule": [{ "pin": 73_914_628, "host": host }] })
+    };
+    let marked = json!({ "actions": ["no-op"], "after": [SECRET, 73_914_628, "dsn: Gen3rated99\n"], "after_sensitive": true });
+    let update = json!({ "actions": ["update"], "before": side("db-a"), "after": side("db-b") });
+
+    let shown =
+        shown(&plan(vec![json!({ "address": "a.b", "change": update }), json!({ "change": marked })]));
+
+    let leaks =
+        [SECRET, "73914628", "Gen3rated99", &encoded("")[2..10], &encoded("u")[4..12], &encoded("u:")[4..12]];
+    assert!(!leaks.iter().any(|leak| shown.contains(leak)), "{shown}");
+    assert!(shown.contains(r#"@db-a\" -> \"db://(sensitive value)@db-b"#), "{shown}");
+}
+
+#[test]
+fn mask_has_former_secrets_and_no_part_of_an_address() {
+    let marks = json!([[{ "type": "get_attr", "value": "values" }]]);
+    let instance = json!({ "attributes": { "values": [SECRET, "production", "delete"] }, "sensitive_attributes": marks });
+    let resource = json!({ "mode": "data", "type": "t", "name": "production", "instances": [instance] });
+
+    let found = Maskable::of(b"", json!({ "version": 4, "resources": [resource] }).to_string().as_bytes());
+
+    assert_eq!(
+        (found.all, found.former),
+        (vec!["delete".to_owned(), SECRET.to_owned()], vec![SECRET.to_owned()])
+    );
 }
 
 #[test]

@@ -53,19 +53,24 @@ pub(crate) async fn insert(
     insert.bind(id).bind(time(at)).bind(lines).execute(db).await.map(drop)
 }
 
-/// The newest changes of an address, including moves away from it.
+/// The newest changes of an address before a time, including moves away from it.
 pub(crate) async fn of_address(
     db: &mut Db,
     workspace: WorkspaceId,
     address: &str,
+    before: Timestamp,
     limit: usize,
 ) -> Result<Vec<ResourceEvent>, Error> {
     let quoted = json(&address)?;
     let select = query(
         r"SELECT COALESCE(run, state_version) AS id, run, at, changes FROM resource_changes
-        WHERE workspace = $1 AND changes LIKE $2 ESCAPE '\' ORDER BY at DESC",
+        WHERE workspace = $1 AND at < $3 AND changes LIKE $2 ESCAPE '\' ORDER BY at DESC",
     );
-    let mut rows = select.bind(workspace.to_string()).bind(format!("%{}%", literal(&quoted))).fetch(db);
+    let mut rows = select
+        .bind(workspace.to_string())
+        .bind(format!("%{}%", literal(&quoted)))
+        .bind(time(before))
+        .fetch(db);
     let mut events = Vec::new();
     while events.len() < limit
         && let Some(row) = rows.try_next().await?

@@ -18,14 +18,15 @@ impl Records {
         sql::unindexed(&mut self.reader().await?, workspace, limit).await
     }
 
-    /// The newest changes of an address, newest first.
+    /// The newest changes of an address before a time, newest first.
     pub async fn resource_history(
         &self,
         workspace: WorkspaceId,
         address: &str,
+        before: Timestamp,
         limit: usize,
     ) -> Result<Vec<ResourceEvent>, Error> {
-        sql::of_address(&mut self.reader().await?, workspace, address, limit).await
+        sql::of_address(&mut self.reader().await?, workspace, address, before, limit).await
     }
 }
 

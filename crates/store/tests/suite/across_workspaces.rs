@@ -88,7 +88,7 @@ pub(crate) async fn resource_history_matches_whole_addresses(store: Store) {
         }
     }
 
-    let history = store.resource_history(app.id, address, 9).await.unwrap();
+    let history = store.resource_history(app.id, address, at(9), 9).await.unwrap();
 
     assert_eq!(
         Vec::from_iter(history.into_iter().map(|event| event.change)),

@@ -1,0 +1,51 @@
+//! Collects the values that Terraform marks as sensitive in a run's plan, and in its workspace's state.
+
+use std::io::Read as _;
+use std::sync::Arc;
+
+use async_util::blocking;
+use lifecycle::Stage;
+use review::Maskable;
+use runner::run_files::open_optional;
+use runner::{Mask, RunDir};
+use store::Run;
+
+use crate::context::Context;
+
+/// The current state file. Empty if none is stored, or it is damaged.
+pub(crate) async fn state(context: &Context, run: &Run) -> Result<Vec<u8>, store::Error> {
+    let read = async {
+        match context.store.current_state(run.workspace).await? {
+            Some(version) => context.store.blobs().read(version.digest).await,
+            None => Ok(Vec::new()),
+        }
+    };
+    match read.await {
+        Err(error) if !error.is_transient() => Ok(Vec::new()),
+        read => read,
+    }
+}
+
+/// The mask for the log of a stage that has ended. A failed plan has only the state's values.
+pub(crate) async fn mask(
+    context: &Context,
+    run: &Run,
+    stage: Stage,
+) -> Result<Option<Arc<Mask>>, store::Error> {
+    if !matches!(stage, Stage::Plan | Stage::Apply) {
+        return Ok(None);
+    }
+    let (path, state) = (RunDir::new(&context.data_dir, run.id).plan_json(), state(context, run).await?);
+    let stored = match run.plan.as_ref().and_then(|plan| plan.plan_json) {
+        Some(json) => context.store.blobs().read(json).await.ok(),
+        None => None,
+    };
+    Ok(blocking(move || {
+        let of_file = || {
+            let mut json = Vec::new();
+            open_optional(&path).ok()??.read_to_end(&mut json).ok().map(|_| json)
+        };
+        Mask::of(&Maskable::of(&stored.or_else(of_file).unwrap_or_default(), &state).all).map(Arc::new)
+    })
+    .await)
+}
