@@ -107,3 +107,26 @@ async fn failed_stages_mask_copies_in_their_logs_and_errors() {
         }
     }
 }
+
+#[tokio::test]
+async fn apply_log_masks_new_secret_and_history_names_rotated_one() {
+    let main_tf = r#"
+variable "key" {}
+resource "terraform_data" "seed" { triggers_replace = var.key }
+resource "terraform_data" "copy" { input = "db://${sensitive("pw-${terraform_data.seed.id}")}" }
+output "url" { value = terraform_data.copy.output }
+"#;
+    let variables = r#"sensitive_variables = { key = "first-key" }"#;
+    let world = Setup::new().workspace_with("net", main_tf, |net| net.with(variables)).start();
+    let run = world.auto_applies("net", "Applied").await;
+    let log = world.log(&run, Stage::Apply).await;
+
+    world.change_config(|config| config.replace("first-key", "other-key")).await;
+    world.auto_applies("net", "Applied").await;
+
+    assert!(log.contains("url = \"*****") && !log.contains("pw-"), "{log}");
+    assert_eq!(
+        show(&world, "terraform_data.seed")["history"][0]["attributes"],
+        json!(["id", "triggers_replace"])
+    );
+}

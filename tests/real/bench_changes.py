@@ -42,26 +42,28 @@ def large_state(name: str) -> bytes:
     return json.dumps({"version": 4, "serial": 1, "lineage": name, "resources": resources}).encode()
 
 
+def store_beside(blob: Path, content: bytes) -> str:
+    """Adds a blob to the store that holds `blob`, and returns its digest."""
+    digest = hashlib.sha256(content).hexdigest()
+    target = blob.parent.parent / digest[:2] / digest[-len(blob.name) :]
+    target.parent.mkdir(exist_ok=True)
+    target.write_bytes(content)
+    return digest
+
+
 def copy_records(daemon: Daemon, names: list[str]) -> None:
     """Gives each workspace a waiting run with its own variant of a recorded plan, and a large state."""
     (original,) = query(daemon, "SELECT plan ->> 'plan-json' FROM runs WHERE final = 0")
     (path,) = daemon.data_dir.rglob(f"*{original[2:]}")
 
-    def store(content: bytes) -> str:
-        digest = hashlib.sha256(content).hexdigest()
-        target = path.parent.parent / digest[:2] / digest[-len(path.name) :]
-        target.parent.mkdir(exist_ok=True)
-        target.write_bytes(content)
-        return digest
-
     script = """BEGIN; CREATE TEMP TABLE r AS SELECT * FROM runs WHERE final = 0;
         CREATE TEMP TABLE s AS SELECT * FROM state_versions ORDER BY seq DESC LIMIT 1;"""
     for name, (environment, recorded) in zip(names, cycle(recorded_plans(EDIT).items())):
-        plan = store(recorded.replace(f"shop-{environment}".encode(), name.encode()))
+        plan = store_beside(path, recorded.replace(f"shop-{environment}".encode(), name.encode()))
         workspace = f"(SELECT id FROM workspaces WHERE name = '{name}')"
         own = f"substr({workspace}, 3), seq = seq + 1, workspace = {workspace}"
         script += f"""UPDATE r SET id = 'run' || {own}, plan = json_set(plan, '$.plan-json', '{plan}');
-            UPDATE s SET id = 'sv' || {own}, run = NULL, digest = '{store(large_state(name))}';
+            UPDATE s SET id = 'sv' || {own}, run = NULL, digest = '{store_beside(path, large_state(name))}';
             INSERT INTO runs SELECT * FROM r; INSERT INTO state_versions SELECT * FROM s;"""
     execute(TOOLS / "sqlite/bin/sqlite3", "-bail", daemon.data_dir / "signalbox.db", stdin=script + "COMMIT;")
 

@@ -4,12 +4,15 @@ import argparse
 import json
 import urllib.parse
 import urllib.request
+from functools import partial
 from pathlib import Path
 from statistics import median
 
-from bench_changes import timed
-from bench_vcs import report
+from bench_changes import store_beside, timed
+from bench_vcs import query, report
 from harness.daemon import Daemon
+from harness.tools import TOOLS
+from harness.util import execute
 
 INSTANCES = 10
 ADDRESS = 'module.network.aws_subnet.zone_0["key-0"]'
@@ -41,14 +44,31 @@ def state_template(resources: int) -> str:
     return json.dumps(state).replace('"@serial@"', "@serial@")
 
 
+def add_versions(daemon: Daemon, template: str, versions: int) -> None:
+    """Pushes the first version, and copies its record, so that the daemon has indexed none of the others."""
+    file = daemon.directory / "state.json"
+    file.write_text(template.replace("@serial@", "1"))
+    daemon.cli("state", "push", "net", file)
+    daemon.stop()
+    (first,) = query(daemon, "SELECT digest FROM state_versions")
+    (path,) = daemon.data_dir.rglob(f"*{first[2:]}")
+    script = "BEGIN; CREATE TEMP TABLE s AS SELECT * FROM state_versions;"
+    for serial in range(2, versions + 1):
+        content = template.replace("@serial@", str(serial)).encode()
+        script += f"""UPDATE s SET id = 'sv-{serial:016}', seq = seq + 1, serial = {serial},
+            size = {len(content)}, digest = '{store_beside(path, content)}',
+            created_at = strftime('%Y-%m-%dT%H:%M:%f000000Z', created_at, '+0.01 seconds');
+            INSERT INTO state_versions SELECT * FROM s;"""
+    execute(TOOLS / "sqlite/bin/sqlite3", "-bail", daemon.data_dir / "signalbox.db", stdin=script + "COMMIT;")
+    daemon.start()
+
+
 def measure(resources: int, versions: int) -> None:
     daemon = Daemon(Path.home() / f"resources-{resources}")
     daemon.workspace("net")
     daemon.start()
-    template, file = state_template(resources), daemon.directory / "state.json"
-    for serial in range(1, versions + 1):
-        file.write_text(template.replace("@serial@", str(serial)))
-        daemon.cli("state", "push", "net", file)
+    template = state_template(resources)
+    add_versions(daemon, template, versions)
     browser = urllib.request.build_opener(urllib.request.HTTPCookieProcessor())
     browser.open(f"{daemon.url}/app/sign-in", f"token={daemon.token}".encode()).close()
 
@@ -66,15 +86,15 @@ def measure(resources: int, versions: int) -> None:
             assert "cannot index" not in daemon.log(), daemon.log()
 
     print(f"{resources} resources in {len(template) / 1e6:.1f} MB, and {versions} state versions")
-    report("indexing the remaining versions", f"{timed(index):.1f} s")
+    report("indexing all versions", f"{timed(index):.1f} s")
     download = median(timed(lambda: daemon.cli("state", "pull", "net")) for _ in range(5))
     for label, path, expected in [
         ("list", "/state", f"{resources} resources"),
         ("filtered list", "/state?q=zone_7%5B", f"{INSTANCES} of {resources}"),
-        ("resource that every version changed", resource(ADDRESS), "Show older changes"),
-        ("resource that never changed", resource(ADDRESS.replace("zone_0", "zone_7")), "first-stored"),
+        ("resource with many changes", resource(ADDRESS), "Show older changes"),
+        ("resource without changes", resource(ADDRESS.replace("zone_0", "zone_7")), "first-stored"),
     ]:
-        seconds = median(timed(lambda: load(path, expected)) for _ in range(5))  # noqa: B023
+        seconds = median(timed(partial(load, path, expected)) for _ in range(5))
         report(label, f"{seconds * 1000:.0f} ms ({seconds / download:.1f} times `state pull`)")
     daemon.stop()
 

@@ -298,6 +298,8 @@ impl Driver {
             match job {
                 // After a successful fetch, the plan continues the same log.
                 Job::Fetch => Ok(None),
+                // The log is masked with the secrets of the new state, which is not stored yet.
+                Job::Stage(Stage::Apply) => Ok(None),
                 Job::Stage(stage) => log::persist(context, run, stage).await,
             }
         };
@@ -309,11 +311,11 @@ impl Driver {
         }
         // A stage that may have written state ends only once that state is stored.
         let Conclusion { event, why, update } = conclusion?;
-        let log = if job == Job::Fetch && event != Event::Fetched {
-            log::persist(context, run, stage).await
-        } else {
-            log
+        let is_log_due = match job {
+            Job::Fetch => event != Event::Fetched,
+            Job::Stage(stage) => stage == Stage::Apply && log.is_ok(),
         };
+        let log = if is_log_due { log::persist(context, run, stage).await } else { log };
         let log = match log {
             Err(StageError::Transient(why)) if self.mode == Mode::Normal => {
                 return Err(StageError::Transient(why).into());

@@ -9,7 +9,7 @@ use async_util::blocking;
 use lifecycle::id::{StateVersionId, WorkspaceId};
 use review::{Action, Review};
 use runner::Mask;
-use store::{ChangeSource, ResourceChange, ResourceEvent, UnindexedChanges, Workspace};
+use store::{ChangeSource, ResourceChange, ResourceEvent, Run, UnindexedChanges, Workspace};
 
 use crate::Engine;
 use crate::context::Context;
@@ -73,8 +73,7 @@ async fn index_batch(context: &Context, workspace: WorkspaceId) -> Result<bool, 
     let UnindexedChanges { runs, states } = store.unindexed_changes(workspace, BATCH).await?;
     for id in &runs {
         let run = store.run(*id).await?;
-        let changes =
-            unless_lost(context.masked_review(&run).await)?.flatten().map(planned).unwrap_or_default();
+        let changes = unless_lost(of_run(context, &run).await)?.unwrap_or_default();
         store.index_changes(ChangeSource::Run(run.id), run.state_changed_at, changes).await?;
     }
     if states.is_empty() {
@@ -116,6 +115,22 @@ async fn hashes(context: &Context, id: StateVersionId) -> Result<Option<Hashes>,
     let digest = context.store.state_version(id).await?.digest;
     let Some(bytes) = unless_lost(context.store.blobs().read(digest).await)? else { return Ok(None) };
     Ok(blocking(move || Some(review::state::State::parse(&bytes).ok()?.hashes())).await)
+}
+
+async fn of_run(context: &Context, run: &Run) -> Result<Vec<ResourceChange>, store::Error> {
+    let Some((plan, mut review)) = run.plan.as_ref().zip(context.masked_review(run).await?) else {
+        return Ok(Vec::new());
+    };
+    // Two masked secrets of one length look the same, so only the unmasked plan names every changed attribute.
+    if let Some(json) = plan.plan_json.filter(|_| plan.masked_plan_json.is_some()) {
+        let unmasked = context.read_plan(json, |json| Review::read(json)).await?.changes;
+        review
+            .changes
+            .iter_mut()
+            .zip(unmasked)
+            .for_each(|(change, whole)| change.attributes = whole.attributes);
+    }
+    Ok(planned(review))
 }
 
 fn planned(review: Review) -> Vec<ResourceChange> {
