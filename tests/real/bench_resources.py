@@ -55,7 +55,9 @@ def add_versions(daemon: Daemon, template: str, versions: int) -> None:
     script = "BEGIN; CREATE TEMP TABLE s AS SELECT * FROM state_versions;"
     for serial in range(2, versions + 1):
         content = template.replace("@serial@", str(serial)).encode()
-        script += f"""UPDATE s SET id = 'sv-{serial:016}', seq = seq + 1, serial = {serial},
+        # IDs contain no zeros.
+        version = f"sv-{serial:016}".replace("0", "z")
+        script += f"""UPDATE s SET id = '{version}', seq = seq + 1, serial = {serial},
             size = {len(content)}, digest = '{store_beside(path, content)}',
             created_at = strftime('%Y-%m-%dT%H:%M:%f000000Z', created_at, '+0.01 seconds');
             INSERT INTO state_versions SELECT * FROM s;"""

@@ -138,7 +138,7 @@ impl Facts {
     }
 
     /// Reads our lines.
-    pub(crate) fn of_lines<'l>(identity: &str, lines: &mut dyn Iterator<Item = &'l Line>) -> Self {
+    pub(crate) fn of_lines(identity: &str, lines: &mut dyn Iterator<Item = &Line>) -> Self {
         let (mut facts, mut outer) = (Self::default(), Vec::<(String, bool)>::new());
         facts.add_line(LineKind::Unchanged, identity, "");
         for line in lines {
