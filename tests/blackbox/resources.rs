@@ -89,6 +89,16 @@ async fn copy_of_a_marked_value_is_hidden_in_review_and_stored_log() {
 }
 
 #[tokio::test]
+async fn followed_logs_mask_copies_of_stored_secret() {
+    let world = Setup::new().workspace("net", &configuration("db", "small", "")).start();
+    world.auto_applies("net", "Applied").await;
+
+    let followed = cli(&world, &["run", "start", "net", "--destroy", "--auto-apply", "-f"]).unwrap();
+
+    assert!(followed.contains("db://**********@host") && !followed.contains(SECRET), "{followed}");
+}
+
+#[tokio::test]
 async fn failed_stages_mask_copies_in_their_logs_and_errors() {
     let world = Setup::new().workspace("net", &configuration("db", "small", "")).start();
     world.auto_applies("net", "Applied").await;

@@ -1,7 +1,7 @@
 //! State shared by all actors and callers.
 
 use crate::runs::compared_variables::ChangedVariables;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
@@ -14,7 +14,6 @@ use lifecycle::readiness::LowSpace;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::{Stage, WorkspacePermissionSet};
 use runner::checkouts::{self, Trim};
-use runner::printed_state::PrintedStates;
 use runner::{HostEnvironment, RunDir, Runner};
 use store::{Run, Store, Workspace};
 use tokio::sync::watch;
@@ -24,6 +23,7 @@ use webhooks::EgressPolicy;
 use crate::agents::board::Board;
 use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
+use crate::logs::live::LiveLog;
 use crate::logs::watch::LogWatch;
 use crate::repositories::called::CalledRepositories;
 use crate::repositories::{Connector, Watched};
@@ -96,8 +96,7 @@ pub(crate) struct Context {
     /// The engine's start time, on the wall clock and the monotonic clock.
     began: (Timestamp, std::time::Instant),
     pub(crate) log_watch: LogWatch,
-    /// The state dumps found in the apply logs of unfinished runs.
-    printed_states: Mutex<HashMap<RunId, PrintedStates>>,
+    live_logs: Mutex<HashMap<RunId, BTreeMap<Stage, LiveLog>>>,
     pub(crate) pending_cleanup: PendingCleanup,
     pub(crate) recent_parts: RecentParts,
     pub(crate) called_repositories: CalledRepositories,
@@ -188,7 +187,7 @@ impl Context {
             listening_since,
             began: (clock(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
-            printed_states: Mutex::default(),
+            live_logs: Mutex::default(),
             pending_cleanup: PendingCleanup::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
@@ -281,19 +280,20 @@ impl Context {
         self.authz.current().workspace_permissions(caller, workspace)
     }
 
-    /// The states in the run's apply log.
-    pub(crate) fn printed_states(&self, run: &Run) -> PrintedStates {
+    /// What the readers of a stage's log share, until the run ends.
+    pub(crate) fn live_log(&self, run: &Run, stage: Stage) -> LiveLog {
         if run.state.is_final() {
-            return PrintedStates::default();
+            return LiveLog::default();
         }
-        self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).entry(run.id).or_default().clone()
+        let mut logs = self.live_logs.lock().unwrap_or_else(PoisonError::into_inner);
+        logs.entry(run.id).or_default().entry(stage).or_default().clone()
     }
 
     /// Revokes a finished run's tokens, and removes its temporary files.
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
         self.run_tokens.revoke(run);
         self.changed_variables.forget(run);
-        self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);
+        self.live_logs.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);
         let run_dir = RunDir::new(&self.data_dir, run);
         self.runner.release_workdir(run).await;
         clean_up(&self.pending_cleanup, run_dir, run, logs).await;

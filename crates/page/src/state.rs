@@ -42,8 +42,9 @@ struct Output {
 
 impl From<StateOutput> for Output {
     fn from(output: StateOutput) -> Self {
-        let value = output.attributes.value.as_deref().map(crate::values::output);
-        Self { value: value.filter(|_| !output.attributes.sensitive), name: output.attributes.name }
+        let value =
+            output.attributes.value.as_deref().map_or_else(|| "null".to_owned(), crate::values::output);
+        Self { value: (!output.attributes.sensitive).then_some(value), name: output.attributes.name }
     }
 }
 

@@ -27,8 +27,11 @@ impl StoredLog for BlobLog {
 /// Implements [`Engine::open_log`](crate::Engine::open_log).
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
-    let states = (stage == Stage::Apply).then(|| context.printed_states(run));
-    Ok(Some(log.masking(secrets::of_run(context, run).await?).masking_states(states)))
+    let states = (stage == Stage::Apply).then(|| context.live_log(run, stage).states);
+    // They are already masked in a stored log.
+    let marked =
+        if run.logs.contains_key(&stage) { Vec::new() } else { marked::so_far(context, run, stage).await? };
+    Ok(Some(log.masking(secrets::of_run(context, run, marked).await?).masking_states(states)))
 }
 
 async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
@@ -61,7 +64,7 @@ pub(crate) async fn persist(
     match open_file(&path).await {
         Ok(Found::File(log)) => {
             if stage == Stage::Apply {
-                let (states, path) = (context.printed_states(run), path.clone());
+                let (states, path) = (context.live_log(run, stage).states, path.clone());
                 let erase = move || {
                     let erased = states.erase(&log, || OpenOptions::new().write(true).open(&path));
                     erased.map_err(|error| StageError::file("write", &path, &error))

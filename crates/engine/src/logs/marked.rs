@@ -11,6 +11,7 @@ use runner::{Mask, RunDir};
 use store::Run;
 
 use crate::context::Context;
+use crate::logs::secrets;
 
 /// The current state file. Empty if none is stored, or it is damaged.
 pub(crate) async fn state(context: &Context, run: &Run) -> Result<Vec<u8>, store::Error> {
@@ -32,8 +33,18 @@ pub(crate) async fn mask(
     run: &Run,
     stage: Stage,
 ) -> Result<Option<Arc<Mask>>, store::Error> {
+    secrets::mask_of(read(context, run, stage).await?).await
+}
+
+/// The values for the log of a running stage: those that were known when it began.
+pub(crate) async fn so_far(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>, store::Error> {
+    let cached = context.live_log(run, stage).marked;
+    cached.get_or_try_init(|| read(context, run, stage)).await.cloned()
+}
+
+async fn read(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>, store::Error> {
     if !matches!(stage, Stage::Plan | Stage::Apply) {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let (path, state) = (RunDir::new(&context.data_dir, run.id).plan_json(), state(context, run).await?);
     let stored = match run.plan.as_ref().and_then(|plan| plan.plan_json) {
@@ -45,7 +56,7 @@ pub(crate) async fn mask(
             let mut json = Vec::new();
             open_optional(&path).ok()??.read_to_end(&mut json).ok().map(|_| json)
         };
-        Mask::of(&Maskable::of(&stored.or_else(of_file).unwrap_or_default(), &state).all).map(Arc::new)
+        Maskable::of(&stored.or_else(of_file).unwrap_or_default(), &state).all
     })
     .await)
 }

@@ -42,17 +42,21 @@ fn with_former(settings: Option<&Settings>, mut former: BTreeSet<String>) -> BTr
     former
 }
 
-/// The secrets of the run, if it has settings that define them.
-pub(crate) async fn of_run(context: &Context, run: &Run) -> Result<Option<Secrets>, store::Error> {
+/// The secrets of the run and `texts`, if it has settings that define them.
+pub(crate) async fn of_run(
+    context: &Context,
+    run: &Run,
+    mut texts: Vec<String>,
+) -> Result<Option<Secrets>, store::Error> {
     let Some(settings) = context.settings_of_run(run).await? else { return Ok(None) };
-    let mut texts = known(context, run, &settings).await?;
+    texts.extend(known(context, run, &settings).await?);
     texts.extend(context.runner.host().proxy_passwords());
     Ok(Some(Secrets::new(texts, settings.run_variables, RunDir::new(&context.data_dir, run.id))))
 }
 
 /// The mask for the run's secrets as they are now.
 pub(crate) async fn mask_of_run(context: &Context, run: &Run) -> Result<Option<Arc<Mask>>, store::Error> {
-    match of_run(context, run).await? {
+    match of_run(context, run, Vec::new()).await? {
         Some(secrets) if !secrets.is_empty() => Ok(blocking(move || secrets.mask()).await),
         _ => Ok(None),
     }
