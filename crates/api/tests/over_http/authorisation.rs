@@ -299,7 +299,7 @@ async fn audited_operations_fail_without_audit_entry() {
                 Some((path, _)) if is_upload(operation) => {
                     ("system:signed-url", format!("{path}/{{secret}}"))
                 }
-                _ => ("owner", address),
+                _ => ("owner", address.split('?').next().unwrap().to_owned()),
             };
             let added: Vec<_> =
                 added.iter().map(|event| (&*event.actor, &event.action, &event.target)).collect();

@@ -56,7 +56,11 @@ impl Oracle {
         let (own, pushed) = (checkout.code.commit()?, push.pinned?);
         // A run that fetches its own commit can get ahead of the pushes.
         let is_behind = run.pinned.is_some() || own < pushed;
-        (is_behind && outside.repository.affects(checkout.directory, own, pushed)).then_some(push)
+        // Deleting a tag withdraws its push, and starts no run.
+        let current = outside.revisions.current(run.workspace).map(|index| &outside.revisions.all[index]);
+        let is_current = current.is_some_and(|current| !current.starts_run && current.commits.contains(&own));
+        (is_behind && !is_current && outside.repository.affects(checkout.directory, own, pushed))
+            .then_some(push)
     }
 
     /// Whether something has happened since a run was queued that its consent may not cover.
