@@ -67,7 +67,7 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
         assert!(results[0].error.as_ref().unwrap().contains(why), "{results:?}");
     }
     fails(&world, "operator", "change confirm latest", 2, "--yes");
-    fails(&world, "operator", "change confirm latest --yes --include app-*", 2, "not the name");
+    fails(&world, "operator", "change confirm latest --yes --include db-*", 2, "matches no workspace");
 
     world.kill_daemon();
     world.start_daemon();
@@ -77,7 +77,7 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
     );
     assert!(logs.contains("app-a | Apply complete!") && logs.contains("app-b | Apply complete!"), "{logs}");
     assert_eq!(states(&world), json!(["Applied", "Applied", "Needs Confirmation"]));
-    ok(&world, "change confirm latest --yes --include app-c --follow");
+    ok(&world, "change confirm latest --yes --include *-c --follow");
     assert_eq!(
         ok(&world, "audit")
             .lines()
