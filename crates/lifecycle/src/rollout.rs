@@ -44,6 +44,9 @@ pub struct OrderedRun {
     /// Whether it destroys everything.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_destroy: bool,
+    /// Whether it is pending without a commit, and will fetch the newest one.
+    #[serde(skip)]
+    pub is_unpinned: bool,
 }
 
 impl OrderedRun {
@@ -55,6 +58,11 @@ impl OrderedRun {
                 Initiator::Schedule => waiting.since.duration_since(self.since) <= QUEUEING_TIME,
                 Initiator::Push | Initiator::Trigger | Initiator::Other => false,
             }
+    }
+
+    /// Whether it plans the code of the push whose run has this sequence number, or newer code.
+    const fn has_code_after(&self, seq: i64) -> bool {
+        self.is_unpinned || seq < self.seq
     }
 
     /// Whether it is a destroy that waits for downstream workspaces.
@@ -148,6 +156,7 @@ impl Progress {
             _ if waiting.is_destroy => run.is_destroy && run.seq < waiting.seq,
             // A triggered run is queued when its own upstream is applied, so it can belong to an earlier push.
             Initiator::Trigger if waits_for_later_runs => true,
+            Initiator::Push if waits_for_later_runs && waiting.is_unpinned => true,
             // The runs of one command can be queued in any order.
             Initiator::Command(_) if waits_for_later_runs && run.initiator == waiting.initiator => true,
             _ => run.seq < waiting.seq,
@@ -228,12 +237,12 @@ impl Rollout {
     /// The failure that holds a pending run of another workspace.
     fn failure_for(&self, waiting: OrderedRun) -> Option<Blocker> {
         let holds = |run: &&OrderedRun| match run.initiator {
-            Initiator::Push => !waiting.is_destroy && run.seq < waiting.seq,
+            Initiator::Push => !waiting.is_destroy && waiting.has_code_after(run.seq),
             // A triggered run has no new code, so its failure blocks only the runs that were waiting for it.
             Initiator::Trigger => !waiting.is_destroy && run.since >= waiting.since,
             Initiator::Command(_) | Initiator::Schedule | Initiator::Other => run.was_due_with(waiting),
         };
-        let hook = self.failed_hook.filter(|hook| !waiting.is_destroy && hook.after < waiting.seq);
+        let hook = self.failed_hook.filter(|hook| !waiting.is_destroy && waiting.has_code_after(hook.after));
         let failure = || self.failures.iter().rfind(holds).map(|run| Blocker::Failed(run.id));
         hook.map(|hook| Blocker::FailedHook(hook.run)).or_else(failure)
     }
@@ -255,6 +264,7 @@ mod tests {
             initiator,
             since: Timestamp::from_second(i64::from(seq) * 60).unwrap(),
             is_destroy: false,
+            is_unpinned: false,
         }
     }
 
@@ -278,6 +288,16 @@ mod tests {
             );
             assert_eq!([run(6, Push), run(6, Other), run(6, Schedule)].map(blocks), [false; 3]);
         }
+    }
+
+    #[test]
+    fn run_without_a_commit_follows_later_pushes() {
+        let (waiting, push) = (OrderedRun { is_unpinned: true, ..run(2, Schedule) }, run(4, Push));
+        let mut rollout = Rollout::default();
+        assert_eq!(blocker(&rollout, &[push], waiting), Some(Blocker::Unfinished(push.id)));
+        assert_eq!(blocker(&rollout, &[destroy(3, command()), push], waiting), None);
+        rollout.record_failure(push);
+        assert_eq!(blocker(&rollout, &[], waiting), Some(Blocker::Failed(push.id)));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use lifecycle::access::Action;
 use lifecycle::doubts::{Code, Doubts};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::{Relations, Tracking};
-use lifecycle::rollout::{self, Blocker};
+use lifecycle::rollout::{self, Blocker, OrderedRun};
 use lifecycle::{State, inputs};
 use store::{PlanSummary, Run, Visibility, Waiver};
 
@@ -58,7 +58,8 @@ impl Context {
         if pending.is_empty() && planned.is_empty() {
             return Ok(found);
         }
-        let dependencies = &self.registry().await?.dependencies;
+        let registry = self.registry().await?;
+        let dependencies = &registry.dependencies;
         let before: Vec<_> = pending.iter().map(|run| preceding(dependencies, run)).collect();
         let mut around: Vec<_> = planned
             .iter()
@@ -82,7 +83,10 @@ impl Context {
 
         for (run, ids) in pending.iter().zip(before) {
             let workspaces: Vec<_> = ids.iter().filter_map(|id| Some((*id, progress.get(id)?))).collect();
-            let blockers = rollout::blockers(&workspaces, run.ordered());
+            let is_unpinned = run.facts.fetches
+                && run.options.commit.is_none()
+                && registry.watch_of(run.workspace).is_some();
+            let blockers = rollout::blockers(&workspaces, OrderedRun { is_unpinned, ..run.ordered() });
             found.entry(run.id).or_default().blockers =
                 blockers.map(|(id, blocker)| (names.of(id, &progress[&id].name), blocker)).collect();
         }

@@ -171,7 +171,7 @@ impl Run {
             RunCause::User | RunCause::PullRequest | RunCause::DriftCheck => Initiator::Other,
         };
         let (since, is_destroy) = (self.state_changed_at, self.facts.destroy);
-        OrderedRun { id: self.id, seq: self.seq, initiator, since, is_destroy }
+        OrderedRun { id: self.id, seq: self.seq, initiator, since, is_destroy, is_unpinned: false }
     }
 
     /// The run's code. `fetched` is the commit of its configuration version, which counts if the run was not pinned.

@@ -339,6 +339,16 @@ fn outage_does_not_hide_rejection_or_rollback() {
 }
 
 #[test]
+fn run_from_an_outage_follows_later_pushes() {
+    world(&[(Net, Manual), (App, Manual)], DependsOn, &[])
+        .after(&[User(App, RUN), Git(Push(&[(App, B)]))])
+        .perform(&[Forge(Outage::GitDown), Schedule(App, Kind::Normal), Heal])
+        .after(&[PUSH_BOTH])
+        .after(&[User(App, Confirm)])
+        .expect_runs(App, &[Applied, Discarded(Stage::Pending), Pending, Pending]);
+}
+
+#[test]
 fn lower_tag_after_retry_needs_confirmation() {
     prod(Auto)
         .after(&[Git(Tag(2, 0)), PUSH_PROD, Git(Tag(2, 0)), User(Prod, Retry(1)), User(Prod, Confirm)])
