@@ -9,7 +9,7 @@
 //! - The most destructive changes come first, following the order of [`Action`].
 //! - [`Review::counts`] matches Terraform's `Plan: 1 to add, …` line.
 //! - [`Review`] and [`Values`] hold one resource in memory at a time, apart from those whose values were requested.
-//! - A diff never contains a value that Terraform marks as sensitive, or a copy of it anywhere in the plan.
+//! - A diff never contains a value that Terraform marks as sensitive, or a copy of one that is long enough to mask.
 //! - A diff contains every difference, including those of order. It folds only unchanged lines, empty values that become
 //!   `null` beside another change, and old values that become unknown.
 //!

@@ -309,6 +309,14 @@ impl RecordError {
     }
 }
 
+/// Treats what is damaged or deleted as missing. Only errors that a retry can resolve remain.
+pub fn unless_lost<T>(read: Result<T, Error>) -> Result<Option<T>, Error> {
+    match read {
+        Err(error) if !error.is_transient() => Ok(None),
+        read => read.map(Some),
+    }
+}
+
 /// Formats a lock holder with the prefix that clients use to distinguish users from teams.
 fn locker(by: &str) -> String {
     match by.strip_prefix("team:") {

@@ -73,7 +73,7 @@ pub use digest::{Digest, InvalidDigest};
 pub use disk_probe::DiskProbe;
 pub use error::{
     AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
-    RecordError, StateConflict, SyncError,
+    RecordError, StateConflict, SyncError, unless_lost,
 };
 pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;

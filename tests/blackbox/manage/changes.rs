@@ -77,7 +77,7 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
     );
     assert!(logs.contains("app-a | Apply complete!") && logs.contains("app-b | Apply complete!"), "{logs}");
     assert_eq!(states(&world), json!(["Applied", "Applied", "Needs Confirmation"]));
-    ok(&world, "change confirm latest --yes --include *-c --follow");
+    ok(&world, "change confirm latest --yes --include app-c --include *-c --follow");
     assert_eq!(
         ok(&world, "audit")
             .lines()

@@ -8,7 +8,7 @@ use lifecycle::Stage;
 use review::Maskable;
 use runner::run_files::open_optional;
 use runner::{Mask, RunDir};
-use store::Run;
+use store::{Run, unless_lost};
 
 use crate::context::Context;
 use crate::logs::secrets;
@@ -21,10 +21,7 @@ pub(crate) async fn state(context: &Context, run: &Run) -> Result<Vec<u8>, store
             None => Ok(Vec::new()),
         }
     };
-    match read.await {
-        Err(error) if !error.is_transient() => Ok(Vec::new()),
-        read => read,
-    }
+    Ok(unless_lost(read.await)?.unwrap_or_default())
 }
 
 /// The mask for the log of a stage that has ended. A failed plan has only the state's values.
@@ -48,7 +45,7 @@ async fn read(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>,
     }
     let (path, state) = (RunDir::new(&context.data_dir, run.id).plan_json(), state(context, run).await?);
     let stored = match run.plan.as_ref().and_then(|plan| plan.plan_json) {
-        Some(json) => context.store.blobs().read(json).await.ok(),
+        Some(json) => unless_lost(context.store.blobs().read(json).await)?,
         None => None,
     };
     Ok(blocking(move || {

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use store::unless_lost;
 
 use async_util::blocking;
 use lifecycle::id::{StateVersionId, WorkspaceId};
@@ -100,14 +101,6 @@ async fn index_batch(context: &Context, workspace: WorkspaceId) -> Result<bool, 
             .await?;
     }
     Ok(true)
-}
-
-/// A plan or a state that is damaged or deleted adds nothing to the history, and must not block it.
-fn unless_lost<T>(read: Result<T, store::Error>) -> Result<Option<T>, store::Error> {
-    match read {
-        Err(error) if !error.is_transient() => Ok(None),
-        read => read.map(Some),
-    }
 }
 
 /// `None` if the state cannot be read.

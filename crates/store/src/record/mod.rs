@@ -18,7 +18,7 @@ mod plan_export;
 mod policy;
 mod relations;
 mod reserved_tag_key;
-pub(crate) mod resource_change;
+mod resource_change;
 mod resources;
 mod run;
 mod run_filter;
