@@ -12,7 +12,7 @@ import pytest
 from harness.forge_stubs import TOKEN, GitHub, GitLab
 from harness.tools import TOOLS
 from harness.util import execute, wait_for
-from harness.workflow import connect, monorepo, root, run_of, watch
+from harness.workflow import await_status, connect, monorepo, root, run_of, watch
 
 STOPPED, RESUMED = "Pushes Are Not Arriving", "Pushes Are Arriving Again"
 
@@ -122,11 +122,36 @@ def test_an_expired_token_is_shown_everywhere_and_announced_once(daemon, forge, 
 
     forge.tokens.add(TOKEN)
     daemon.cli("vcs", "sync")
-    assert (interruptions(daemon), queued_messages(daemon)) == ({}, 4)
+    assert queued_messages(daemon) == 4
+    wait_for("the end of the interruption", lambda: interruptions(daemon) == {})
     assert "no pushes" not in page(daemon, "workspaces")
     wait_for("the recovery", lambda: any(one.get("interruption", {}).get("ended_at") for one in received))
     assert TOKEN not in json.dumps(received)
     run_of(daemon, "dev", pushed)
+
+
+def test_refused_statuses_are_shown_and_announced(daemon, forge, receiver):
+    url, received = receiver
+    watch(daemon, "dev", forge.clone_url, blocks=notification(url))
+    start(daemon, forge)
+    forge.fault = lambda method, path: (403, {}, "Resource not accessible") if method == "POST" else None
+    _, head = forge.open("topic", {"envs/dev/main.tf": root("large")})
+    daemon.cli("vcs", "sync")
+
+    found = wait_for("the interruption", lambda: interruptions(daemon))["dev"]
+    assert found["only_statuses"]
+    listed = daemon.cli("workspace", "list")
+    assert "dev (no statuses)" in listed.stdout
+    for text in (listed.stderr, page(daemon, "workspaces"), page(daemon, "workspaces/dev")):
+        assert "Resource not accessible" in text
+    backdate(daemon)
+    assert await_message(received, "Statuses Are Not Being Sent")["interruption"]["workspaces"] == ["dev"]
+
+    forge.fault = lambda method, path: None
+    daemon.restart()
+    await_status(forge, head, "success")
+    await_message(received, "Statuses Are Being Sent Again")
+    assert interruptions(daemon) == {}
 
 
 def test_a_missing_branch_affects_only_its_workspace(daemon, forge, receiver):

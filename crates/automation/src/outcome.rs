@@ -149,6 +149,11 @@ impl Progress {
         }
     }
 
+    /// Whether there is no run, and none is to be queued.
+    pub const fn is_held(&self) -> bool {
+        matches!(self, Self::Held(_))
+    }
+
     /// The `signalbox vcs` subcommand that would start the plan.
     pub const fn command(&self) -> Option<&'static str> {
         match self {

@@ -114,8 +114,9 @@ impl PullRequest {
                 Progress::Started(_) => analysis.is_none_or(|analysis| !analysis.changed.contains(id)),
             };
             // Records of earlier releases have no inputs. Adopting them avoids planning everything again after an upgrade.
-            let is_current =
-                has_current_code && *entry.inputs.get_or_insert(planning.inputs) == planning.inputs;
+            let is_current = has_current_code
+                && !entry.has_old_settings
+                && *entry.inputs.get_or_insert(planning.inputs) == planning.inputs;
             self.reconcile_entry(entry, planning, is_current, &mut new_id);
         }
         self.plans = plans;
@@ -218,8 +219,7 @@ impl PullRequest {
 
     /// The workspaces that the merge triggers, and that have no plan or push run of their own.
     pub fn triggered(&self, triggers: &Dependencies, readers: &Dependencies) -> BTreeSet<WorkspaceId> {
-        let may_apply =
-            |entry: &Entry| entry.ended().is_some_and(|plan| plan.has_changes) || entry.is_excused();
+        let may_apply = |entry: &Entry| entry.has_changes() || entry.is_excused();
         let pushed = || self.starts.iter().filter(|(_, start)| !start.is_triggered).map(|(id, _)| *id);
         let applying =
             self.plans.iter().filter(|(_, entry)| may_apply(entry)).map(|(id, _)| *id).chain(pushed());
@@ -307,6 +307,8 @@ impl PullRequest {
                 inputs: entry.inputs,
                 kept_from: Some(entry.kept_from.as_ref().unwrap_or(&self.head).clone()),
                 conditions: entry.conditions,
+                settings: entry.settings,
+                has_old_settings: entry.has_old_settings,
                 forecast: entry.forecast,
                 ..Entry::new(&entry.workspace, Progress::Started(plan.clone()))
             };
@@ -374,6 +376,11 @@ impl Entry {
         }
     }
 
+    /// Whether the current plan has ended with changes.
+    pub(crate) fn has_changes(&self) -> bool {
+        self.ended().is_some_and(|plan| plan.has_changes)
+    }
+
     /// Whether the plan failed only because it needs the merge.
     fn is_excused(&self) -> bool {
         self.provisional == Some(Provisional::UpstreamChanges)
@@ -382,7 +389,7 @@ impl Entry {
 
     /// Returns the run that is no longer needed.
     fn replace(&mut self, progress: Progress) -> Option<RunId> {
-        (self.kept_from, self.conditions) = (None, None);
+        (self.kept_from, self.conditions, self.settings, self.has_old_settings) = (None, None, None, false);
         match std::mem::replace(&mut self.progress, progress) {
             Progress::Started(plan)
                 if plan.outcome.state == StatusState::Success || plan.failure.is_some() =>

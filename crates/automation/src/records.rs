@@ -266,6 +266,12 @@ pub struct Entry {
     /// Identifies the variables, settings and policies of the current plan. Without it, a new head cannot keep the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conditions: Option<u64>,
+    /// Identifies the same, without the values of secrets. Unlike `conditions`, it is comparable after a restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<Digest>,
+    /// Whether they have changed since, so that the plan must be repeated.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_old_settings: bool,
 }
 
 /// What a pull request's plan would wait for if it were merged now.
@@ -294,7 +300,15 @@ impl Entry {
             forecast: Forecast::default(),
             kept_from: None,
             conditions: None,
+            settings: None,
+            has_old_settings: false,
         }
+    }
+
+    /// Compares the plan's settings with the current ones, and returns whether that has made it outdated.
+    pub fn note_settings(&mut self, current: Digest) -> bool {
+        let differs = *self.settings.get_or_insert(current) != current;
+        differs && !std::mem::replace(&mut self.has_old_settings, true)
     }
 
     /// Whether the pull request still affects the workspace.

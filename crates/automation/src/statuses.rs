@@ -8,7 +8,7 @@ use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
 use crate::posted::{PUSH_SUFFIX, PostedStatus};
-use crate::records::{Entry, PullRequest, Pushed};
+use crate::records::{Entry, Forecast, PullRequest, Pushed};
 
 /// How many workspaces get a status of their own on one commit. As many more get one if they fail. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
@@ -45,7 +45,12 @@ pub fn wanted(
 fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: &[PullRequest]) -> Statuses {
     let mut ranked: BTreeMap<String, (_, PostedStatus)> = BTreeMap::new();
     let mut queued = Vec::new();
-    for record in pull_requests.iter().filter(|record| !(record.dormant && record.closed.is_some())) {
+    let open: HashSet<_> =
+        pull_requests.iter().filter(|record| record.closed.is_none()).map(|record| &record.head).collect();
+    // The statuses of a commit describe its open pull requests, if it has any.
+    let is_shown =
+        |record: &&PullRequest| record.closed.is_none() || !(record.dormant || open.contains(&record.head));
+    for record in pull_requests.iter().filter(is_shown) {
         let status = |context: String, url: String, outcome: Outcome| PostedStatus {
             commit: record.head.clone(),
             reference: record.head_branch.clone(),
@@ -77,7 +82,7 @@ fn of_pull_requests(Naming { context, home, pages }: Naming<'_>, pull_requests: 
             || record.obstacle().is_some()
             || record.roots.has_notes();
         for status in statuses {
-            let rank = (record.closed.is_none(), record.trusted && has_effect, status.state());
+            let rank = (record.trusted && has_effect, status.state());
             if ranked.get(&status.name()).is_none_or(|(other, _)| *other < rank) {
                 ranked.insert(status.name(), (rank, status));
             }
@@ -126,6 +131,14 @@ impl PullRequest {
                 Outcome::new(state, format!("{description} ({count} affected)"))
             }
         });
+        let changing = affected.iter().filter(|entry| entry.has_changes());
+        let forecast = changing.fold(Forecast::default(), |all, entry| Forecast {
+            needs_approval: all.needs_approval || entry.forecast.needs_approval,
+            is_frozen: all.is_frozen || entry.forecast.is_frozen,
+        });
+        if let Some(words) = forecast.words().filter(|_| summary.state == Success) {
+            summary.description += &format!("; {words}");
+        }
         if !self.roots.warnings.is_empty() {
             summary.description += &format!("; {}", text::count(self.roots.warnings.len(), "warning"));
         }
@@ -219,7 +232,7 @@ mod tests {
     use vcs::{GitName, StatusState, Tip};
 
     use super::*;
-    use crate::records::Followed;
+    use crate::records::{Followed, Hold, Progress};
 
     fn push(number: usize, commit: &str, state: StatusState) -> Pushed {
         Pushed {
@@ -252,6 +265,25 @@ mod tests {
             assert_eq!(all.len(), MAX_PER_COMMIT + 2);
             assert_eq!(["c s (apply)", "c s/w059 (apply)"].map(|name| all[name].state()), [Some(state); 2]);
         }
+    }
+
+    #[test]
+    fn closed_pull_request_leaves_no_status_on_an_open_one() {
+        let record = |closed: serde_json::Value| -> PullRequest {
+            let link = serde_json::json!({ "number": 1, "title": "", "author": "", "url": "" });
+            let json = serde_json::json!({
+                "link": link, "head": "c", "head_branch": "topic", "base": "main", "draft": false, "trusted": true,
+                "dormant": false, "closed": closed, "plans": {}, "applies": {}, "outdated": [],
+            });
+            serde_json::from_value(json).unwrap()
+        };
+        let mut closed =
+            record(serde_json::json!({ "at": "2020-01-01T00:00:00Z", "head_was_planned": false }));
+        closed.plans.insert(WorkspaceId::generate(), Entry::new("w", Progress::Held(Hold::Refused)));
+        let naming = Naming { context: "s", home: "", pages: &|_, _, _| String::new() };
+        let names = |all: &[PullRequest]| Vec::from_iter(of_pull_requests(naming, all).into_keys());
+        assert_eq!(names(std::slice::from_ref(&closed)), ["c s", "c s/w"]);
+        assert_eq!(names(&[closed, record(serde_json::Value::Null)]), ["c s"]);
     }
 
     #[test]

@@ -357,16 +357,17 @@ pub(crate) struct WorkspaceJson<'a> {
     held: bool,
     /// A warning with a suggested fix, if the workspace is held, or was removed but still has resources.
     notice: Option<&'a str>,
-    /// Set while pushes do not reach the workspace.
+    /// Set while the workspace's pushes or statuses are interrupted.
     interruption: Option<InterruptionJson<'a>>,
 }
 
-/// Why pushes do not reach a workspace, and since when.
+/// Why a workspace's pushes or statuses are interrupted, and since when.
 #[derive(Debug, Serialize)]
 struct InterruptionJson<'a> {
     repository: &'a str,
     since: Timestamp,
     reason: &'a str,
+    only_statuses: bool,
 }
 
 impl<'a> WorkspaceJson<'a> {
@@ -406,6 +407,7 @@ impl<'a> WorkspaceJson<'a> {
                 repository: &one.repository,
                 since: one.since,
                 reason: &one.reason,
+                only_statuses: one.only_statuses,
             }),
         }
     }

@@ -30,7 +30,7 @@ impl Warnings {
     pub(crate) fn label(&self, workspace: &str) -> String {
         let notice = self.notice(workspace).map(WorkspaceNotice::label);
         let labels =
-            Vec::from_iter(notice.into_iter().chain(self.interruption(workspace).map(|_| "no pushes")));
+            Vec::from_iter(notice.into_iter().chain(self.interruption(workspace).map(Interruption::label)));
         if labels.is_empty() { String::new() } else { format!(" ({})", labels.join(", ")) }
     }
 
@@ -52,5 +52,10 @@ impl Warnings {
 pub(crate) fn describe(interruption: &Interruption, affected: &str, now: Timestamp) -> String {
     let Interruption { repository, since, reason, .. } = interruption;
     let since = time::exact_and_ago(*since, now);
-    format!("pushes to {repository} have not reached {affected} since {since}: {reason}")
+    match interruption.only_statuses {
+        false => format!("pushes to {repository} have not reached {affected} since {since}: {reason}"),
+        true => format!(
+            "statuses and comments of {affected} have not reached {repository} since {since}: {reason}"
+        ),
+    }
 }

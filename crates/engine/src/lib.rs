@@ -71,6 +71,7 @@ pub use runs::request::check_text;
 pub use runs::selection::{ReviewStatus, Selected};
 pub use runs::stored_plan::PlanVariables;
 pub use runs::waivers::PullRequestOverride;
+pub use stage::policy_versions::PolicyVersions;
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use state::push::{StatePush, StateUploadRequest};

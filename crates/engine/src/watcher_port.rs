@@ -125,6 +125,15 @@ impl WatcherPort {
         Box::pin(self.context.settings_for(workspace, proposal))
     }
 
+    /// Identifies the content of the workspace's policy sets.
+    pub fn policy_versions<'a>(
+        &'a self,
+        workspace: &'a Workspace,
+        known: &'a mut crate::PolicyVersions,
+    ) -> Reply<'a, Option<Vec<Digest>>> {
+        Box::pin(known.of(&self.context, workspace))
+    }
+
     /// The settings of the last run that could apply, without secrets.
     pub fn last_settings<'a>(&'a self, workspace: &'a Workspace) -> Reply<'a, Option<Settings>> {
         Box::pin(self.context.last_settings(workspace))

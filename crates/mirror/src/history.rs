@@ -50,6 +50,11 @@ impl Mirror {
         Ok(found == b"commit\n")
     }
 
+    /// The hash of a directory's content at a commit.
+    pub async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, Error> {
+        self.text(&["rev-parse", "--verify", "--end-of-options", &format!("{commit}:{directory}")]).await
+    }
+
     /// The first line of a commit's message.
     pub async fn subject(&self, commit: &str) -> Result<String, Error> {
         self.text(&["log", "-1", "--format=%s", commit, "--"]).await

@@ -11,6 +11,11 @@ use sha2::{Digest as _, Sha256};
 pub struct Digest([u8; 32]);
 
 impl Digest {
+    /// The digest of a value's JSON form.
+    pub fn of_json(value: &impl serde::Serialize) -> Self {
+        Self::of(&serde_json::to_vec(value).unwrap_or_default())
+    }
+
     /// The digest of these bytes.
     pub fn of(bytes: &[u8]) -> Self {
         Self(Sha256::digest(bytes).into())

@@ -17,7 +17,7 @@ use crate::pull_requests::PullRequests;
 use crate::{publishing, pushes};
 use engine::WatcherPort;
 use engine::repositories::Error;
-use engine::repositories::{Live, Repository};
+use engine::repositories::{Flow, Live, Repository};
 use engine::supervise::jitter;
 
 /// The minimum interval between fetches, however many webhooks arrive.
@@ -45,7 +45,7 @@ pub(crate) async fn follow(context: WatcherPort, key: String, live: Arc<Live>, p
 }
 
 async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Semaphore) {
-    let (mut failures, mut tracker) = (0_u32, Tracker::new(context, key));
+    let (mut failures, mut tracker) = (0_u32, Tracker::new(context, key, Flow::Pushes));
     loop {
         let (round, began, registry) = (live.fetches.begin(), Instant::now(), context.watched().latest());
         let Some(repository) = registry.repositories.get(key) else { return };
@@ -197,18 +197,24 @@ async fn reconcile_loop(context: &WatcherPort, key: &str, live: &Live, publish: 
 /// Sends reports in a separate loop, so that slow or rate-limited writes do not delay plans.
 async fn report_loop(context: &WatcherPort, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
     let (mut reporter, mut outages, mut next_pass) = (Reporter::default(), 0, None);
+    let mut tracker = Tracker::new(context, key, Flow::Statuses);
     loop {
         tokio::select! {
             Ok(()) = latest.changed() => {}
             () = reached(next_pass.take()) => {}
         }
-        let settled = latest.borrow_and_update().clone();
+        let (settled, began) = (latest.borrow_and_update().clone(), context.now());
         let registry = context.watched().latest();
         let Some(repository) = registry.repositories.get(key) else { return };
+        let grace =
+            interruptions::grace(repository.remote.poll_interval(context.config().server.vcs_poll_interval));
         let sent = match (PullRequests::of(context, repository), settled) {
             (Some(pull_requests), Some(Ok(settled))) => reporter.send(&pull_requests, &settled).await,
             (_, Some(Err(why))) => Err(Error::Other(why)),
-            _ => continue,
+            _ => {
+                tracker.observe(began, Ok(&Obstacles::new()), grace).await;
+                continue;
+            }
         };
         outages = if sent.is_ok() { 0 } else { outages + 1 };
         let error;
@@ -218,7 +224,9 @@ async fn report_loop(context: &WatcherPort, key: &str, live: &Live, mut latest: 
                 (Some(Instant::now() + outage_pause(context, &error, outages)), Some(error.to_string()))
             }
         };
-        measure::reported(error.is_none() && live.listings.error().is_none());
+        let failure = live.listings.error().or_else(|| error.clone()).map(Error::Other);
+        measure::reported(failure.is_none());
+        Box::pin(tracker.observe(began, failure.as_ref().map_or(Ok(&Obstacles::new()), Err), grace)).await;
         if live.report_error.send_replace(error.clone()) != error {
             log(repository, "send statuses and comments", error.as_deref());
         }

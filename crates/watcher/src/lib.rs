@@ -32,6 +32,7 @@ mod kept_plans;
 mod measure;
 mod modules;
 mod order;
+mod plan_settings;
 mod plans;
 mod posting;
 mod publishing;

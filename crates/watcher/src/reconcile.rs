@@ -1,5 +1,6 @@
 //! Collects the facts about a repository, and brings its records and plans in line with them.
 
+use crate::plan_settings::PlanSettings;
 use std::collections::{HashMap, HashSet};
 
 use automation::{
@@ -48,7 +49,7 @@ impl PullRequests<'_> {
         let observed = Observed { workspaces, dependencies: &registry.dependencies, retries: &retries };
         let settings = self.trigger_settings(&observed);
 
-        let (mut records, mut result) = (Vec::new(), Ok(()));
+        let (mut records, mut result, mut plan_settings) = (Vec::new(), Ok(()), PlanSettings::default());
         for (mut record, stored) in pairs {
             match refs.as_ref().filter(|_| record.closed.is_none()) {
                 Some(_) if record.merge == Merge::Unknown && !analyzes_new => {}
@@ -56,6 +57,7 @@ impl PullRequests<'_> {
                 None => record.mark_provisional(observed.dependencies),
             }
             if record.closed.is_none() {
+                Box::pin(plan_settings.note(self, &mut record, analyzes_new)).await?;
                 dataflow::note_triggers(self.context, &mut record, &registry).await?;
             }
             store.track((record != stored).then(|| record.saved(key)).into_iter().collect()).await?;
@@ -93,7 +95,7 @@ impl PullRequests<'_> {
         settings: Digest,
     ) -> Result<(), Error> {
         let base = refs.branches.get(&record.base).map(String::as_str);
-        let key = digest(&(base, settings));
+        let key = Digest::of_json(&(base, settings));
         let analysis = match record.analyzed {
             Some(analyzed) if analyzed == key => None,
             _ => {
@@ -129,9 +131,9 @@ impl PullRequests<'_> {
             (&block.selector.label, block.selector.patterns.as_slice(), plans)
         });
         if self.repository.blocks.is_empty() {
-            digest(&settings)
+            Digest::of_json(&settings)
         } else {
-            digest(&(settings, Vec::from_iter(blocks)))
+            Digest::of_json(&(settings, Vec::from_iter(blocks)))
         }
     }
 
@@ -166,7 +168,10 @@ impl PullRequests<'_> {
                 name: &watch.name,
                 branch: refs.resolve(&watch.reference)?.name.branch()?.to_owned(),
                 config,
-                inputs: digest(&(states, watch.root.as_ref().map(|root| (&root.directory, &root.files)))),
+                inputs: Digest::of_json(&(
+                    states,
+                    watch.root.as_ref().map(|root| (&root.directory, &root.files)),
+                )),
                 has_unapplied_base: unfinished.contains(&id)
                     || standings.get(&id)?.baseline.rollout.has_failed_push(),
                 expects_apply: with_parents(id).any(|id| applying.contains(&id)),
@@ -275,8 +280,4 @@ impl PullRequests<'_> {
 
 fn range(push: &Pushed) -> Option<(String, String)> {
     Some((push.previous.clone()?, push.tip.sha.clone()))
-}
-
-fn digest(value: &impl serde::Serialize) -> Digest {
-    Digest::of(&serde_json::to_vec(value).unwrap_or_default())
 }

@@ -1,6 +1,7 @@
 //! Stored records for interruptions, schedules and drift detection.
 
 use automation::{Cursor, discovery};
+use engine::repositories::Flow;
 use jiff::Timestamp;
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use review::Findings;
@@ -35,11 +36,20 @@ pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
 /// The interruptions of a repository. The record exists only while there are any.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Interruptions {
+    #[serde(default)]
+    pub(crate) flow: Flow,
     pub(crate) current: Vec<Interruption>,
 }
 
 impl Tracked for Interruptions {
     const KIND: &'static str = "interruptions";
+
+    fn name(&self) -> String {
+        match self.flow {
+            Flow::Pushes => String::new(),
+            Flow::Statuses => "statuses".to_owned(),
+        }
+    }
 }
 
 /// When a schedule was last handled.

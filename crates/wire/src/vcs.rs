@@ -130,7 +130,7 @@ pub struct PullRequestPlan {
     pub run: Option<String>,
 }
 
-/// Workspaces that the pushes to their repository have not reached since the same time, for the same reason.
+/// Workspaces whose pushes or statuses have been interrupted since the same time, for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -143,6 +143,9 @@ pub struct Interruption {
     pub reason: String,
     /// The IDs of the affected workspaces that the caller may read.
     pub workspaces: BTreeSet<String>,
+    /// Whether pushes arrive, but pull requests cannot be read, or statuses and comments cannot be sent.
+    #[serde(default)]
+    pub only_statuses: bool,
 }
 
 impl Interruption {
@@ -153,7 +156,12 @@ impl Interruption {
         reason: String,
         workspaces: BTreeSet<String>,
     ) -> Self {
-        Self { repository, since, reason, workspaces }
+        Self { repository, since, reason, workspaces, only_statuses: false }
+    }
+
+    /// What marks an affected workspace in a list.
+    pub const fn label(&self) -> &'static str {
+        if self.only_statuses { "no statuses" } else { "no pushes" }
     }
 
     /// Whether it affects the workspace with this ID.

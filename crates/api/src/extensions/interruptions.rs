@@ -1,5 +1,6 @@
-//! The workspaces that pushes do not reach.
+//! The workspaces whose pushes or statuses are interrupted.
 
+use engine::repositories::Flow;
 use std::collections::BTreeSet;
 
 use store::Visibility;
@@ -10,7 +11,11 @@ use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 
 pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<Interruption>>> {
     let InOrganization { reader, id, .. } = on;
-    let mut all = reader.api.watcher().interruptions().await?;
+    let mut all = Vec::new();
+    for flow in [Flow::Pushes, Flow::Statuses] {
+        let found = reader.api.watcher().interruptions(flow).await?;
+        all.extend(found.into_iter().map(|(repository, one)| ((repository, flow), one)));
+    }
     if !all.is_empty() && !matches!(reader.user.visible(id), Visibility::All) {
         let affected: Vec<_> = all.iter().flat_map(|(_, one)| one.workspaces.iter().copied()).collect();
         let mut visible = reader.visible_of(affected).await?;
@@ -19,9 +24,11 @@ pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Pla
             one.workspaces.retain(|workspace| visible.contains_key(workspace));
         }
     }
-    let shown = all.into_iter().filter_map(|(repository, one)| {
+    let shown = all.into_iter().filter_map(|((repository, flow), one)| {
         let ids: BTreeSet<_> = one.workspaces.iter().map(ToString::to_string).collect();
-        (!ids.is_empty()).then(|| Interruption::new(repository, one.since, one.reason, ids))
+        let mut shown = Interruption::new(repository, one.since, one.reason, ids);
+        shown.only_statuses = flow == Flow::Statuses;
+        (!shown.workspaces.is_empty()).then_some(shown)
     });
     Ok(Plain(shown.collect()))
 }

@@ -19,6 +19,6 @@ pub use error::Error;
 pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
 pub use remote::{Link, Remote, Tenant, mirror_path, mirrors_directory};
 pub use watched::{
-    FollowedUnit, Interruption, Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds, Searched,
-    Timetable, Watch, Watched,
+    Flow, FollowedUnit, Interruption, Live, OnPush, PackageKey, Ranges, Registry, Repository, Rounds,
+    Searched, Timetable, Watch, Watched,
 };

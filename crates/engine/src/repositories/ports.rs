@@ -59,6 +59,10 @@ pub trait Git: Send + Sync {
     async fn has_submodules(&self, _revision: &str) -> Result<bool, mirror::Error> {
         Ok(false)
     }
+    /// See [`Mirror::tree_id`].
+    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, mirror::Error> {
+        Ok(format!("{commit}:{directory}"))
+    }
     /// See [`Mirror::subject`].
     async fn subject(&self, commit: &str) -> Result<String, mirror::Error>;
     /// See [`Mirror::changed_paths`].
@@ -118,6 +122,10 @@ impl Git for Mirror {
 
     async fn has_submodules(&self, revision: &str) -> Result<bool, mirror::Error> {
         Self::has_submodules(self, revision).await
+    }
+
+    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, mirror::Error> {
+        Self::tree_id(self, commit, directory).await
     }
 
     async fn subject(&self, commit: &str) -> Result<String, mirror::Error> {

@@ -74,7 +74,7 @@ pub struct Registry {
     /// The repository key of each workspace that has one.
     pub workspaces: HashMap<WorkspaceId, String>,
     /// The repository key of each Git policy set, by name.
-    pub(super) policy_sets: HashMap<String, String>,
+    pub(crate) policy_sets: HashMap<String, String>,
     /// The schedules of each workspace that has any.
     pub timetables: HashMap<WorkspaceId, Timetable>,
     /// The graph of `depends_on` and run triggers.
@@ -247,7 +247,18 @@ pub enum OnPush {
     FromCreation,
 }
 
-/// Workspaces that the pushes to their repository have not reached since the same time, for the same reason.
+/// What can be interrupted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Flow {
+    /// Fetching pushes, and queueing their runs.
+    #[default]
+    Pushes,
+    /// Reading pull requests, and sending statuses and comments.
+    Statuses,
+}
+
+/// Workspaces for which a [`Flow`] has failed since the same time, for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interruption {
     /// When the first failed attempt started.
@@ -275,7 +286,7 @@ pub struct Live {
     /// Fetches, each followed by the runs of its pushes.
     pub fetches: Rounds,
     /// The workspaces that pushes do not reach. `None` until the first fetch has a result.
-    pub interruptions: watch::Sender<Option<Arc<[Interruption]>>>,
+    interruptions: [watch::Sender<Option<Arc<[Interruption]>>>; 2],
     /// Listings of pull requests, each followed by their runs.
     pub listings: Rounds,
     /// Passes over the tags of its modules.
@@ -319,6 +330,11 @@ struct CommandFetch {
 }
 
 impl Live {
+    /// The current interruptions of a flow. `None` until its first attempt.
+    pub const fn interruptions(&self, flow: Flow) -> &watch::Sender<Option<Arc<[Interruption]>>> {
+        &self.interruptions[flow as usize]
+    }
+
     /// Whether pushes from before the daemon's start may still be unknown.
     pub(crate) fn awaits_first_fetch(&self) -> bool {
         self.fetches.ended_at.borrow().is_none() && self.watched_since.elapsed() < FIRST_FETCH_WAIT
@@ -357,7 +373,7 @@ impl Live {
             mirror,
             fetched: watch::Sender::default(),
             fetches: Rounds::default(),
-            interruptions: watch::Sender::default(),
+            interruptions: Default::default(),
             listings: Rounds::default(),
             publications: Rounds::default(),
             packing: Mutex::default(),

@@ -16,6 +16,7 @@ mod plan;
 mod plan_files;
 mod policy_check;
 mod policy_sets;
+pub(crate) mod policy_versions;
 mod precedents;
 mod provider_schemas;
 mod recover;

@@ -107,15 +107,23 @@ async fn unpack_into(
     async_util::spawn_blocking(work).await.map_err(|error| StageError::from_join_error(&error))?
 }
 
+/// The individual policies of a set.
+pub(super) async fn policies_of(
+    context: &Context,
+    set: PolicySetId,
+) -> Result<Vec<Object<Policy>>, store::Error> {
+    let linked = context.store.linked(Link::Policy, [set]).await?.remove(&set.to_string());
+    let filter = ObjectFilter { ids: Some(linked.unwrap_or_default()), ..ObjectFilter::default() };
+    context.store.all_matching(&filter).await
+}
+
 /// Writes the set's policies and their manifest. Returns whether there were any.
 async fn write_policies(
     context: &Context,
     set: &Object<PolicySet>,
     folder: &Path,
 ) -> Result<bool, StageError> {
-    let linked = context.store.linked(Link::Policy, [set.id]).await?.remove(&set.id.to_string());
-    let filter = ObjectFilter { ids: Some(linked.unwrap_or_default()), ..ObjectFilter::default() };
-    let policies: Vec<Object<Policy>> = context.store.all_matching(&filter).await?;
+    let policies = policies_of(context, set.id).await?;
     let mut manifest = String::new();
     let (name, ending) = match set.data.kind {
         PolicyKind::Sentinel => ("sentinel.hcl", "sentinel"),

@@ -181,7 +181,7 @@ fn quoted(text: &str) -> String {
 
 /// Fingerprints are stored, so a change to this function or its input makes every workspace look changed.
 pub(crate) fn of(value: &impl Serialize) -> String {
-    Digest::of(&serde_json::to_vec(value).unwrap_or_default()).to_string()
+    Digest::of_json(value).to_string()
 }
 
 #[cfg(test)]

@@ -90,8 +90,7 @@ impl Declared {
         if objects.is_empty() && labels.is_empty() {
             return FileInventory::default();
         }
-        let fingerprint =
-            Some(Digest::of(&serde_json::to_vec(&(&objects, attachments, labels)).unwrap_or_default()));
+        let fingerprint = Some(Digest::of_json(&(&objects, attachments, labels)));
         FileInventory {
             objects: objects.into_keys().collect(),
             labels: labels.clone(),

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, hash_map};
 
-use engine::repositories::Interruption;
+use engine::repositories::{Flow, Interruption};
 use engine::{WatcherPort, slack_escaped};
 use jiff::Timestamp;
 use lifecycle::id::{NotificationId, WorkspaceId};
@@ -16,6 +16,7 @@ const MAX_LISTED: usize = 5;
 
 /// The start or the end of interruptions.
 pub(super) struct Announcement {
+    pub(super) flow: Flow,
     /// Oldest first.
     pub(super) interruptions: Vec<Interruption>,
     pub(super) has_ended: bool,
@@ -82,7 +83,12 @@ impl Message<'_> {
         if self.workspaces.len() == 1 {
             page = format!("{page}/{}", first.name);
         }
-        let title = if about.has_ended { "Pushes Are Arriving Again" } else { "Pushes Are Not Arriving" };
+        let title = match (about.flow, about.has_ended) {
+            (Flow::Pushes, false) => "Pushes Are Not Arriving",
+            (Flow::Pushes, true) => "Pushes Are Arriving Again",
+            (Flow::Statuses, false) => "Statuses Are Not Being Sent",
+            (Flow::Statuses, true) => "Statuses Are Being Sent Again",
+        };
         let details = self.details(repository, oldest.since, about);
         let body = match self.destination {
             Destination::Slack => {
@@ -115,6 +121,7 @@ impl Message<'_> {
                     "run_updated_by": null,
                 }],
                 "interruption": {
+                    "of": about.flow,
                     "repository": repository,
                     "since": oldest.since,
                     "reason": oldest.reason,
@@ -141,15 +148,23 @@ impl Message<'_> {
         let more = self.workspaces.len() - names.len();
         names.extend((more > 0).then(|| format!("{more} more")));
         let (names, start) = (text::listed(&names, "and"), text::time::exact(since));
+        let (stopped, resumed) = match about.flow {
+            Flow::Pushes => (
+                format!("Pushes to {repository} have not reached {names}"),
+                format!("Pushes to {repository} reach {names} again"),
+            ),
+            Flow::Statuses => (
+                format!("Statuses and comments of {names} have not reached {repository}"),
+                format!("Statuses and comments of {names} reach {repository} again"),
+            ),
+        };
         if about.has_ended {
             let took = text::time::took(text::time::between(since, about.at));
-            return format!(
-                "Pushes to {repository} reach {names} again. They had stopped at {start}, for {took}."
-            );
+            return format!("{resumed}. They had stopped at {start}, for {took}.");
         }
         let mut reasons = Vec::from_iter(self.workspaces.values().map(|(_, one)| one.reason.as_str()));
         reasons.dedup();
         reasons.truncate(MAX_LISTED);
-        format!("Pushes to {repository} have not reached {names} since {start}:\n{}", reasons.join("\n"))
+        format!("{stopped} since {start}:\n{}", reasons.join("\n"))
     }
 }

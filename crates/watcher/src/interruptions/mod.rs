@@ -1,4 +1,4 @@
-//! Tells users when pushes stop arriving (docs/operations/troubleshooting.md, "Pushes are not arriving").
+//! Tells users when pushes stop arriving, or statuses are not sent (docs/operations/troubleshooting.md, "Pushes are not arriving").
 
 mod messages;
 mod reason;
@@ -8,7 +8,7 @@ mod tracker;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use engine::repositories::Interruption;
+use engine::repositories::{Flow, Interruption};
 
 pub(crate) use reason::UNDISCOVERED;
 pub(crate) use rule::grace;
@@ -20,18 +20,19 @@ use crate::records::Interruptions;
 impl Watcher {
     /// The current interruptions, oldest first, each with its repository's name. The caller hides the workspaces that the user
     /// may not read.
-    pub async fn interruptions(&self) -> Result<Vec<(String, Interruption)>, store::Error> {
+    pub async fn interruptions(&self, flow: Flow) -> Result<Vec<(String, Interruption)>, store::Error> {
         let registry = self.context.watched().latest();
         let (mut known, mut unattempted) = (HashMap::new(), Vec::new());
         for (key, repository) in &registry.repositories {
-            match repository.live.interruptions.borrow().clone() {
+            match repository.live.interruptions(flow).borrow().clone() {
                 Some(current) => drop(known.insert(key.clone(), current)),
                 None => unattempted.push(key.clone()),
             }
         }
         if !unattempted.is_empty() {
             let stored = self.context.store().tracked_of::<Interruptions>(Some(&unattempted)).await?;
-            known.extend(stored.into_iter().map(|(key, record)| (key, Arc::from(record.current))));
+            let own = stored.into_iter().filter(|(_, record)| record.flow == flow);
+            known.extend(own.map(|(key, record)| (key, Arc::from(record.current))));
         }
         let mut all = Vec::new();
         for (key, repository) in &registry.repositories {

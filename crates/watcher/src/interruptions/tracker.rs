@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::WatcherPort;
-use engine::repositories::{Error, Interruption, Registry, Repository};
+use engine::repositories::{Error, Flow, Interruption, Registry, Repository};
 use jiff::Timestamp;
 use lifecycle::id::WorkspaceId;
 use store::{Tracked as _, TrackedWrite};
@@ -20,10 +20,11 @@ const MAX_PUBLISHED: usize = 100;
 /// The workspaces for which an attempt did not handle pushes, each with the reason.
 pub(crate) type Obstacles = HashMap<WorkspaceId, String>;
 
-/// The interruptions of one repository. They are shown even while they cannot be stored.
+/// The interruptions of one flow of a repository. They are shown even while they cannot be stored.
 pub(crate) struct Tracker<'a> {
     context: &'a WatcherPort,
     key: &'a str,
+    flow: Flow,
     /// `None` until the record is read.
     current: Option<Arc<[Interruption]>>,
     stored: Arc<[Interruption]>,
@@ -33,10 +34,11 @@ pub(crate) struct Tracker<'a> {
 }
 
 impl<'a> Tracker<'a> {
-    pub(crate) fn new(context: &'a WatcherPort, key: &'a str) -> Self {
+    pub(crate) fn new(context: &'a WatcherPort, key: &'a str, flow: Flow) -> Self {
         Self {
             context,
             key,
+            flow,
             current: None,
             stored: Arc::default(),
             unsent: Vec::new(),
@@ -62,7 +64,7 @@ impl<'a> Tracker<'a> {
             self.save(repository, current).await
         };
         if let Err(error) = recorded.await {
-            tracing::error!(repository = repository.remote.name(), %error, "cannot record whether pushes arrive; retrying");
+            tracing::error!(repository = repository.remote.name(), %error, "cannot record an interruption; retrying");
         }
     }
 
@@ -80,7 +82,8 @@ impl<'a> Tracker<'a> {
         let is_ours =
             |one: &Interruption| one.workspaces.iter().any(|id| repository.watches.contains_key(id));
         let mut all = Vec::new();
-        for (owner, record) in self.context.store().tracked_of::<Interruptions>(None).await? {
+        let stored = self.context.store().tracked_of::<Interruptions>(None).await?;
+        for (owner, record) in stored.into_iter().filter(|(_, record)| record.flow == self.flow) {
             if owner == self.key {
                 self.stored = record.current.into();
             } else if !registry.repositories.contains_key(&owner) && record.current.iter().any(is_ours) {
@@ -101,7 +104,10 @@ impl<'a> Tracker<'a> {
         grace: Duration,
     ) -> Arc<[Interruption]> {
         let result = result.map_err(|error| reason::of_error(error, &repository.remote));
-        let attempt = repository.watches.values().filter(|watch| !watch.is_proposed()).map(|watch| {
+        // One cause, such as an expired token, is announced once.
+        let is_covered = self.flow == Flow::Statuses && repository.live.fetches.error().is_some();
+        let watches = repository.watches.values().filter(|watch| !watch.is_proposed() && !is_covered);
+        let attempt = watches.map(|watch| {
             let reason = result.as_ref().map_or_else(Some, |obstacles| obstacles.get(&watch.workspace));
             (watch.workspace, reason.map(String::as_str))
         });
@@ -109,11 +115,11 @@ impl<'a> Tracker<'a> {
         let verdict = rule::judge(before, &attempt.collect(), began, at, grace);
         for (interruptions, has_ended) in [(verdict.resumed, true), (verdict.stopped, false)] {
             if !interruptions.is_empty() {
-                self.unsent.push(Announcement { interruptions, has_ended, at });
+                self.unsent.push(Announcement { flow: self.flow, interruptions, has_ended, at });
             }
         }
         let current = self.current.insert(verdict.current.into());
-        repository.live.interruptions.send_replace(Some(current.clone()));
+        repository.live.interruptions(self.flow).send_replace(Some(current.clone()));
         current.clone()
     }
 
@@ -130,7 +136,8 @@ impl<'a> Tracker<'a> {
             messages
                 .extend(Box::pin(deliveries(self.context, &repository.remote.name(), announcement)).await?);
         }
-        let (record, mut writes) = (Interruptions { current: current.to_vec() }, self.inherited.clone());
+        let (record, mut writes) =
+            (Interruptions { flow: self.flow, current: current.to_vec() }, self.inherited.clone());
         writes.push(if current.is_empty() { record.removed(self.key) } else { record.saved(self.key) });
         let [old, new] = [&self.stored, &current]
             .map(|all| all.iter().flat_map(|one| one.workspaces.iter().copied()).collect::<BTreeSet<_>>());
