@@ -63,7 +63,10 @@ def test_changed_policies_and_variables_repeat_a_plan(daemon, forge, tmp_path, i
     expect(daemon, forge, head, "success")
     assert len(runs(daemon, "dev")) == 3
 
-    watch(daemon, "dev", forge.clone_url, environment={"REGION": "b"})
-    daemon.reload()
-    daemon.cli("vcs", "sync")
-    wait_for("a plan with the new variable", lambda: len(runs(daemon, "dev")) == 4)
+    edits = [{"environment": {"REGION": "b"}}]
+    edits += [edits[0] | {"sensitive_variables": {"password": value}} for value in ("first-one", "second-one")]
+    for count, settings in enumerate(edits, start=4):
+        watch(daemon, "dev", forge.clone_url, **settings)
+        daemon.reload()
+        daemon.cli("vcs", "sync")
+        wait_for(f"a plan with {settings}", lambda count=count: len(runs(daemon, "dev")) == count)

@@ -38,6 +38,6 @@ pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
     Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress, Provisional,
-    PullRequest, Pushed, Retried, Start,
+    PullRequest, Pushed, Retried, SettingsStamp, Start,
 };
 pub use trust::Provenance;

@@ -13,6 +13,8 @@ use crate::records::{
     Entry, Failure as Excusable, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
 };
 
+const MATCHES_REVIEW: &str = "; matches the reviewed plan";
+
 impl Followed {
     /// A run that has just been queued.
     pub fn queued(run: RunId) -> Self {
@@ -97,6 +99,18 @@ impl Forecast {
 }
 
 impl Entry {
+    /// The result of a run after the merge. The review of a later commit's run is not this pull request's.
+    pub fn outcome_after_merge(&self) -> Outcome {
+        let mut outcome = self.outcome();
+        if let Some(commit) = &self.commit {
+            let own = outcome.description.replace(MATCHES_REVIEW, "");
+            outcome.description = format!(
+                "{own}; this is the run of the later commit {commit:.7}, which may have changed or reverted this merge"
+            );
+        }
+        outcome
+    }
+
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
@@ -229,7 +243,7 @@ fn of_run(run: &Run) -> Outcome {
 fn changes(plan: &PlanSummary) -> String {
     let counts = plan.in_one_line();
     match &plan.reviewed {
-        Some(reviewed) if reviewed.matches() => format!("{counts}; matches the reviewed plan"),
+        Some(reviewed) if reviewed.matches() => format!("{counts}{MATCHES_REVIEW}"),
         Some(_) => format!("{counts}; differs from the reviewed plan"),
         None => counts,
     }

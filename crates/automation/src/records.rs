@@ -266,12 +266,23 @@ pub struct Entry {
     /// Identifies the variables, settings and policies of the current plan. Without it, a new head cannot keep the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conditions: Option<u64>,
-    /// Identifies the same, without the values of secrets. Unlike `conditions`, it is comparable after a restart.
+    /// Identifies those of them whose change repeats the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub settings: Option<Digest>,
+    pub settings: Option<SettingsStamp>,
     /// Whether they have changed since, so that the plan must be repeated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_old_settings: bool,
+}
+
+/// Identifies a workspace's variables, settings and policies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingsStamp {
+    /// The digest of everything but the values of secrets.
+    pub public: Digest,
+    /// A keyed hash of the sensitive input variables.
+    pub secrets: u64,
+    /// Identifies the key, which lasts until the daemon stops.
+    pub key: u64,
 }
 
 /// What a pull request's plan would wait for if it were merged now.
@@ -306,8 +317,10 @@ impl Entry {
     }
 
     /// Compares the plan's settings with the current ones, and returns whether that has made it outdated.
-    pub fn note_settings(&mut self, current: Digest) -> bool {
-        let differs = *self.settings.get_or_insert(current) != current;
+    pub fn note_settings(&mut self, current: SettingsStamp) -> bool {
+        let differs = self.settings.replace(current).is_some_and(|old| {
+            old.public != current.public || old.key == current.key && old.secrets != current.secrets
+        });
         differs && !std::mem::replace(&mut self.has_old_settings, true)
     }
 

@@ -113,10 +113,7 @@ impl Comments {
                 let run = entry.progress.run();
                 let details = run.and_then(|run| self.details.get(&run)).map(|(_, details)| details);
                 let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
-                let mut outcome = entry.outcome();
-                if let Some(commit) = entry.commit.as_ref().filter(|_| is_merged) {
-                    outcome.description += &format!("; this is the run of the later commit {commit:.7}");
-                }
+                let outcome = if is_merged { entry.outcome_after_merge() } else { entry.outcome() };
                 Row {
                     workspace: &entry.workspace,
                     url,

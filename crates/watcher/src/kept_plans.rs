@@ -19,6 +19,9 @@ const SHORT_HASH: usize = 7;
 const CHUNK_BYTES: u64 = 1 << 16;
 const MAX_POLICY_FILES: usize = 2000;
 
+/// The key for stored hashes of secrets. It lasts until the daemon stops.
+pub(crate) static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+
 /// `None` if the push changed no file, which is how users ask for new plans.
 pub(crate) async fn previous_head<'a>(
     repository: &Repository,
@@ -30,13 +33,12 @@ pub(crate) async fn previous_head<'a>(
 }
 
 /// Identifies the settings and policies of a plan. `None` if a policy set from git or the API applies, whose content is unknown until
-/// the check. The settings contain secrets, so the hash has a key, which lasts until the daemon stops.
+/// the check.
 pub(crate) async fn conditions(
     context: &WatcherPort,
     workspace: &Workspace,
     settings: &Settings,
 ) -> Option<u64> {
-    static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
     let authorizer = context.authorizer();
     let (mut policies, mut directories) = (Vec::new(), Vec::new());
     for set in authorizer.policy_sets_of(workspace) {
