@@ -60,7 +60,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     for workspace in &workspaces {
         loop {
             let asked = Instant::now();
-            let expired = store.expire(workspace.id, Retention::default(), now).await?;
+            let expired = store.expire(workspace.id, Retention::default(), Default::default(), now).await?;
             longest = longest.max(asked.elapsed());
             runs += expired.runs.len();
             states += expired.states;

@@ -1,8 +1,10 @@
 //! The retention sweep: deletes expired runs and states, then unreferenced data (docs/operations/backup-restore.md).
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use automation::PullRequest;
 use jiff::SignedDuration;
 use lifecycle::id::RunId;
 use lifecycle::retention::Retention;
@@ -52,7 +54,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
     }
     // A running backup may need the data that would be deleted.
     let Some(_unwatched) = store::SweepLock::try_exclusive(&context.data_dir)? else { return Ok(None) };
-    let mut removed = Removed::default();
+    let (mut removed, in_use) = (Removed::default(), Arc::new(runs_in_use(&context).await?));
     for workspace in context.store.workspaces().await? {
         loop {
             let config = context.config();
@@ -65,7 +67,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
                 }
             };
             let Expired { runs, states, more } =
-                context.store.expire(workspace.id, retention, context.now()).await?;
+                context.store.expire(workspace.id, retention, in_use.clone(), context.now()).await?;
             removed.runs += runs.len();
             removed.states += states;
             remove_directories(&context, runs).await;
@@ -88,6 +90,20 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
         );
     }
     Ok(Some(removed))
+}
+
+/// The plans that a merge is compared with, and the runs that caused unfinished ones, whose authors those inherit.
+async fn runs_in_use(context: &Context) -> Result<HashSet<RunId>, Error> {
+    let unfinished = context.store.non_final_runs().await?;
+    let mut all = HashSet::from_iter(unfinished.iter().filter_map(|run| Some(run.options.triggered_by?.run)));
+    for (_, record) in context.store.tracked_of::<PullRequest>(None).await? {
+        if record.closed.as_ref().is_none_or(|closed| closed.merged_as.is_some()) {
+            for entry in record.plans.values() {
+                all.extend(entry.progress.run().into_iter().chain(entry.earlier.iter().map(|plan| plan.run)));
+            }
+        }
+    }
+    Ok(all)
 }
 
 /// Removes agents not seen for a day, expired tokens, and old policy set versions.

@@ -1,18 +1,24 @@
 //! Deletes expired records.
 
+use std::collections::HashSet;
+
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
-use lifecycle::retention::{RetainedItem, RetentionLimit, expired};
+use lifecycle::retention::{RetainedItem, Retention, RetentionLimit, expired};
+use lifecycle::{Stage, State};
 
 use super::configurations::CURRENT;
-use super::push_in;
 use super::read::{Record, time};
+use super::{push_in, readable, runs};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::RunOptions;
+use crate::record::{Run, RunOptions};
 
 /// How many drift checks of a workspace are kept.
 const DRIFT_CHECKS: usize = 20;
+
+/// How far later work looks back through the runs of a workspace.
+const RECENT_RUNS: i64 = 50;
 
 /// Younger records never expire, because a client may be reading them.
 const MIN_AGE: SignedDuration = SignedDuration::from_hours(24);
@@ -25,6 +31,7 @@ pub(crate) async fn expired_runs(
     db: &mut Db,
     workspace: WorkspaceId,
     keep: RetentionLimit,
+    in_use: &HashSet<RunId>,
     now: Timestamp,
 ) -> Result<Vec<RunId>, Error> {
     // Retain the current run, and the run that created the current state.
@@ -37,14 +44,41 @@ pub(crate) async fn expired_runs(
     let rows = Statement::new(select).bind(workspace.to_string()).fetch_all(db).await?;
     // Drift checks are counted separately, so that they never displace other runs.
     let is_check = |row: &Row| {
-        let facts = Record::new(row).and_then(|record| super::runs::read_facts(&record, RunOptions::default));
+        let facts = Record::new(row).and_then(|record| runs::read_facts(&record, RunOptions::default));
         facts.is_ok_and(|facts| facts.cause.is_assessment())
     };
     let (checks, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_check);
     let mut expired =
         expired_ids(&checks, RetentionLimit { newest: keep.newest.min(DRIFT_CHECKS), ..keep }, now)?;
     expired.extend(expired_ids::<RunId>(&others, keep, now)?);
+    if !expired.is_empty() && keep != Retention::DELETED.runs {
+        let needed = since_last_success(db, workspace).await?;
+        expired.retain(|run| !needed.contains(run) && !in_use.contains(run));
+    }
     Ok(expired)
+}
+
+/// The runs that describe the infrastructure and its pending changes: the last complete success, the last apply, and the
+/// newest runs since that success that could have applied. Drift checks, destroys and the authors of later plans read them.
+async fn since_last_success(db: &mut Db, workspace: WorkspaceId) -> Result<HashSet<RunId>, Error> {
+    let newest = async |db: &mut Db, states: &[State]| {
+        let mut select =
+            Statement::new("SELECT * FROM runs WHERE final = 1 AND plan_only = 0 AND workspace = ");
+        select.push_bind(workspace.to_string());
+        if !states.is_empty() {
+            push_in(select.push(" AND state"), states.iter().map(|state| state.as_str()));
+        }
+        select.push(" ORDER BY state_changed_at DESC, seq DESC LIMIT ").push_bind(RECENT_RUNS);
+        Ok::<_, Error>(readable(&select.fetch_all(db).await?, runs::read))
+    };
+    let successes = newest(db, &[State::Applied, State::NoChanges]).await?;
+    let complete = successes.iter().find(|run| !run.is_partial() && !run.options.plan.refresh_only);
+    let is_later =
+        |run: &Run| complete.is_none_or(|complete| run.state_changed_at > complete.state_changed_at);
+    let later = newest(db, &[]).await?.into_iter().filter(|run| is_later(run) && run.plan.is_some());
+    let applies = newest(db, &[State::Applied, State::ApplyErrored, State::Canceled(Stage::Apply)]).await?;
+    let launched = applies.iter().find(|run| run.has_launched_apply());
+    Ok(later.map(|run| run.id).chain(complete.into_iter().chain(launched).map(|run| run.id)).collect())
 }
 
 /// Returns the workspace's expired state versions, newest first.

@@ -1,5 +1,7 @@
 //! Expires old records and collects unreferenced blobs.
 
+use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
@@ -31,21 +33,24 @@ impl Store {
     /// Deletes a batch of a workspace's expired runs and state versions, oldest first. The next
     /// [`sweep_blobs`](Self::sweep_blobs) removes their blobs.
     ///
-    /// Unfinished runs, the current state and the run that created it are retained. In a deleted workspace everything
+    /// Unfinished runs, those `in_use`, those that later runs read, and the current state are retained.
+    /// In a deleted workspace everything
     /// expires, and finally the workspace itself.
     pub async fn expire(
         &self,
         workspace: WorkspaceId,
         retention: Retention,
+        in_use: Arc<HashSet<RunId>>,
         now: Timestamp,
     ) -> Result<Expired, Error> {
-        if !self.has_expired(workspace, retention, now).await? {
+        if !self.has_expired(workspace, retention, &in_use, now).await? {
             return Ok(Expired::default());
         }
         self.write(move |tx| {
             Box::pin(async move {
                 // Query again in the transaction, because a new run may need one of these records.
-                let mut runs = sql::retention::expired_runs(tx.sql(), workspace, retention.runs, now).await?;
+                let mut runs =
+                    sql::retention::expired_runs(tx.sql(), workspace, retention.runs, &in_use, now).await?;
                 let mut states =
                     sql::retention::expired_states(tx.sql(), workspace, retention.states, now).await?;
                 let more = runs.len() > BATCH_SIZE || states.len() > BATCH_SIZE;
@@ -133,6 +138,7 @@ impl Records {
         &self,
         workspace: WorkspaceId,
         retention: Retention,
+        in_use: &HashSet<RunId>,
         now: Timestamp,
     ) -> Result<bool, Error> {
         let mut db = self.snapshot().await?;
@@ -142,7 +148,9 @@ impl Records {
         };
         Ok(unused
             || sql::retention::is_deleted(&mut db, workspace, now).await?
-            || !sql::retention::expired_runs(&mut db, workspace, retention.runs, now).await?.is_empty()
+            || !sql::retention::expired_runs(&mut db, workspace, retention.runs, in_use, now)
+                .await?
+                .is_empty()
             || !sql::retention::expired_states(&mut db, workspace, retention.states, now).await?.is_empty())
     }
 }

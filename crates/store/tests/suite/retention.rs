@@ -68,7 +68,7 @@ fn retain_newest(runs: usize, states: usize) -> Retention {
 async fn expire(store: &Store, workspace: &Workspace, retention: Retention, day: i64) -> (usize, usize) {
     let mut removed = (0, 0);
     loop {
-        let expired = store.expire(workspace.id, retention, at(day * DAY)).await.unwrap();
+        let expired = store.expire(workspace.id, retention, Default::default(), at(day * DAY)).await.unwrap();
         removed = (removed.0 + expired.runs.len(), removed.1 + expired.states);
         if !expired.more {
             return removed;
@@ -230,4 +230,20 @@ pub(crate) async fn parts_are_kept_as_long_as_a_list_names_them(store: Store) {
     assert!(store.blobs().verify(old).await.is_err());
     store.blobs().verify(shared).await.unwrap();
     store.blobs().verify(new).await.unwrap();
+}
+
+pub(crate) async fn expiry_retains_what_later_runs_read(store: Store) {
+    let network = workspace(&store, "network").await;
+    let (reviewed, _) = ended_on(&store, &network, 0).await;
+    let (old, _) = ended_on(&store, &network, 1).await;
+    let (baseline, _) = ended_on(&store, &network, 2).await;
+    for _ in 0..3 {
+        let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
+        let discard = store::RunEvent { at: at(3 * DAY), ..event(&run, Event::Discard) };
+        store.record(discard).await.unwrap();
+    }
+    let in_use = std::sync::Arc::new([reviewed.id].into());
+    let expired = store.expire(network.id, retain_newest(1, 1), in_use, at(60 * DAY)).await.unwrap();
+    assert_eq!(expired.runs, [old.id]);
+    assert_eq!(store.last_applied_run(network.id).await.unwrap(), Some(baseline));
 }
