@@ -52,9 +52,18 @@ pub(crate) async fn newest(
     visible: &Visibility,
     page: PageRequest,
 ) -> Result<Vec<ChangeId>, Error> {
-    let mut select = Statement::new("SELECT change_id AS id FROM runs WHERE change_id IS NOT NULL");
-    push_visible(&mut select, visible, " AND ", "workspace");
-    select.push(" GROUP BY change_id ORDER BY min(seq) DESC LIMIT ").push_bind(page.limit() + 1);
+    // The first run of each change, so that the scan ends with the page.
+    let mut select = Statement::new("SELECT r.change_id AS id FROM runs r WHERE ");
+    let hint = if db.is_postgres() { "" } else { "+" };
+    push_visible(
+        select.push(format!("{hint}r.change_id IS NOT NULL")),
+        visible,
+        " AND ",
+        &format!("{hint}r.workspace"),
+    );
+    select.push(" AND NOT EXISTS (SELECT 1 FROM runs e WHERE e.change_id = r.change_id AND e.seq < r.seq");
+    push_visible(&mut select, visible, " AND ", &format!("{hint}e.workspace"));
+    select.push(") ORDER BY r.seq DESC LIMIT ").push_bind(page.limit() + 1);
     let rows = select.push(" OFFSET ").push_bind(page.offset()).fetch_all(db).await?;
     all(&rows, |row| Record::new(row)?.parse("id"))
 }
