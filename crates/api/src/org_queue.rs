@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::{Entry, startable};
-use lifecycle::slots::Urgency;
+use lifecycle::turns::Urgency;
 use lifecycle::{Stage, State, Work};
 use store::Waiting;
 
@@ -18,10 +18,11 @@ pub(crate) struct OrgQueue {
     working: usize,
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Running,
-    Queued(Urgency),
+    /// With the number of runs ahead of it in its lane.
+    Queued(usize, Urgency),
     /// Not competing for a slot, for example while awaiting confirmation.
     Idle,
     /// Behind another run of its workspace, or a lock.
@@ -41,9 +42,16 @@ impl OrgQueue {
             .collect();
         let mut ranked: Vec<_> = runs
             .iter()
-            .map(|run| (rank(run.entry, &next), run.seq, (run.entry.run, run.workspace)))
+            .map(|run| (rank(run.entry, &next), run.seq, run.entry.lane, (run.entry.run, run.workspace)))
             .collect();
-        ranked.sort_unstable();
+        ranked.sort_unstable_by_key(|(rank, seq, ..)| (*rank, *seq));
+        let mut turns: HashMap<_, usize> = HashMap::new();
+        for (rank, _, lane, _) in &mut ranked {
+            if let Rank::Queued(turn, _) = rank {
+                *turn = *turns.entry(*lane).and_modify(|turn| *turn += 1).or_default();
+            }
+        }
+        ranked.sort_by_key(|(rank, ..)| *rank);
         let working = ranked.iter().take_while(|(rank, ..)| *rank == Rank::Running).count();
         let order: Vec<_> =
             ranked.iter().filter(|(rank, ..)| *rank != Rank::Idle).map(|(.., run)| *run).collect();
@@ -80,7 +88,7 @@ impl OrgQueue {
 }
 
 fn rank(run: Entry, next: &HashSet<RunId>) -> Rank {
-    let queued = |stage| Rank::Queued(Urgency::of(stage, run.bypasses_queue, run.priority));
+    let queued = |stage| Rank::Queued(0, Urgency::of(stage, run.bypasses_queue, run.priority));
     match run.state {
         state if state.execution().is_some() => Rank::Running,
         State::Applying(Work::Queued) => queued(Stage::Apply),
@@ -111,6 +119,7 @@ mod tests {
                 on_agent: false,
                 priority: Default::default(),
                 is_ordered: false,
+                lane: Default::default(),
             },
         }
     }

@@ -10,6 +10,8 @@ use wire::{ChangeDecision, ChangeList, ChangeReview, ChangeRun, DecisionResult, 
 
 use crate::{Client, ClientError};
 
+const CONFIRMED_PER_REQUEST: usize = 100;
+
 /// The action to take on the selected runs of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decision {
@@ -131,6 +133,18 @@ impl Client {
         runs: &[SelectedRun],
         comment: Option<&str>,
     ) -> Result<Vec<DecisionResult>, ClientError> {
+        self.decide_change_with_progress(id, decision, runs, comment, |_| ()).await
+    }
+
+    /// Like [`Self::decide_change`]. Calls `progress` with the number of results so far, before each request.
+    pub async fn decide_change_with_progress(
+        &self,
+        id: &str,
+        decision: Decision,
+        runs: &[SelectedRun],
+        comment: Option<&str>,
+        progress: impl Fn(usize),
+    ) -> Result<Vec<DecisionResult>, ClientError> {
         let url = self.extension_url([
             "organizations",
             self.organization().await?,
@@ -140,7 +154,11 @@ impl Client {
             decision.as_str(),
         ]);
         let mut results: Vec<DecisionResult> = Vec::new();
-        for batch in runs.chunks(ChangeDecision::MAX_RUNS) {
+        // The daemon starts none of a request's runs while it discards them.
+        let size =
+            if decision == Decision::Confirm { CONFIRMED_PER_REQUEST } else { ChangeDecision::MAX_RUNS };
+        for batch in runs.chunks(size) {
+            progress(results.len());
             let body = ChangeDecision { runs: batch.to_vec(), comment: comment.map(str::to_owned) };
             match self.post_with_long_timeout::<Vec<_>>(url.clone(), &body).await {
                 Ok(decided) => results.extend(decided),

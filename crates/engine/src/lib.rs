@@ -63,6 +63,7 @@ pub use refusal::Refusal;
 pub use revisions::configuration_archive;
 pub use runner::{HostEnvironment, Log, Mask, RunDir};
 pub use runs::act::RunAction;
+pub use runs::ending::{DECIDED_AT_ONCE, Withheld};
 pub use runs::overrides::Override;
 pub use runs::pinning::restrict_for_pull_request;
 pub use runs::queue::Submission;

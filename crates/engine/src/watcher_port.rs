@@ -255,8 +255,8 @@ impl WatcherPort {
     }
 
     /// Cancels a run on the daemon's behalf, unless it has ended.
-    pub fn cancel<'a>(&'a self, run: RunId, why: &'a str) -> Reply<'a, ()> {
-        Box::pin(self.context.cancel(run, why))
+    pub fn cancel<'a>(&'a self, runs: &'a [RunId], why: &'a str) -> Reply<'a, ()> {
+        Box::pin(self.context.cancel(runs, why))
     }
 
     /// What each of the unfinished runs waits for.

@@ -31,6 +31,7 @@
 
 pub mod access;
 pub mod approvals;
+pub mod attention;
 mod backing;
 pub mod baseline;
 pub mod catalog;
@@ -68,6 +69,7 @@ mod stage_error;
 mod state;
 mod step;
 mod task_stage;
+pub mod turns;
 pub mod wire;
 
 pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};

@@ -3,6 +3,7 @@
 use thiserror::Error;
 
 use crate::id::RunId;
+use crate::turns::Lane;
 use crate::{Priority, Stage, State, Work};
 
 /// The queue's view of an unfinished run.
@@ -23,6 +24,8 @@ pub struct Entry {
     pub priority: Priority,
     /// Whether the run waits for upstream workspaces before it starts.
     pub is_ordered: bool,
+    /// The runs that it shares a turn with.
+    pub lane: Lane,
 }
 
 impl Entry {
@@ -143,6 +146,7 @@ mod tests {
             on_agent: false,
             priority: Default::default(),
             is_ordered: false,
+            lane: Default::default(),
         }
     }
 

@@ -1,8 +1,7 @@
 //! Concurrency limits and scheduling order for executions.
 //!
-//! Applies go first, then plans, then speculative plans, as in Terraform Enterprise. Plans queued by users precede
-//! those queued by the daemon. Fetches and policy checks have separate [`Pool`]s, so an unresponsive Git server or a
-//! slow policy never delays an apply.
+//! Runs get slots in [turns](crate::turns). Fetches and policy checks have separate [`Pool`]s, so an unresponsive Git server
+//! or a slow policy never delays an apply.
 //!
 //! The allocator is level-triggered: each workspace's current [`demands`] replace its previous ones ([`Slots::set`]),
 //! so slots need no explicit release.
@@ -11,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crate::id::{RunId, WorkspaceId};
 use crate::queue::{Entry, Fetch};
-use crate::{Priority, Stage, State, Work};
+use crate::turns::{Lane, Turns, Urgency};
+use crate::{Stage, State, Work};
 
 /// A category of work with its own concurrency limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,37 +58,6 @@ impl SlotLimits {
     }
 }
 
-/// How urgent an execution is; lower goes first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Urgency {
-    /// An approved apply, which holds its workspace.
-    Apply,
-    /// A user's plan that holds its workspace.
-    Plan,
-    /// A user's plan that blocks no other run.
-    PlanOnly,
-    /// An automatic plan that holds its workspace.
-    AutomaticPlan,
-    /// An automatic plan that blocks no other run.
-    AutomaticPlanOnly,
-    /// See [`Priority::Background`].
-    Background,
-}
-
-impl Urgency {
-    /// Ranks an execution. For the flag, see [`Entry::bypasses_queue`].
-    pub const fn of(stage: Stage, beside: bool, priority: Priority) -> Self {
-        match (stage, beside, priority) {
-            (Stage::Apply, false, _) => Self::Apply,
-            (_, false, Priority::Interactive) => Self::Plan,
-            (_, true, Priority::Interactive) => Self::PlanOnly,
-            (_, false, Priority::Automatic) => Self::AutomaticPlan,
-            (_, true, Priority::Automatic) => Self::AutomaticPlanOnly,
-            (_, _, Priority::Background) => Self::Background,
-        }
-    }
-}
-
 /// A run that needs a slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
@@ -96,6 +65,8 @@ pub struct Demand {
     pub run: RunId,
     /// The pool in which the run needs a slot.
     pub pool: Pool,
+    /// The runs that it shares a turn with.
+    pub lane: Lane,
     /// The run's scheduling priority.
     pub urgency: Urgency,
     /// Whether the run may already have processes, in which case it gets a slot regardless of the limit.
@@ -129,7 +100,7 @@ pub fn demands(entries: &[Entry], admitted: &[RunId]) -> Vec<Demand> {
             _ if entry.on_agent => Pool::Agent,
             _ => Pool::Terraform,
         };
-        Some(Demand { run: entry.run, pool, urgency, executing })
+        Some(Demand { run: entry.run, pool, lane: entry.lane, urgency, executing })
     };
     entries.iter().filter_map(demand).collect()
 }
@@ -145,6 +116,8 @@ pub struct SlotUsage {
     pub limit: usize,
     /// Whether the run is queued for a slot.
     pub waits: bool,
+    /// About how many waiting runs get a slot before it.
+    pub ahead: usize,
 }
 
 /// The daemon's in-memory slot allocator. After a restart, running executions must be registered first.
@@ -162,10 +135,10 @@ impl Slots {
     /// A run keeps its slot or queue position while it still demands the same pool.
     pub fn set(&mut self, workspace: WorkspaceId, demands: &[Demand]) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
-        let mut backlog = None;
+        let mut backlog = HashMap::new();
         for (pool, line) in &mut self.0 {
             if *pool == Pool::Fetch {
-                line.paused_from = backlog;
+                line.paused_from = std::mem::take(&mut backlog);
             }
             let own: Vec<Demand> = demands.iter().filter(|demand| demand.pool == *pool).copied().collect();
             granted.extend(line.set(workspace, &own));
@@ -215,14 +188,18 @@ impl Slots {
 
     /// Returns the usage of the pool that `run` needs, defaulting to the Terraform pool.
     pub fn usage_for(&self, run: RunId) -> SlotUsage {
-        let needed = self
-            .0
-            .iter()
-            .find(|(_, line)| line.runs.get(&run).is_some_and(|(_, place)| !line.is_paused(place)));
-        match needed.or_else(|| self.0.get_key_value(&Pool::Terraform)) {
+        let needed = self.0.iter().find(|(_, line)| line.runs.contains_key(&run) && !line.is_paused(run));
+        let mut usage = match needed.or_else(|| self.0.get_key_value(&Pool::Terraform)) {
             Some((pool, line)) => line.usage_for(run, *pool),
-            None => SlotUsage { pool: Pool::Terraform, held: 0, limit: 0, waits: false },
+            None => SlotUsage { pool: Pool::Terraform, held: 0, limit: 0, waits: false, ahead: 0 },
+        };
+        // A paused fetch is also behind the backlog that pauses it.
+        if let Some(ahead) =
+            self.0.get(&Pool::Fetch).filter(|_| needed.is_none()).and_then(|line| line.turns.ahead_of(run))
+        {
+            usage.ahead = ahead + usage.limit;
         }
+        usage
     }
 
     /// How many slots are taken.
@@ -237,36 +214,25 @@ impl Slots {
 }
 
 /// One pool's slots and wait queue.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 struct PoolState {
     limit: usize,
     /// The slot holders, and whether each is executing.
     held: HashMap<RunId, bool>,
     /// Holders whose slot an apply may use.
     lent: HashSet<RunId>,
-    queue: BTreeMap<QueuePosition, RunId>,
-    runs: HashMap<RunId, (WorkspaceId, QueuePosition)>,
+    turns: Turns,
+    runs: HashMap<RunId, (WorkspaceId, Demand)>,
     workspaces: HashMap<WorkspaceId, Vec<RunId>>,
-    arrivals: u64,
-    /// Runs of this urgency or a lower one get no slot. Otherwise a wide push would check out every run long before its plan.
-    paused_from: Option<Urgency>,
+    arrivals: i64,
+    /// A lane's runs of this urgency or a lower one get no slot. Otherwise a wide push would check out every run long before
+    /// its plan.
+    paused_from: HashMap<Lane, Urgency>,
 }
-
-/// A queue position, ordered by urgency and then arrival.
-type QueuePosition = (Urgency, u64);
 
 impl PoolState {
     fn new(limit: usize) -> Self {
-        Self {
-            limit,
-            held: HashMap::new(),
-            lent: HashSet::new(),
-            queue: BTreeMap::new(),
-            runs: HashMap::new(),
-            workspaces: HashMap::new(),
-            arrivals: 0,
-            paused_from: None,
-        }
+        Self { limit, ..Self::default() }
     }
 
     fn set(&mut self, workspace: WorkspaceId, demands: &[Demand]) -> BTreeSet<WorkspaceId> {
@@ -274,9 +240,8 @@ impl PoolState {
             if demands.iter().all(|demand| demand.run != gone) {
                 self.held.remove(&gone);
                 self.lent.remove(&gone);
-                if let Some((_, place)) = self.runs.remove(&gone) {
-                    self.queue.remove(&place);
-                }
+                self.runs.remove(&gone);
+                self.turns.remove(gone);
             }
         }
         for demand in demands {
@@ -289,26 +254,18 @@ impl PoolState {
     }
 
     fn register(&mut self, workspace: WorkspaceId, demand: &Demand) {
-        let place = match self.runs.get(&demand.run) {
-            Some((_, place)) if place.0 == demand.urgency => *place,
-            other => {
-                if let Some((_, old)) = other {
-                    self.queue.remove(old);
-                }
-                self.lent.remove(&demand.run);
-                self.arrivals += 1;
-                (demand.urgency, self.arrivals)
-            }
-        };
-        self.runs.insert(demand.run, (workspace, place));
-        if demand.executing {
-            // Running executions keep their slots even if the daemon restarted with a lower limit.
-            self.queue.remove(&place);
-            self.held.insert(demand.run, true);
-        } else if let Some(executing) = self.held.get_mut(&demand.run) {
-            *executing = false;
-        } else {
-            self.queue.insert(place, demand.run);
+        let before = self.runs.insert(demand.run, (workspace, *demand));
+        let is_new = before.is_none_or(|(_, before)| before.urgency != demand.urgency);
+        if is_new {
+            self.lent.remove(&demand.run);
+        }
+        // Running executions keep their slots even if the daemon restarted with a lower limit.
+        if demand.executing || self.held.contains_key(&demand.run) {
+            self.held.insert(demand.run, demand.executing);
+            self.turns.hold(demand.run, demand.lane);
+        } else if is_new {
+            self.arrivals += 1;
+            self.turns.wait(demand.run, demand.lane, (demand.urgency, self.arrivals));
         }
     }
 
@@ -317,13 +274,18 @@ impl PoolState {
         self.grant()
     }
 
-    /// Returns the urgency from which automatic runs have at least `limit` other runs queued ahead of them.
-    fn backlog(&self) -> Option<Urgency> {
-        self.queue.keys().nth(self.limit).map(|(urgency, _)| Urgency::AutomaticPlan.max(*urgency))
+    /// For each lane, the urgency from which its automatic runs have at least `limit` others queued ahead of them.
+    fn backlog(&self) -> HashMap<Lane, Urgency> {
+        self.turns.beyond(self.limit).map(|(lane, from)| (lane, Urgency::AutomaticPlan.max(from))).collect()
     }
 
-    fn is_paused(&self, place: &QueuePosition) -> bool {
-        self.paused_from.is_some_and(|from| place.0 >= from) && self.queue.contains_key(place)
+    fn is_open(&self, lane: Lane, urgency: Urgency) -> bool {
+        self.paused_from.get(&lane).is_none_or(|from| urgency < *from)
+    }
+
+    fn is_paused(&self, run: RunId) -> bool {
+        let demand = self.runs.get(&run).filter(|_| !self.held.contains_key(&run));
+        demand.is_some_and(|(_, demand)| !self.is_open(demand.lane, demand.urgency))
     }
 
     fn in_use(&self) -> usize {
@@ -331,17 +293,17 @@ impl PoolState {
     }
 
     fn apply_waits(&self) -> bool {
-        self.queue.first_key_value().is_some_and(|((urgency, _), _)| *urgency == Urgency::Apply)
+        self.turns.next(|_, urgency| urgency == Urgency::Apply, |_| true).is_some()
     }
 
-    /// Grants free slots to the runs at the front of the queue.
+    /// Grants free slots to the runs whose turn it is, and lent slots to applies.
     fn grant(&mut self) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
-        while self.held.len() < self.limit || self.apply_waits() && self.in_use() < self.limit {
-            if self.queue.keys().next().is_some_and(|place| self.is_paused(place)) {
-                break;
-            }
-            let Some((_, run)) = self.queue.pop_first() else { break };
+        while self.in_use() < self.limit {
+            let is_free = self.held.len() < self.limit;
+            let open = |lane, urgency| self.is_open(lane, urgency) && (is_free || urgency == Urgency::Apply);
+            let Some((run, lane)) = self.turns.next(open, |_| true) else { break };
+            self.turns.hold(run, lane);
             self.held.insert(run, false);
             granted.extend(self.runs.get(&run).map(|(workspace, _)| *workspace));
         }
@@ -355,8 +317,8 @@ impl PoolState {
 
     fn usage_for(&self, run: RunId, pool: Pool) -> SlotUsage {
         let own = self.held.contains_key(&run);
-        let waits = !own && self.runs.contains_key(&run);
-        SlotUsage { pool, held: self.held.len() - usize::from(own), limit: self.limit, waits }
+        let (held, ahead) = (self.held.len() - usize::from(own), self.turns.ahead_of(run));
+        SlotUsage { pool, held, limit: self.limit, waits: ahead.is_some(), ahead: ahead.unwrap_or(0) }
     }
 
     fn held(&self) -> usize {
@@ -364,7 +326,7 @@ impl PoolState {
     }
 
     fn waiting(&self) -> usize {
-        self.queue.len()
+        self.turns.waiting()
     }
 }
 
@@ -373,7 +335,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::Execution;
+    use crate::{Execution, Priority};
 
     fn run(n: u8) -> RunId {
         RunId::from_entropy([n; 16])
@@ -387,14 +349,22 @@ mod tests {
     fn request_slot(slots: &mut PoolState, n: u8, urgency: Urgency) -> bool {
         slots.set(
             workspace_id(n),
-            &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }],
+            &[Demand {
+                lane: Lane::default(),
+                run: run(n),
+                pool: Pool::Terraform,
+                urgency,
+                executing: false,
+            }],
         );
         slots.granted(workspace_id(n)) == [run(n)]
     }
 
     fn mark_executing(slots: &mut PoolState, n: u8, urgency: Urgency) {
-        slots
-            .set(workspace_id(n), &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: true }]);
+        slots.set(
+            workspace_id(n),
+            &[Demand { lane: Lane::default(), run: run(n), pool: Pool::Terraform, urgency, executing: true }],
+        );
     }
 
     /// Releases run `n`'s slot, and returns the workspaces that received one.
@@ -407,7 +377,10 @@ mod tests {
         let mut slots = Slots::new(SlotLimits::all(1));
         let id = |number| WorkspaceId::from_entropy([number; 16]);
         let mut demand = |number, pool, urgency| {
-            slots.set(id(number), &[Demand { run: run(number), pool, urgency, executing: false }])
+            slots.set(
+                id(number),
+                &[Demand { lane: Lane::default(), run: run(number), pool, urgency, executing: false }],
+            )
         };
         for number in 1..=3 {
             demand(number, Pool::Terraform, Urgency::AutomaticPlan);
@@ -420,6 +393,22 @@ mod tests {
     }
 
     #[test]
+    fn backlog_pauses_no_other_change() {
+        let mut slots = Slots::new(SlotLimits::all(1));
+        let mut demand = |number, pool, lane| {
+            let demand =
+                Demand { run: run(number), pool, lane, urgency: Urgency::AutomaticPlan, executing: false };
+            slots.set(workspace_id(number), &[demand])
+        };
+        let other = Lane::of(None, "ada", Priority::Automatic);
+        (1..=3).for_each(|number| drop(demand(number, Pool::Terraform, Lane::default())));
+        assert!(demand(4, Pool::Fetch, Lane::default()).is_empty());
+        assert!(demand(5, Pool::Fetch, other).contains(&workspace_id(5)));
+        demand(5, Pool::Terraform, other);
+        assert_eq!(slots.set(workspace_id(1), &[]), [workspace_id(5)].into());
+    }
+
+    #[test]
     fn user_runs_precede_automatic_runs() {
         let entry = |number, beside, priority| Entry {
             run: run(number),
@@ -429,6 +418,7 @@ mod tests {
             on_agent: false,
             priority,
             is_ordered: false,
+            lane: Default::default(),
         };
         let first = |entries: &[Entry]| demands(entries, &[run(1)])[0].urgency;
         let push = entry(1, false, Priority::Automatic);
@@ -442,7 +432,9 @@ mod tests {
     #[test]
     fn lent_slot_serves_only_applies() {
         let mut slots = Slots::new(SlotLimits::all(1));
-        let needs = |n, urgency| [Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }];
+        let needs = |n, urgency| {
+            [Demand { lane: Lane::default(), run: run(n), pool: Pool::Terraform, urgency, executing: false }]
+        };
         slots.set(workspace_id(1), &needs(1, Urgency::Plan));
         slots.set(workspace_id(2), &needs(2, Urgency::Plan));
         assert!(!slots.apply_waits());
@@ -465,8 +457,8 @@ mod tests {
         assert!(request_slot(&mut slots, 1, Urgency::Plan), "asking twice takes no second slot");
         assert_eq!((slots.held(), slots.waiting()), (2, 1));
         let beside = |n| slots.usage_for(run(n), Pool::Terraform);
-        assert_eq!(beside(3), SlotUsage { pool: Pool::Terraform, held: 2, limit: 2, waits: true });
-        let own = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
+        assert_eq!(beside(3), SlotUsage { pool: Pool::Terraform, held: 2, limit: 2, waits: true, ahead: 0 });
+        let own = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false, ahead: 0 };
         assert_eq!(beside(1), own, "its own is in nobody's way");
     }
 
@@ -571,6 +563,7 @@ mod tests {
                 on_agent: false,
                 priority: Default::default(),
                 is_ordered: false,
+                lane: Default::default(),
             };
             let admitted = Vec::from_iter((state != State::Pending).then_some(entry.run));
             assert_eq!(demands(&[entry], &[]).is_empty(), state.execution().is_none(), "{state:?}");
@@ -585,15 +578,28 @@ mod tests {
             on_agent: false,
             priority: Default::default(),
             is_ordered: false,
+            lane: Default::default(),
         };
-        let demand = Demand { run: run(1), pool: Pool::Terraform, urgency: Plan, executing: false };
+        let demand = Demand {
+            lane: Lane::default(),
+            run: run(1),
+            pool: Pool::Terraform,
+            urgency: Plan,
+            executing: false,
+        };
         assert_eq!(demands(&[pending], &[run(1)]), [demand]);
     }
 
     #[test]
     fn pools_have_independent_limits() {
         let mut slots = Slots::new(SlotLimits::all(1));
-        let demand = |n, pool| Demand { run: run(n), pool, urgency: Urgency::Plan, executing: false };
+        let demand = |n, pool| Demand {
+            lane: Lane::default(),
+            run: run(n),
+            pool,
+            urgency: Urgency::Plan,
+            executing: false,
+        };
         for pool in Pool::ALL {
             let n = pool as u8;
             slots.set(workspace_id(n), &[demand(n, pool)]);
@@ -627,7 +633,7 @@ mod tests {
                     None => { now.remove(&n); slots.set(workspace_id(n), &[]); }
                     Some((urgency, executing)) => {
                         let urgency = [Urgency::Apply, Urgency::Plan, Urgency::PlanOnly][usize::from(urgency)];
-                        let demand = Demand { run: run(n), pool: Pool::Terraform, urgency, executing };
+                        let demand = Demand { lane: Lane::default(), run: run(n), pool: Pool::Terraform, urgency, executing };
                         now.insert(n, demand);
                         slots.set(workspace_id(n), &[demand]);
                     }

@@ -3,6 +3,7 @@
 mod applied;
 mod variables;
 
+use lifecycle::Priority;
 use std::collections::HashSet;
 
 use jiff::SignedDuration;
@@ -36,7 +37,7 @@ async fn basis(context: &WatcherPort, workspace: &Workspace) -> Result<Basis, st
     Ok(Basis { state: workspace.current_state_version, last_apply })
 }
 
-/// Starts requested checks, oldest first, up to the limit. A workspace waits while anything would block a new run.
+/// Starts requested checks up to the limit: users' first, and then the oldest. A workspace waits while anything would block a new run.
 pub(crate) async fn start_requested(context: &WatcherPort, registry: &Registry) -> Result<(), store::Error> {
     let store = context.store();
     let mut requested = store.tracked_of::<CheckRequested>(None).await?;
@@ -59,7 +60,7 @@ pub(crate) async fn start_requested(context: &WatcherPort, registry: &Registry) 
     }
     let running: HashSet<WorkspaceId> = runs.values().map(|run| run.workspace).collect();
     let mut room = context.config().server.max_concurrent_drift_checks.saturating_sub(active);
-    requested.sort_by_key(|(_, request)| request.at);
+    requested.sort_by_key(|(_, request)| (!request.is_by_user, request.at));
     for (owner, request) in requested {
         let Some(id) = owner.parse().ok().filter(|id| registry.drift_of(*id).is_some()) else {
             continue;
@@ -158,12 +159,13 @@ async fn start(
         ..RunRequest::default()
     };
     let run = RunId::generate();
+    let priority = if requested.is_by_user { Priority::Interactive } else { Priority::Automatic };
     let progress = vec![requested.removed(workspace.id), CheckRunning { run, basis }.saved(workspace.id)];
     context
         .queue_with(
             workspace,
             settings,
-            Submission { progress, ..Submission::by_daemon(run, RunCause::DriftCheck) },
+            Submission { progress, priority, ..Submission::by_daemon(run, RunCause::DriftCheck) },
             &request,
         )
         .await?;
@@ -188,7 +190,7 @@ pub(crate) async fn follow(
         return Ok(None);
     }
     let before: Option<Assessment> = store.tracked(id).await?.pop();
-    let again = CheckRequested { at: context.now() }.saved(id);
+    let again = CheckRequested { at: context.now(), is_by_user: false }.saved(id);
     if !has_checked {
         if before.is_some_and(|before| run.facts.destroy || !applied::is_complete(run) || !before.is_clean())
         {

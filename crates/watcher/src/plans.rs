@@ -27,9 +27,7 @@ impl PullRequests<'_> {
         } else {
             "the pull request's plan is outdated"
         };
-        for run in std::mem::take(&mut record.outdated) {
-            self.context.cancel(run, why).await?;
-        }
+        self.context.cancel(&std::mem::take(&mut record.outdated), why).await?;
         let requested =
             record.plans.iter_mut().filter(|(_, entry)| matches!(entry.progress, Progress::Requested { .. }));
         let starts: Vec<_> = requested.map(|(id, entry)| self.start(stored, *id, entry)).collect();

@@ -77,6 +77,8 @@ impl Tracked for Fired {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CheckRequested {
     pub(crate) at: Timestamp,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_by_user: bool,
 }
 
 impl Tracked for CheckRequested {

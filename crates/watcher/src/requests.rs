@@ -208,11 +208,14 @@ impl Watcher {
         let replaced = running.iter().map(|check| check.removed(id));
         self.context
             .store()
-            .track(replaced.chain([CheckRequested { at: self.context.now() }.saved(id)]).collect())
+            .track(
+                replaced
+                    .chain([CheckRequested { at: self.context.now(), is_by_user: true }.saved(id)])
+                    .collect(),
+            )
             .await?;
-        for check in running {
-            self.context.cancel(check.run, "a newer drift check was requested").await?;
-        }
+        let runs = Vec::from_iter(running.iter().map(|check| check.run));
+        self.context.cancel(&runs, "a newer drift check was requested").await?;
         Ok(())
     }
 

@@ -104,7 +104,8 @@ async fn fire_due(context: &WatcherPort, registry: &Registry) -> Result<Timestam
                 drift::postpone(context, job.workspace, "other runs or checks are ahead of it").await?;
                 writes.push(fired.saved(&owner));
             }
-            (_, None) => writes.extend([fired.saved(&owner), CheckRequested { at: now }.saved(&owner)]),
+            (_, None) => writes
+                .extend([fired.saved(&owner), CheckRequested { at: now, is_by_user: false }.saved(&owner)]),
             (None, Some(_)) | (Some(Due::Missed), Some(ScheduledRun::Destroy)) => {
                 writes.push(fired.saved(&owner))
             }

@@ -224,7 +224,7 @@ pub struct ChangeDecision {
 
 impl ChangeDecision {
     /// The maximum number of runs per request.
-    pub const MAX_RUNS: usize = 100;
+    pub const MAX_RUNS: usize = 5000;
 }
 
 /// A run to confirm or discard.

@@ -15,6 +15,9 @@ use crate::terminal;
 
 pub(super) const CANCEL_HINT: &str = "stop a run in progress with `signalbox run cancel RUN`";
 
+/// A larger selection shows its progress.
+const MAX_SILENT: usize = 100;
+
 /// Selects the plans that `change confirm` applies.
 pub fn plans_to_confirm<'c>(
     change: &'c ChangeReview,
@@ -138,7 +141,13 @@ pub async fn send(
     Context { client, output }: &Context,
 ) -> Result<HashSet<String>, Failure> {
     let runs: Vec<_> = selected.iter().map(|run| run.select()).collect();
-    let results = client.decide_change(&change.summary.id, decision, &runs, comment).await?;
+    let progress = |done| {
+        if runs.len() > MAX_SILENT && !output.json {
+            output.note(&format!("[{done}/{} {}ed]", runs.len(), decision.as_str()));
+        }
+    };
+    let results =
+        client.decide_change_with_progress(&change.summary.id, decision, &runs, comment, progress).await?;
     let pairs = selected.iter().zip(&results);
     if output.json {
         let shapes: Vec<_> = pairs

@@ -1,5 +1,6 @@
 //! The messages to the supervisor of the workspaces.
 
+use lifecycle::attention::Attention;
 use std::collections::BTreeSet;
 
 use lifecycle::id::WorkspaceId;
@@ -14,12 +15,13 @@ pub(crate) enum WorkspacesMessage {
     Changed(Changes, oneshot::Sender<()>),
     /// Read the configuration again.
     ConfigurationChanged,
-    /// Reconcile every unfinished run.
+    /// Reconcile the workspaces that may need it.
     Reconcile,
     /// The slots that the runs of a workspace need now.
     Demand {
         workspace: WorkspaceId,
         demands: Vec<Demand>,
+        attention: Attention,
     },
     Restart(Restart<WorkspaceId>),
 }

@@ -26,6 +26,7 @@
 
 mod messages;
 mod root;
+mod rounds;
 mod run;
 pub mod supervise;
 mod workspace;

@@ -1,7 +1,9 @@
 //! The actor that owns a workspace's queue.
 
+use lifecycle::attention::Attention;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 use async_util::Backoff;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -32,6 +34,8 @@ pub(crate) struct WorkspaceState {
     workspace: WorkspaceId,
     supervisor: ActorRef<WorkspacesMessage>,
     runs: Children<RunId, Run>,
+    /// When the queue was last read. `None` if a grant has asked for that.
+    examined_at: Option<Instant>,
 }
 
 pub(crate) enum WorkspaceMessage {
@@ -47,6 +51,9 @@ impl From<Restart<RunId>> for WorkspaceMessage {
         Self::Restart(restart)
     }
 }
+
+/// A run that has waited for a slot without being examined for this long may have got a new blocker.
+const ADMISSION_LIFETIME: Duration = Duration::from_secs(2);
 
 const POLICY: Policy = Policy {
     max_restarts: 5,
@@ -73,7 +80,7 @@ impl Actor for Workspace {
             let last_resort = |reason: &str| Mode::LastResort { reason: reason.to_owned() };
             (Run, (of_runs.clone(), *run, given_up.map_or(Mode::Normal, last_resort)))
         });
-        Ok(WorkspaceState { context, workspace, supervisor, runs })
+        Ok(WorkspaceState { context, workspace, supervisor, runs, examined_at: None })
     }
 
     async fn handle(
@@ -126,9 +133,17 @@ impl WorkspaceState {
         {
             let _ = ended.send_message(RunMessage::Reconcile);
         }
-        let admitted = Box::pin(self.context.admit(self.workspace, &entries)).await?;
+        let (admitted, attention) = Box::pin(self.context.admit(self.workspace, &entries)).await?;
         let demands = slots::demands(&entries, &admitted);
-        self.supervisor.send_message(WorkspacesMessage::Demand { workspace: self.workspace, demands })?;
+        // The actor of a finished run is still cleaning up.
+        let is_cleaning = self.runs.alive().any(|(run, _)| entries.iter().all(|entry| entry.run != *run));
+        let attention = if is_cleaning { Attention::Always } else { attention };
+        self.examined_at = Some(Instant::now());
+        self.supervisor.send_message(WorkspacesMessage::Demand {
+            workspace: self.workspace,
+            demands,
+            attention,
+        })?;
         if entries.is_empty() && self.runs.is_empty() {
             let workspace = self.context.store.workspace(self.workspace).await?;
             if workspace.removed_at.is_some() {
@@ -146,7 +161,13 @@ impl WorkspaceState {
         myself: &ActorRef<WorkspaceMessage>,
         runs: &[RunId],
     ) -> Result<(), ActorProcessingErr> {
-        for run in runs {
+        if self.examined_at.is_some_and(|at| at.elapsed() > ADMISSION_LIFETIME) {
+            // The supervisor repeats the grants that are still demanded.
+            self.reconcile(myself).await?;
+            self.examined_at = None;
+            return Ok(());
+        }
+        for run in runs.iter().filter(|run| !self.context.ending.contains(**run)).collect::<Vec<_>>() {
             match self.launch(*run).await {
                 Ok(true) => self.wake(myself, *run).await?,
                 Ok(false) => {}

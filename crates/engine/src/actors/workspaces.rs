@@ -1,5 +1,7 @@
 //! The supervisor of all workspace actors.
 
+use lifecycle::attention::Attention;
+use lifecycle::controls::Freeze;
 use std::collections::hash_map;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -12,13 +14,14 @@ use lifecycle::queue::Entry;
 use lifecycle::slots::{self, Slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use runner::checkouts::{self, Trim};
-use store::Change;
+use store::{Change, Revision};
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::{broadcast, oneshot, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use super::messages::{Changes, WorkspacesMessage};
+use super::rounds::Rounds;
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
 use crate::actors::supervise::{Children, Exhausted, Policy, stop_children};
 use crate::context::{Context, slot_limits};
@@ -30,7 +33,7 @@ use crate::workspaces::sync::{revisit, sync};
 
 /// Supervises one actor per workspace with unfinished runs, and owns the execution slots.
 ///
-/// Also reconciles all unfinished runs periodically, so a lost message or a crashed actor only costs a few seconds.
+/// Also looks for unfinished runs that need a step, so a lost message or a crashed actor only costs a few seconds.
 pub(crate) struct Workspaces;
 
 pub(crate) struct WorkspacesState {
@@ -38,6 +41,9 @@ pub(crate) struct WorkspacesState {
     children: Children<WorkspaceId, Workspace>,
     /// Workspaces with a reconciliation in flight, and whether another must follow.
     reconciling: HashMap<WorkspaceId, bool>,
+    rounds: Rounds,
+    /// The store's revision and the freezes at the last round.
+    seen: (Revision, Vec<Freeze>),
     /// Whether a configuration change has yet to be synced to the store.
     sync_due: bool,
     /// When failed cleanups were last retried.
@@ -58,7 +64,7 @@ const POLICY: Policy = Policy {
 };
 
 const RECONCILE_EVERY: Duration = Duration::from_secs(2);
-/// With a long backlog the interval grows, so that the load on the database does not.
+/// If many workspaces are due the interval grows, so that the load on the database does not.
 const RECONCILE_PER_WORKSPACE: Duration = Duration::from_millis(5);
 
 /// How often failed removals are retried, and the search index is updated.
@@ -96,6 +102,8 @@ impl Actor for Workspaces {
             context,
             children,
             reconciling: asked,
+            rounds: Rounds::default(),
+            seen: Default::default(),
             sync_due: true,
             cleaned_up_at: now,
             started_at: now,
@@ -138,7 +146,7 @@ impl Actor for Workspaces {
                 state.wake_all(&myself).await
             }
             WorkspacesMessage::Reconcile => state.reconcile(&myself).await,
-            WorkspacesMessage::Demand { workspace, demands } => {
+            WorkspacesMessage::Demand { workspace, demands, attention } => {
                 let mut granted = state.change_slots(|slots| slots.set(workspace, &demands));
                 // Repeat the grant in case the workspace missed it.
                 granted.insert(workspace);
@@ -146,7 +154,8 @@ impl Actor for Workspaces {
                 if state.reconciling.remove(&workspace) == Some(true) {
                     state.request(workspace);
                 }
-                Ok(())
+                state.rounds.report(workspace, attention);
+                state.wake_due(&myself).await
             }
             WorkspacesMessage::Restart(restart) => {
                 // The workspace's run actors died with it, possibly before cleaning up.
@@ -164,6 +173,8 @@ impl Actor for Workspaces {
     ) -> Result<(), ActorProcessingErr> {
         let Some(idle) = state.children.ended(&myself, &event)? else { return Ok(()) };
         state.reconciling.remove(&idle);
+        state.rounds.report(idle, Attention::Always);
+        state.wake_due(&myself).await?;
         // Messages that raced with the actor's exit were lost.
         match state.context.store.queue(idle).await {
             Ok(entries) if entries.is_empty() => Ok(()),
@@ -198,7 +209,8 @@ impl WorkspacesState {
         }
         revisit(&self.context).await;
         self.context.check_disk_space();
-        self.wake_all(myself).await?;
+        let due = u32::try_from(self.begin_round().await).unwrap_or(u32::MAX);
+        self.wake_due(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
             checkouts::trim(&self.context.data_dir, Trim::Expired);
@@ -226,13 +238,43 @@ impl WorkspacesState {
                 }
             });
         }
-        let busy = u32::try_from(self.children.alive().count()).unwrap_or(u32::MAX);
-        if busy == 0 {
+        if due == 0 {
             // With encryption, no configuration stays readable once all runs have finished.
             checkouts::trim(&self.context.data_dir, Trim::Temporary);
         }
         myself
-            .send_after(RECONCILE_EVERY.max(RECONCILE_PER_WORKSPACE * busy), || WorkspacesMessage::Reconcile);
+            .send_after(RECONCILE_EVERY.max(RECONCILE_PER_WORKSPACE * due), || WorkspacesMessage::Reconcile);
+        Ok(())
+    }
+
+    /// Finds the workspaces that may need a step, with one query, and returns their number.
+    async fn begin_round(&mut self) -> usize {
+        let now = (self.context.store.revision(), self.context.current_freezes());
+        let stamps = match self.context.store.queue_stamps().await {
+            Ok(stamps) => stamps,
+            Err(error) => {
+                tracing::error!(%error, "runs can't be read; trying again");
+                return self.children.alive().count();
+            }
+        };
+        let (revision, freezes) = std::mem::replace(&mut self.seen, now);
+        let (was_written, has_new_freezes) = (revision != self.seen.0, freezes != self.seen.1);
+        let slots = self.context.slots.borrow();
+        // An actor without a run is cleaning up, and an unused slot means that a launch has failed.
+        let is_forced =
+            |id: &WorkspaceId| has_new_freezes || !stamps.contains_key(id) || !slots.granted(*id).is_empty();
+        let forced = self.children.alive().map(|(id, _)| *id).filter(is_forced);
+        self.rounds.begin(&stamps, was_written, forced)
+    }
+
+    async fn wake_due(&mut self, myself: &ActorRef<WorkspacesMessage>) -> Result<(), ActorProcessingErr> {
+        while let Some(workspace) = self.rounds.next() {
+            self.wake(myself, workspace).await?;
+            // It waits for its restart.
+            if self.children.get(&workspace).is_none() {
+                self.rounds.report(workspace, Attention::Always);
+            }
+        }
         Ok(())
     }
 
@@ -243,10 +285,8 @@ impl WorkspacesState {
             Ok(busy) => workspaces.extend(busy),
             Err(error) => tracing::error!(%error, "runs can't be read; trying again"),
         }
-        for workspace in workspaces {
-            self.wake(myself, workspace).await?;
-        }
-        Ok(())
+        self.rounds.add(workspaces);
+        self.wake_due(myself).await
     }
 
     /// Syncs the stored workspaces with the configuration.

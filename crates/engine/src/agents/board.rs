@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use lifecycle::Stage;
 use lifecycle::id::{AgentId, AgentPoolId, RunId};
 use lifecycle::job::JobState;
-use lifecycle::slots::Urgency;
+use lifecycle::turns::{Rank, Turns, Urgency};
 use runner::protocol::{Order, Ticket};
 use store::{JobRecord, Run};
 use tokio::sync::{Mutex, MutexGuard, watch};
@@ -22,7 +22,6 @@ pub(super) struct Posted {
     pub(super) order: Order,
     pool: AgentPoolId,
     assignee: Assignee,
-    rank: (Urgency, i64),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +55,8 @@ pub(crate) struct Board {
     notes: std::sync::Mutex<Notes>,
     health: std::sync::Mutex<Health>,
     jobs: watch::Sender<Jobs>,
+    /// Locked after `jobs`.
+    turns: std::sync::Mutex<HashMap<AgentPoolId, Turns>>,
     locks: [Mutex<()>; 64],
     hasher: RandomState,
 }
@@ -66,6 +67,7 @@ impl Default for Board {
             notes: std::sync::Mutex::default(),
             health: std::sync::Mutex::default(),
             jobs: watch::Sender::default(),
+            turns: std::sync::Mutex::default(),
             locks: std::array::from_fn(|_| Mutex::new(())),
             hasher: RandomState::new(),
         }
@@ -85,9 +87,13 @@ impl Board {
         self.health.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Lower ranks start first.
-    pub(super) fn rank(&self, run: RunId) -> Option<(Urgency, i64)> {
-        self.jobs.borrow().get(&run).map(|posted| posted.rank)
+    fn turns(&self) -> std::sync::MutexGuard<'_, HashMap<AgentPoolId, Turns>> {
+        self.turns.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+
+    /// For an offered job: about how many start before it, and its rank.
+    pub(crate) fn place(&self, run: RunId) -> Option<(usize, Rank)> {
+        self.turns().values().find_map(|turns| turns.ahead_of(run).zip(turns.rank(run)))
     }
 
     pub(super) fn post(&self, run: &Run, record: &JobRecord, order: Order) {
@@ -100,15 +106,21 @@ impl Board {
             JobState::Offered | JobState::Started(..) => Assignee::Unavailable,
             JobState::Ended(_) | JobState::Revoked | JobState::Lost(_) => return self.remove(run.id),
         };
-        let urgency = Urgency::of(stage, run.entry().bypasses_queue, run.facts.priority);
+        let entry = run.entry();
+        let urgency = Urgency::of(stage, entry.bypasses_queue, entry.priority);
         let posted = Posted {
             ticket: Ticket { run: run.id, stage, epoch },
             order,
             pool: record.pool,
             assignee: taker,
-            rank: (urgency, run.seq),
         };
         self.jobs.send_if_modified(|jobs| {
+            let mut pools = self.turns();
+            let turns = pools.entry(record.pool).or_default();
+            match posted.assignee {
+                Assignee::Any(_) => turns.wait(run.id, entry.lane, (urgency, run.seq)),
+                Assignee::Claimant(_) | Assignee::Unavailable => turns.hold(run.id, entry.lane),
+            }
             jobs.insert(run.id, posted.clone()).is_none_or(|before| before != posted)
         });
     }
@@ -117,16 +129,22 @@ impl Board {
         self.health().forget(run);
         self.jobs.send_if_modified(|jobs| {
             jobs.remove(&run);
+            self.turns().values_mut().for_each(|turns| turns.remove(run));
             false
         });
     }
 
-    /// The most urgent offer for this agent. Other polls no longer see it, so they do not all try to claim it.
+    /// The next offer for this agent. Other polls no longer see it, so they do not all try to claim it.
     pub(super) fn take_offer(&self, pool: AgentPoolId, site: &str) -> Option<Ticket> {
         let mut taken = None;
         self.jobs.send_if_modified(|jobs| {
-            let offers = jobs.values_mut().filter(|posted| posted.is_offered_to(pool, site));
-            if let Some(first) = offers.min_by_key(|posted| posted.rank) {
+            let mut pools = self.turns();
+            let turns = pools.entry(pool).or_default();
+            let fits = |run| jobs.get(&run).is_some_and(|posted| posted.is_offered_to(pool, site));
+            if let Some((run, lane)) = turns.next(|_, _| true, fits)
+                && let Some(first) = jobs.get_mut(&run)
+            {
+                turns.hold(run, lane);
                 first.assignee = Assignee::Unavailable;
                 taken = Some(first.ticket);
             }

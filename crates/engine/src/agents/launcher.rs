@@ -62,13 +62,13 @@ impl Engine {
         Ok(JobSigner(identity::signer(&self.context).await?.job_key.clone()))
     }
 
-    /// Returns the open jobs of a config file pool, most urgent first.
+    /// Returns the open jobs of a config file pool, with the offered ones first, in their turns.
     pub async fn jobs_of_pool(&self, pool: &str) -> Result<Vec<PoolJob>, store::Error> {
         let (pool, mut records) = (config_pool_id(pool), self.context.store.open_jobs().await?);
         records.retain(|record| record.pool == pool);
         records.sort_by_cached_key(|record| {
-            let rank = self.context.agents.rank(record.run);
-            (rank.is_none(), rank)
+            let place = self.context.agents.place(record.run);
+            (place.is_none(), place)
         });
         let job = |record: &JobRecord| PoolJob {
             ticket: ticket_of(record),

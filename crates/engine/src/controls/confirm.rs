@@ -7,7 +7,7 @@ use config::OWNERS;
 use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::confirmation::Reason;
-use lifecycle::id::{ChangeId, RunId};
+use lifecycle::id::RunId;
 use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Consent, Event, step};
 use store::{Comment, NoteKind, Object, RecordError, Run, RunUpdate, Workspace};
@@ -20,6 +20,13 @@ use crate::{Engine, Refusal};
 
 /// How long a confirmation waits for a fetch.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(5);
+
+/// Whether a confirmation may rely on the fetch of an earlier one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fetch {
+    Own,
+    SharedByChange,
+}
 
 /// The controls that a user overrides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -60,7 +67,7 @@ impl Engine {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let overridden = Overridden { freezes: override_freeze.is_some(), rules: false };
         override_freeze.as_deref().map(|reason| check_reason("/override-freeze", reason)).transpose()?;
-        Box::pin(self.catch_up(caller, run, None)).await?;
+        Box::pin(self.catch_up(caller, run, Fetch::Own)).await?;
         Box::pin(self.decide(caller, run, comment, overridden, override_freeze.as_deref())).await
     }
 
@@ -76,7 +83,7 @@ impl Engine {
         reason: &str,
     ) -> Result<Run, Refusal> {
         check_reason("/reason", reason)?;
-        Box::pin(self.catch_up(caller, run, None)).await?;
+        Box::pin(self.catch_up(caller, run, Fetch::Own)).await?;
         Box::pin(self.decide(caller, run, None, overridden, Some(reason))).await
     }
 
@@ -133,16 +140,16 @@ impl Engine {
         Err(Refusal::Conflict(format!("{who} may override the {kind} {name}")))
     }
 
-    /// Looks for pushes since the last poll, such as a revert. Refuses if they add a warning, which the caller cannot have seen. The
-    /// confirmations of one `change` share a fetch.
+    /// Looks for pushes since the last poll, such as a revert. Refuses if they add a warning, which the caller cannot have seen.
     pub(crate) async fn catch_up(
         &self,
         caller: Principal<'_>,
         run: RunId,
-        change: Option<ChangeId>,
+        fetch: Fetch,
     ) -> Result<(), Refusal> {
         let (before, workspace) = self.run_for(caller, run, Action::Read).await?;
         let live = self.context.followed_repository(&workspace).await?;
+        let change = before.options.change.filter(|_| fetch == Fetch::SharedByChange);
         let may_confirm =
             before.state.has_waiting_plan() && self.access(caller, &workspace).allows(Action::Apply);
         let Some(live) = live.filter(|live| may_confirm && live.may_be_behind(change)) else { return Ok(()) };

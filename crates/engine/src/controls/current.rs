@@ -47,7 +47,7 @@ impl Context {
         freezes
     }
 
-    pub(super) fn current_freezes(&self) -> Vec<Freeze> {
+    pub(crate) fn current_freezes(&self) -> Vec<Freeze> {
         let (config, now, started) = (self.config(), self.now(), self.freezes.borrow());
         let blocks = config.freezes.values().filter(|block| block.is_active(now)).map(|block| &block.freeze);
         started.iter().filter(|freeze| freeze.lasts_at(now)).chain(blocks).cloned().collect()

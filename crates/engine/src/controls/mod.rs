@@ -8,6 +8,7 @@ mod follow;
 mod freezes;
 mod of_plan;
 
+pub(crate) use confirm::Fetch;
 pub use confirm::Overridden;
 pub use freezes::ListedFreeze;
 pub(crate) use of_plan::approvals_of;

@@ -12,6 +12,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
+use crate::controls::Fetch;
 use crate::runs::pinning::queue_current;
 use crate::runs::queue::Submission;
 use crate::runs::request::check_text;
@@ -171,7 +172,7 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         if action == RunAction::Apply {
-            Box::pin(self.catch_up(caller, run, None)).await?;
+            Box::pin(self.catch_up(caller, run, Fetch::Own)).await?;
         }
         loop {
             // Permissions depend on the run's state, so check again if it changed concurrently.

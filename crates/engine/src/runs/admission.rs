@@ -1,25 +1,29 @@
 //! Carries out a queue's readiness: ends the runs that can never continue, and finds those that may take a slot.
 
 use lifecycle::approvals::Change;
+use lifecycle::attention::{Attention, WaitingPlan};
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::Entry;
-use lifecycle::readiness::Ending;
+use lifecycle::readiness::{Ending, Readiness};
 use store::{Actor, RecordError, Run, RunUpdate};
 
+use super::readiness::has_consent;
 use crate::context::Context;
 
 impl Context {
-    /// Returns the runs of `queue` that may take a slot.
+    /// Returns the runs of `queue` that may take a slot, and when it must be examined again.
     pub(crate) async fn admit(
         &self,
         workspace: WorkspaceId,
         queue: &[Entry],
-    ) -> Result<Vec<RunId>, store::Error> {
+    ) -> Result<(Vec<RunId>, Attention), store::Error> {
         if queue.is_empty() {
-            return Ok(Vec::new());
+            return Ok((Vec::new(), Attention::Always));
         }
         let workspace = self.store.workspace(workspace).await?;
-        let readiness = self.readiness_of_queue(&workspace, queue).await?;
+        let idle = queue.iter().filter(|entry| entry.state.execution().is_none()).map(|entry| entry.run);
+        let runs = self.store.runs_with(&Vec::from_iter(idle)).await?;
+        let readiness = self.readiness_of_queue(&workspace, queue, &runs).await?;
         // Newest first, so that none starts while the others are being ended.
         for (entry, ending) in
             queue.iter().zip(&readiness).rev().filter_map(|(entry, one)| Some((entry, one.ending.as_ref()?)))
@@ -29,7 +33,11 @@ impl Context {
             }
         }
         let admitted = queue.iter().zip(&readiness).filter(|(_, readiness)| readiness.may_take_slot());
-        Ok(admitted.map(|(entry, _)| entry.run).collect())
+        let attention = queue.iter().zip(&readiness).map(|(entry, readiness)| {
+            let run = runs.get(&entry.run).filter(|run| run.state == entry.state);
+            run.map_or(Attention::Always, |run| attention(run, readiness))
+        });
+        Ok((admitted.map(|(entry, _)| entry.run).collect(), attention.max().unwrap_or(Attention::Always)))
     }
 
     /// A confirmation changes no state, so a plan may have got a new one meanwhile.
@@ -60,4 +68,13 @@ impl Context {
         }
         Ok(())
     }
+}
+
+fn attention(run: &Run, readiness: &Readiness) -> Attention {
+    let plan = WaitingPlan {
+        has_consent: has_consent(run),
+        has_inputs: !run.inputs().is_empty(),
+        lacks_authors: run.approvals().authors.as_ref().is_some_and(|authors| authors.is_provisional),
+    };
+    Attention::of(run.state, run.entry().awaits_agent().is_some(), readiness, plan)
 }

@@ -132,23 +132,16 @@ impl Context {
         &self,
         workspace: &Workspace,
         queue: &[Entry],
+        runs: &HashMap<RunId, Run>,
     ) -> Result<Vec<Readiness>, store::Error> {
-        let idle: Vec<_> =
-            queue.iter().filter(|entry| entry.state.execution().is_none()).map(|entry| entry.run).collect();
-        let runs = self.store.runs_with(&idle).await?;
         // A run that has changed meanwhile causes another pass.
         let subject = |entry: &Entry| {
             let run = runs.get(&entry.run).filter(|run| run.state == entry.state);
-            let has_consent = |run: &&Run| {
-                let is_given =
-                    run.facts.consent != Consent::None || !run.approvals().confirmations.is_empty();
-                run.state.is_apply_queued() || run.state.waits_for_person() && is_given
-            };
             Subject {
                 workspace,
                 entry: *entry,
                 run,
-                plan: run.filter(has_consent).and_then(|run| run.plan.as_ref()),
+                plan: run.filter(|run| has_consent(run)).and_then(|run| run.plan.as_ref()),
             }
         };
         self.examine(&queue.iter().map(subject).collect::<Vec<_>>(), Some(queue), None).await
@@ -377,6 +370,7 @@ impl Context {
             agent: run.options.agent_pool.as_ref().map(|pool| AgentWait {
                 pool: pool.name.clone(),
                 note: self.agents.notes().get(&pool.id).and_then(|notes| notes.get(&run.id).cloned()),
+                ahead: self.agents.place(run.id).map_or(0, |(ahead, _)| ahead),
             }),
             commit: key.map(|key| CommitSnapshot {
                 key: key.to_owned(),
@@ -434,6 +428,12 @@ impl Context {
             upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),
         }
     }
+}
+
+/// Whether the run's plan waits, and is confirmed or may be auto-applied.
+pub(super) fn has_consent(run: &Run) -> bool {
+    let is_given = run.facts.consent != Consent::None || !run.approvals().confirmations.is_empty();
+    run.state.is_apply_queued() || run.state.waits_for_person() && is_given
 }
 
 fn workspaces_of<'a>(subjects: &[Subject<'a>], wanted: impl Fn(&Subject<'a>) -> bool) -> Vec<WorkspaceId> {

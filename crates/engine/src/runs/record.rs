@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
-use lifecycle::id::RunId;
 use lifecycle::{Event, Facts, Stage, State};
 use runner::RunDir;
 use store::{RecordError, Run, RunEvent, RunUpdate};
@@ -57,18 +56,6 @@ impl Context {
         let controls = self.controls_for(run, event).await?;
         let happened = RunEvent { run: run.id, event, auto_apply, controls, by, why, at: self.now(), update };
         self.commit_event(run.state, Some(run.state), happened).await
-    }
-
-    /// Cancels a run on the daemon's behalf, unless it has ended.
-    pub(crate) async fn cancel(&self, run: RunId, why: &str) -> Result<(), store::Error> {
-        let Some(run) = self.store.runs_with(&[run]).await?.remove(&run) else { return Ok(()) };
-        match self
-            .record(&run, Event::Cancel, store::Actor::System, Some(why.to_owned()), RunUpdate::default())
-            .await
-        {
-            Err(RecordError::Store(error)) => Err(error),
-            _ => Ok(()),
-        }
     }
 
     /// Like [`Self::record`], with the auto-apply decision supplied by the caller.

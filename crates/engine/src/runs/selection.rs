@@ -7,7 +7,7 @@ use lifecycle::readiness::Readiness;
 use store::Run;
 
 use super::request::check_text;
-use crate::controls::Overridden;
+use crate::controls::{Fetch, Overridden};
 use crate::{Engine, Refusal};
 
 /// A waiting plan's warnings, and a token that detects later changes.
@@ -54,6 +54,8 @@ impl Engine {
         comment: Option<String>,
     ) -> Result<Run, Refusal> {
         let refuse = |why: &str| Err(Refusal::Conflict(why.to_owned()));
+        // First, so that the token is compared after a fetch that another plan of the selection has asked for.
+        Box::pin(self.catch_up(caller, selected.run, Fetch::SharedByChange)).await?;
         let (run, workspace) = self.run_for(caller, selected.run, Action::Apply).await?;
         if !run.state.waits_for_person() {
             return refuse(&format!(
@@ -77,7 +79,6 @@ impl Engine {
             }
         }
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
-        Box::pin(self.catch_up(caller, run.id, run.options.change)).await?;
         Box::pin(self.decide(caller, run.id, comment, Overridden::default(), None)).await
     }
 }

@@ -4,8 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use lifecycle::readiness::{Blocker, Readiness};
+use lifecycle::slots::Pool;
 use lifecycle::{RunCause, Stage, State};
-use store::{PageRequest, Run};
+use store::{JournalEntry, PageRequest, Run};
 
 use crate::oracle::facts::{Origin, RunFacts, Verdict, require};
 use crate::oracle::{drift, reports};
@@ -70,6 +71,23 @@ impl World {
         self.oracle.seen.retain(|run| !deleted.contains(&run.id));
         let (_, waiting) = self.call_engine(async |engine| engine.slot_counts());
         self.oracle.expose_runs(&self.outside.lock(), (waiting > 0).then_some(Switch::FewSlots), now());
+        self.check_turns(&journal)
+    }
+
+    fn check_turns(&mut self, journal: &[JournalEntry]) -> Verdict {
+        if !self.has(Feature::FewSlots) {
+            return Ok(());
+        }
+        let runs = self.call_engine(async |engine| {
+            let waits = |run: &Run| {
+                let usage = engine.slot_facts(run.id);
+                usage.waits && usage.pool == Pool::Terraform
+            };
+            let runs = engine.store().non_final_runs().await.unwrap();
+            Vec::from_iter(runs.iter().map(|run| (run.clone(), waits(run))))
+        });
+        let turns = self.oracle.fairness.observe(&runs, journal)?;
+        (0..turns).for_each(|_| self.oracle.count("turns for a slot"));
         Ok(())
     }
 

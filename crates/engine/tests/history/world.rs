@@ -162,6 +162,8 @@ impl World {
             let engine =
                 install::start_daemon(&process, self.root.path(), self.config(), executor, Arc::new(outside));
             *self.address.lock().unwrap() = Some((process.handle().clone(), engine));
+            // A restart forgets whose turn it is.
+            self.oracle.fairness = Default::default();
         } else {
             install::skip_reserve(&data_dir);
             let link =

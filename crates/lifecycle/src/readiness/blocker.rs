@@ -81,6 +81,8 @@ pub enum Blocker {
         pool: String,
         /// The stage that needs an agent.
         stage: Stage,
+        /// About how many runs get an agent before it.
+        ahead: usize,
     },
     /// All slots are in use.
     Slot(SlotUsage),
@@ -263,18 +265,26 @@ impl fmt::Display for Blocker {
                 write!(f, "free space: {free} MiB are left, and {required} MiB are required (min_free_space)")
             }
             Self::RecordingPush => f.write_str("the repository's pushes to be recorded"),
-            Self::Agent { pool, stage: Stage::Apply } => {
-                write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
+            Self::Agent { pool, stage, ahead } => {
+                write!(f, "an agent in pool {pool}")?;
+                if *stage == Stage::Apply {
+                    f.write_str(" with the platform and data directory that the plan used")?;
+                }
+                write_place(f, *ahead)
             }
-            Self::Agent { pool, .. } => write!(f, "an agent in pool {pool}"),
-            Self::Slot(SlotUsage { pool, held, limit, .. }) => {
+            Self::Slot(SlotUsage { pool, held, limit, ahead, .. }) => {
                 let what = match pool {
                     Pool::Terraform | Pool::Agent => "a free execution slot",
                     Pool::Fetch => "a free slot to fetch its configuration",
                     Pool::PolicyCheck => "a free slot for its policy check",
                 };
-                write!(f, "{what}: {held} of {limit} are in use")
+                write!(f, "{what}: {held} of {limit} are in use")?;
+                write_place(f, *ahead)
             }
         }
     }
+}
+
+fn write_place(f: &mut fmt::Formatter<'_>, ahead: usize) -> fmt::Result {
+    if ahead > 0 { write!(f, " (number {} in the queue)", ahead + 1) } else { Ok(()) }
 }

@@ -106,7 +106,11 @@ fn lock(workspace: &WorkspaceSnapshot) -> Option<Blocker> {
 
 fn capacity(run: &RunSnapshot) -> Option<Blocker> {
     if let Some(stage) = run.entry.awaits_agent() {
-        return run.agent.as_ref().map(|agent| Blocker::Agent { pool: agent.pool.clone(), stage });
+        return run.agent.as_ref().map(|agent| Blocker::Agent {
+            pool: agent.pool.clone(),
+            stage,
+            ahead: agent.ahead,
+        });
     }
     let slots = run.slots.filter(|slots| slots.held >= slots.limit)?;
     let waits = match run.entry.state {

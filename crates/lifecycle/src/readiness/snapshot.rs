@@ -162,6 +162,8 @@ pub struct AgentWait {
     pub pool: String,
     /// What the pool's launcher waits for, if it has reported that.
     pub note: Option<String>,
+    /// About how many runs get an agent before it.
+    pub ahead: usize,
 }
 
 /// A run's commit.

@@ -1,5 +1,6 @@
 //! A run and its options.
 
+use lifecycle::turns::Lane;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
@@ -78,7 +79,13 @@ pub struct Run {
 }
 
 /// Builds a queue entry. A run's fetch is done once it has a configuration version.
-pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configuration: bool) -> queue::Entry {
+pub(crate) const fn entry(
+    run: RunId,
+    state: State,
+    facts: Facts,
+    has_configuration: bool,
+    lane: Lane,
+) -> queue::Entry {
     let fetch = match (facts.fetches, has_configuration) {
         (false, _) => queue::Fetch::None,
         (true, false) => queue::Fetch::Due,
@@ -92,6 +99,7 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
         on_agent: facts.on_agent,
         priority: facts.priority,
         is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(),
+        lane,
     }
 }
 
@@ -110,8 +118,9 @@ pub(crate) fn derive_cause(source: &str, priority: Priority, options: &RunOption
 
 impl Run {
     /// Returns the run's entry in its workspace's queue.
-    pub const fn entry(&self) -> queue::Entry {
-        entry(self.id, self.state, self.facts, self.configuration_version.is_some())
+    pub fn entry(&self) -> queue::Entry {
+        let lane = Lane::of(self.options.change, &self.created_by, self.facts.priority);
+        entry(self.id, self.state, self.facts, self.configuration_version.is_some(), lane)
     }
 
     /// What users have decided about its plan.

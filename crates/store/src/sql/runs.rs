@@ -1,5 +1,6 @@
 //! The `runs` table.
 
+use lifecycle::turns::Lane;
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
@@ -75,7 +76,9 @@ fn read_entry(row: &Row) -> Result<queue::Entry, Error> {
     let record = Record::new(row)?;
     let facts = read_facts(&record, || record.json("options").unwrap_or_default())?;
     let fetched = record.get::<Option<&str>>("configuration_version")?.is_some();
-    Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched))
+    let change = record.parse_some("change_id").unwrap_or_default();
+    let lane = Lane::of(change, record.get("created_by").unwrap_or_default(), facts.priority);
+    Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched, lane))
 }
 
 pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
@@ -84,11 +87,13 @@ pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
 }
 
 pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
-    let rows =
-        query("SELECT id, state, facts, source, options, configuration_version FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq")
-            .bind(workspace.to_string())
-            .fetch_all(db)
-            .await?;
+    let rows = query(
+        "SELECT id, state, facts, source, options, configuration_version, change_id, created_by \
+         FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq",
+    )
+    .bind(workspace.to_string())
+    .fetch_all(db)
+    .await?;
     all(&rows, read_entry)
 }
 
@@ -117,7 +122,8 @@ pub(crate) async fn unfinished_in(db: &mut Db, workspaces: &[WorkspaceId]) -> Re
 /// Returns the queue entries of the unfinished runs of these workspaces, or of all.
 pub(crate) async fn waiting(db: &mut Db, workspaces: Option<&[WorkspaceId]>) -> Result<Vec<Waiting>, Error> {
     let mut select = Statement::new(
-        "SELECT seq, id, workspace, state, facts, source, options, configuration_version FROM runs WHERE final = 0",
+        "SELECT seq, id, workspace, state, facts, source, options, configuration_version, change_id, created_by \
+         FROM runs WHERE final = 0",
     );
     if let Some(workspaces) = workspaces {
         push_in(select.push(" AND workspace"), workspaces);
@@ -148,6 +154,18 @@ pub(crate) async fn busy_workspaces(db: &mut Db) -> Result<Vec<WorkspaceId>, Err
             id.parse().map_err(|error| Error::damaged(&id, error))
         })
         .collect()
+}
+
+/// For each workspace with unfinished runs, a value that changes whenever one of them does.
+pub(crate) async fn stamps(db: &mut Db) -> Result<HashMap<WorkspaceId, [i64; 3]>, Error> {
+    let select = "SELECT workspace AS id, count(*) AS runs, max(seq) AS newest, \
+        CAST(sum(version) AS BIGINT) AS versions FROM runs WHERE final = 0 GROUP BY workspace";
+    let stamps = readable(&query(select).fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        let figure = |column| record.get(column).unwrap_or_default();
+        Ok((record.parse("id")?, ["runs", "newest", "versions"].map(figure)))
+    });
+    Ok(stamps.into_iter().collect())
 }
 
 /// Returns the current runs of these workspaces.

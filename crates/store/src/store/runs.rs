@@ -233,6 +233,11 @@ impl Records {
         sql::runs::busy_workspaces(&mut self.reader().await?).await
     }
 
+    /// Like [`Self::busy_workspaces`], with a value for each that changes whenever its unfinished runs do.
+    pub async fn queue_stamps(&self) -> Result<HashMap<WorkspaceId, [i64; 3]>, Error> {
+        sql::runs::stamps(&mut self.reader().await?).await
+    }
+
     /// Returns each workspace's current run: the run that holds it, else the first queued run, else the newest finished
     /// run. Plan-only runs are excluded.
     pub async fn current_runs(&self, workspaces: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Run>, Error> {

@@ -1,6 +1,7 @@
 //! Confirms or discards a selection. Each run has its own transaction and audit entry.
 
-use engine::{Refusal, RunAction, Selected};
+use engine::{DECIDED_AT_ONCE, Refusal, RunAction, Selected};
+use futures::{FutureExt as _, StreamExt as _};
 use lifecycle::id::RunId;
 use store::{AuditEvent, AuditResource};
 use wire::{ChangeDecision, DecisionResult, SelectedRun};
@@ -17,19 +18,27 @@ pub(super) async fn selected<const CONFIRMS: bool>(
         let detail = format!("a request can select at most {} runs", ChangeDecision::MAX_RUNS);
         return Err(ApiError::invalid(vec![Fault::at("/runs", detail)]));
     }
-    let mut results = Vec::new();
-    for selected in runs {
-        let error = match Box::pin(decide(&on, &selected, CONFIRMS, comment.clone())).await {
-            Ok(()) => None,
-            Err(Refusal::Failed(error)) => {
-                tracing::error!(%error, change = %on.id, "cannot record a decision");
-                Some("the storage failed; check the run's state and the daemon's log".to_owned())
-            }
-            Err(refusal) => Some(refusal.to_string()),
-        };
-        results.push(DecisionResult { id: selected.id, error });
-    }
-    Ok(Plain(results))
+    let ids = Vec::from_iter(runs.iter().filter(|_| !CONFIRMS).filter_map(|run| run.id.parse().ok()));
+    let _withheld = on.reader.api.engine().withhold(on.reader.user.principal(), &ids).await?;
+    let results = Vec::from_iter(runs.iter().map(|run| result(&on, run, CONFIRMS, &comment).boxed()));
+    Ok(Plain(futures::stream::iter(results).buffered(DECIDED_AT_ONCE).collect().await))
+}
+
+async fn result(
+    on: &InChange,
+    selected: &SelectedRun,
+    confirms: bool,
+    comment: &Option<String>,
+) -> DecisionResult {
+    let error = match Box::pin(decide(on, selected, confirms, comment.clone())).await {
+        Ok(()) => None,
+        Err(Refusal::Failed(error)) => {
+            tracing::error!(%error, change = %on.id, "cannot record a decision");
+            Some("the storage failed; check the run's state and the daemon's log".to_owned())
+        }
+        Err(refusal) => Some(refusal.to_string()),
+    };
+    DecisionResult { id: selected.id.clone(), error }
 }
 
 async fn decide(

@@ -146,6 +146,7 @@ pub struct Oracle {
     pub checked: BTreeMap<RunId, RunId>,
     /// When users last requested drift checks.
     pub check_requests: BTreeMap<Workspace, Timestamp>,
+    pub fairness: super::fairness::Fairness,
     pub journal_position: i64,
     pub trace: Vec<String>,
     pub counts: Counts,

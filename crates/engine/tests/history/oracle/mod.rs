@@ -3,6 +3,7 @@
 mod consent;
 pub mod drift;
 pub mod facts;
+pub mod fairness;
 mod inputs;
 pub mod ledger;
 mod order;

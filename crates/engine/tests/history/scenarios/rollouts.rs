@@ -10,6 +10,7 @@ use super::expect::world;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::Operation::*;
+use crate::settings::Feature::FewSlots;
 use crate::settings::Kind;
 use crate::settings::Link::*;
 use crate::settings::Mode::*;
@@ -151,4 +152,22 @@ fn destroy_names_dependents_and_fires_no_trigger() {
         .expect_runs(Net, &[Applied, NeedsConfirmation])
         .after(&[CONFIRM])
         .expect_runs(App, &[Applied]);
+}
+
+#[test]
+fn small_change_does_not_wait_for_a_wide_one() {
+    let all = [Net, Db, App, Web].map(|workspace| (workspace, Manual));
+    let mut world = world(&[&all[..], &[(Local, Manual)]].concat(), Independent, &[FewSlots]);
+    world
+        .after(&[Git(Push(&[(Net, A), (Db, A), (App, A), (Web, A)]))])
+        .perform(&[Slow(Net, Command::Apply), User(Net, Confirm), Ticks(2)])
+        .perform(&[User(Db, Confirm), User(App, Confirm), User(Web, Confirm)])
+        .perform(&[User(Local, Queue(Kind::PlanOnly)), Ticks(2)])
+        .after(&[Resume])
+        .expect_runs(Web, &[Applied]);
+    let ended = |workspace| world.oracle.seen.iter().find(|run| run.workspace == workspace).map(|run| run.id);
+    let journal = world.call_engine(async |engine| engine.store().journal_after(0, u32::MAX).await.unwrap());
+    let order =
+        [Local, Db].map(|one| journal.iter().rposition(|entry| Some(entry.run) == ended(one)).unwrap());
+    assert!(order.is_sorted());
 }

@@ -70,7 +70,7 @@ fn freeze(run: &mut RunSnapshot) {
 
 fn offer(run: &mut RunSnapshot) {
     (run.entry.state, run.entry.on_agent) = (State::Planning(Work::Queued), true);
-    run.agent = Some(AgentWait { pool: "private".into(), note: None });
+    run.agent = Some(AgentWait { pool: "private".into(), note: None, ahead: 0 });
 }
 
 #[test]

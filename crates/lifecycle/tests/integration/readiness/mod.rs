@@ -14,7 +14,7 @@ use lifecycle::readiness::{Lock, PlanSnapshot, RunSnapshot, WorkspaceSnapshot};
 use lifecycle::slots::{Pool, SlotUsage};
 use lifecycle::{Consent, Execution, Facts, Priority, RunCause, State, Work};
 
-const FREE: SlotUsage = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false };
+const FREE: SlotUsage = SlotUsage { pool: Pool::Terraform, held: 1, limit: 2, waits: false, ahead: 0 };
 const FULL: SlotUsage = SlotUsage { held: 2, ..FREE };
 const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 const ON: AutoApplySettings = AutoApplySettings { user_runs: true, triggered_runs: true };
@@ -36,6 +36,7 @@ fn entry(n: u8, state: State) -> Entry {
         on_agent: false,
         priority: Priority::Automatic,
         is_ordered: false,
+        lane: Default::default(),
     }
 }
 
