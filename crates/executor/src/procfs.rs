@@ -80,6 +80,22 @@ pub(crate) fn processes() -> Vec<Process> {
         .collect()
 }
 
+/// Returns the children of this process. Reads all processes only if the kernel does not list them.
+pub(crate) fn children() -> Vec<Process> {
+    let of_thread =
+        |thread: std::io::Result<fs::DirEntry>| fs::read_to_string(thread?.path().join("children"));
+    let listed = fs::read_dir("/proc/self/task")
+        .and_then(|threads| threads.map(of_thread).collect::<Result<Vec<_>, _>>());
+    let mut found = match listed {
+        Ok(lists) => {
+            lists.join(" ").split_whitespace().filter_map(|pid| Process::read(pid.parse().ok()?)).collect()
+        }
+        Err(_) => processes(),
+    };
+    found.retain(|process| process.parent == std::process::id());
+    found
+}
+
 /// Returns the descendants of `roots`, excluding the roots.
 pub(crate) fn descendants(processes: &[Process], roots: impl IntoIterator<Item = u32>) -> Vec<Process> {
     let mut children: HashMap<u32, Vec<Process>> = HashMap::new();

@@ -16,10 +16,9 @@ pub(crate) fn has_children() -> bool {
 
 /// Reaps all exited children but `except`, and returns their resource usage.
 pub(crate) fn reap(except: Option<u32>) -> Vec<ResourceUsage> {
-    let own = std::process::id();
-    procfs::processes()
+    procfs::children()
         .iter()
-        .filter(|process| process.parent == own && process.ended && Some(process.pid()) != except)
+        .filter(|process| process.ended && Some(process.pid()) != except)
         .filter_map(|orphan| try_wait4_pid(orphan.pid()).ok().flatten())
         .map(|used| used.rusage)
         .collect()
