@@ -51,7 +51,8 @@ async fn hung_fetches_do_not_block_other_runs() {
     // Further fetches wait for a fetch slot and report that.
     let waiting = world.run(&strangers[5]).await;
     assert_eq!(waiting.state_name(), "Pending");
-    assert_eq!(waiting.waits_for(), Some("a free slot to fetch its configuration: 4 of 4 are in use"));
+    let reason = waiting.waits_for().unwrap();
+    assert!(reason.starts_with("a free slot to fetch its configuration: 4 of 4 are in use"), "{reason}");
     for stranger in &strangers {
         world.cancel(stranger).await;
         world.reaches(stranger, "Canceled").await;

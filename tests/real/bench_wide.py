@@ -60,7 +60,7 @@ def measure_overtaking(daemon: Daemon, forge: GitHub) -> bool:
     fetched = next(n for n, line in enumerate(log) if f"fetched run={run}" in line)
     planned = next(n for n, line in enumerate(log) if n > fetched and run in line and "launched" in line)
     ahead = sum("launch run=" in line and "state=Applying" in line for line in log[fetched:planned])
-    report("applies that start before a new run", f"{ahead} (target: at most {SLOTS})")
+    report("applies before a new run", f"{ahead} (target: at most {SLOTS})")
     return ahead <= SLOTS
 
 

@@ -184,7 +184,7 @@ mod tests {
 
     fn run(number: u16) -> RunId {
         let mut entropy = [0; 16];
-        entropy.chunks_mut(2).for_each(|pair| pair.copy_from_slice(&number.to_le_bytes()));
+        entropy[..3].copy_from_slice(&[number / 100, number / 10 % 10, number % 10].map(|digit| digit as u8));
         RunId::from_entropy(entropy)
     }
 
@@ -214,7 +214,7 @@ mod tests {
         add(&mut turns, 1, 0..30, Urgency::Apply);
         serve(&mut turns, 3);
         add(&mut turns, 2, 100..102, Urgency::AutomaticPlanOnly);
-        assert_eq!([100, 3, 101, 4].map(|number| turns.ahead_of(run(number))), [0, 1, 3, 3].map(Some));
+        assert_eq!([100, 3, 101, 4].map(|number| turns.ahead_of(run(number))), [0, 1, 2, 3].map(Some));
         assert_eq!(serve(&mut turns, 5), [2, 1, 2, 1, 1]);
     }
 

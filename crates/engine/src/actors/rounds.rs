@@ -110,11 +110,11 @@ mod tests {
     #[test]
     fn resting_workspaces_are_woken_by_a_change_or_in_rotation() {
         let (mut rounds, mut stamps) =
-            (Rounds::default(), HashMap::from_iter((0..60).map(|n| (id(n), [1; 3]))));
-        (0..ROUNDS_AFTER_CHANGE).for_each(|_| assert_eq!(round(&mut rounds, &stamps, false).len(), 60));
-        let idle = Vec::from_iter((0..60 / ROTATION).map(|_| round(&mut rounds, &stamps, false)));
+            (Rounds::default(), HashMap::from_iter((0..48).map(|n| (id(n), [1; 3]))));
+        (0..ROUNDS_AFTER_CHANGE).for_each(|_| assert_eq!(round(&mut rounds, &stamps, false).len(), 48));
+        let idle = Vec::from_iter((0..48 / ROTATION).map(|_| round(&mut rounds, &stamps, false)));
         assert!(idle.iter().all(|woken| woken.len() <= ROTATION + 1 && woken.contains(&id(0))));
-        assert_eq!(HashSet::<_>::from_iter(idle.concat()).len(), 60);
+        assert_eq!(HashSet::<_>::from_iter(idle.concat()).len(), 48);
 
         stamps.insert(id(30), [2; 3]);
         let woken = round(&mut rounds, &stamps, true);

@@ -413,3 +413,14 @@ fn outdated_retry_of_a_run_that_fetched_its_own_commit_is_not_auto_applied() {
         .perform(&[Git(Push(&[(Net, Broken), (App, A)])), User(Net, Retry(1))])
         .recover_and_verify();
 }
+
+#[test]
+fn closing_a_pull_request_starts_none_of_its_plans() {
+    let mut world = world(&[Net, Db, App, Web].map(|one| (one, Manual)), Independent, &[FewSlots]);
+    world.perform(&[Net, Db, App, Web].map(|one| Slow(one, Command::Plan)));
+    world.perform(&[Git(Open(Member, 0, &[(Net, A), (Db, A), (App, A), (Web, A)])), Ticks(3)]);
+    let started = world.outside.lock().plans.len();
+    world.perform(&[Git(Close(0)), Ticks(3)]).after(&[Resume]).expect_plans(4);
+    assert!(world.oracle.runs.iter().all(|run| matches!(run.state, State::Canceled(_))));
+    assert_eq!(world.outside.lock().plans.len(), started);
+}
