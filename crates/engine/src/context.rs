@@ -29,8 +29,8 @@ use crate::repositories::called::CalledRepositories;
 use crate::repositories::{Connector, Watched};
 use crate::revisions::RecentParts;
 use crate::runs::creation::CreationLocks;
-use crate::runs::ending::Ending;
 use crate::runs::tokens::RunTokens;
+use crate::runs::withheld::Withholding;
 use crate::upkeep::clean_up::{PendingCleanup, clean_up};
 use crate::workspaces::declare::FileManaged;
 
@@ -85,7 +85,7 @@ pub(crate) struct Context {
     clock: fn() -> Timestamp,
     pub(crate) run_tokens: RunTokens,
     pub(crate) creating: CreationLocks,
-    pub(crate) ending: Ending,
+    pub(crate) withheld: Withholding,
     /// The token signer, initialized on first use.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
     /// Sends outgoing webhooks.
@@ -182,7 +182,7 @@ impl Context {
             clock,
             run_tokens: RunTokens::default(),
             creating: CreationLocks::default(),
-            ending: Ending::default(),
+            withheld: Withholding::default(),
             signer: tokio::sync::OnceCell::new(),
             webhooks: webhooks::Sender::new(reach),
             egress_policy: reach,

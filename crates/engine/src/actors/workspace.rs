@@ -167,7 +167,7 @@ impl WorkspaceState {
             self.examined_at = None;
             return Ok(());
         }
-        for run in runs.iter().filter(|run| !self.context.ending.contains(**run)).collect::<Vec<_>>() {
+        for run in runs.iter().filter(|run| !self.context.withheld.contains(**run)).collect::<Vec<_>>() {
             match self.launch(*run).await {
                 Ok(true) => self.wake(myself, *run).await?,
                 Ok(false) => {}

@@ -1,7 +1,5 @@
 //! Ends many runs as one step. Each ended run frees a slot, which must not start another of them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-
 use authz::Principal;
 use futures::{StreamExt as _, TryStreamExt as _};
 use lifecycle::Event;
@@ -9,42 +7,12 @@ use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use store::{RecordError, Run, RunUpdate};
 
+use super::withheld::Withheld;
 use crate::Engine;
 use crate::context::Context;
 
 /// How many runs of a selection are decided at once. Concurrent writes share a sync to disk.
 pub const DECIDED_AT_ONCE: usize = 16;
-
-type Selections = Vec<Arc<[RunId]>>;
-
-/// The runs that are about to be ended.
-#[derive(Default, Clone)]
-pub(crate) struct Ending(Arc<Mutex<Selections>>);
-
-/// Keeps runs from starting a stage on the daemon until it is dropped.
-#[must_use]
-pub struct Withheld(Ending, Arc<[RunId]>);
-
-impl Ending {
-    pub(crate) fn contains(&self, run: RunId) -> bool {
-        self.selections().iter().any(|runs| runs.contains(&run))
-    }
-
-    fn withhold(&self, runs: Arc<[RunId]>) -> Withheld {
-        self.selections().push(runs.clone());
-        Withheld(self.clone(), runs)
-    }
-
-    fn selections(&self) -> MutexGuard<'_, Selections> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Drop for Withheld {
-    fn drop(&mut self) {
-        self.0.selections().retain(|runs| !Arc::ptr_eq(runs, &self.1));
-    }
-}
 
 impl Engine {
     /// Withholds those of the runs that the caller may discard.
@@ -57,14 +25,14 @@ impl Engine {
             workspace
                 .is_some_and(|workspace| self.authorize_on(caller, run, workspace, Action::Discard).is_ok())
         });
-        Ok(self.context.ending.withhold(permitted.map(|run| run.id).collect()))
+        Ok(self.context.withheld.withhold(permitted.map(|run| run.id).collect()))
     }
 }
 
 impl Context {
     /// Cancels runs on the daemon's behalf, unless they have ended.
     pub(crate) async fn cancel(&self, runs: &[RunId], why: &str) -> Result<(), store::Error> {
-        let _withheld = self.ending.withhold(runs.into());
+        let _withheld = self.withheld.withhold(runs.into());
         let mut runs = Vec::from_iter(self.store.runs_with(runs).await?.into_values());
         // Agents take the oldest jobs first, and executing runs free their slots.
         runs.sort_by_key(|run| (run.state.execution().is_some(), std::cmp::Reverse(run.seq)));

@@ -24,3 +24,4 @@ pub(crate) mod stored_plan;
 pub(crate) mod tokens;
 pub(crate) mod upload;
 pub(crate) mod waivers;
+pub(crate) mod withheld;
