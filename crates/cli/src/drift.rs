@@ -42,8 +42,16 @@ async fn check(workspace: &str, context: &Context) -> Result<Assessment, Failure
         Err(ClientError::NotFound(_)) => Ok(None),
         found => found.map(Some),
     };
-    let before = current().await?.map(|assessment| assessment.id);
-    context.client.check_for_drift(workspace).await?;
+    let mut before = current().await?.map(|assessment| assessment.id);
+    // A result that appears during the request may belong to an earlier check, so the request is repeated.
+    loop {
+        context.client.check_for_drift(workspace).await?;
+        let after = current().await?.map(|assessment| assessment.id);
+        if after == before {
+            break;
+        }
+        before = after;
+    }
     context.output.note("waiting for the check; it starts when the workspace is idle and unlocked");
     loop {
         tokio::time::sleep(Duration::from_millis(500)).await;
