@@ -269,8 +269,10 @@ impl World {
     pub fn assert_no_leaked_processes(&self) {
         let daemon = self.daemon.as_ref().map(Daemon::pid);
         let mut left = processes::alive_below(self.path(), daemon);
-        // The daemon checks engine versions independently of runs.
-        left.retain(|process| !process.command.contains(" version -json"));
+        // The daemon checks engine versions independently of runs. Until its exec, that process has the daemon's command line.
+        left.retain(|process| {
+            ![" version -json", "signalbox serve "].iter().any(|text| process.command.contains(text))
+        });
         assert!(left.is_empty(), "left behind: {left:#?}");
     }
 }

@@ -75,7 +75,10 @@ async fn since_last_success(db: &mut Db, workspace: WorkspaceId) -> Result<HashS
     let complete = successes.iter().find(|run| !run.is_partial() && !run.options.plan.refresh_only);
     let is_later =
         |run: &Run| complete.is_none_or(|complete| run.state_changed_at > complete.state_changed_at);
-    let later = newest(db, &[]).await?.into_iter().filter(|run| is_later(run) && run.plan.is_some());
+    let later = newest(db, &[])
+        .await?
+        .into_iter()
+        .filter(|run| is_later(run) && (run.plan.is_some() || run.options.triggered_by.is_some()));
     let applies = newest(db, &[State::Applied, State::ApplyErrored, State::Canceled(Stage::Apply)]).await?;
     let launched = applies.iter().find(|run| run.has_launched_apply());
     Ok(later.map(|run| run.id).chain(complete.into_iter().chain(launched).map(|run| run.id)).collect())

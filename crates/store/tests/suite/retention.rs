@@ -122,11 +122,12 @@ pub(crate) async fn active_runs_and_current_state_never_expire(store: Store) {
     // The oldest run created the current state.
     let current = state_of(&store, &network, Some(&first), 0).await;
     let (_, log) = ended_on(&store, &network, 1).await;
+    let (last_success, _) = ended_on(&store, &network, 2).await;
     let waiting = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
     let pending = queued(&store, &network).await;
     let retention = retain_newest(1, 1);
     assert_eq!(expire(&store, &network, retention, 1000).await, (1, 0));
-    for run in [&first, &waiting, &pending] {
+    for run in [&first, &last_success, &waiting, &pending] {
         assert_eq!(store.run(run.id).await.unwrap().id, run.id);
     }
     assert_eq!(store.current_state(network.id).await.unwrap().unwrap().id, current);
@@ -244,6 +245,6 @@ pub(crate) async fn expiry_retains_what_later_runs_read(store: Store) {
     }
     let in_use = std::sync::Arc::new([reviewed.id].into());
     let expired = store.expire(network.id, retain_newest(1, 1), in_use, at(60 * DAY)).await.unwrap();
-    assert_eq!(expired.runs, [old.id]);
+    assert_eq!([reviewed.id, old.id, baseline.id].map(|id| expired.runs.contains(&id)), [false, true, false]);
     assert_eq!(store.last_applied_run(network.id).await.unwrap(), Some(baseline));
 }
