@@ -64,7 +64,7 @@ def test_changed_policies_and_variables_repeat_a_plan(daemon, forge, tmp_path, i
     assert len(runs(daemon, "dev")) == 3
 
     edits = [{"environment": {"REGION": "b"}}]
-    edits += [edits[0] | {"sensitive_variables": {"password": value}} for value in ("first-one", "second-one")]
+    edits += [edits[0] | {"sensitive_variables": {"password": value}} for value in ("the-old", "the-new")]
     for count, settings in enumerate(edits, start=4):
         watch(daemon, "dev", forge.clone_url, **settings)
         daemon.reload()
