@@ -102,7 +102,7 @@ def measure(count: int) -> tuple[bool, float]:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--roots", type=int, nargs="+", default=[150, 1500])
-    results = [measure(count) for count in parser.parse_args().roots]
+    results = [measure(count) for count in sorted(parser.parse_args().roots)]
     growth = results[-1][1] / results[0][1]
     print(f"CPU per plan grows by {growth:.2f} (target: at most 1.3)")
     raise SystemExit(0 if growth <= 1.3 and all(met for met, _ in results) else 1)
