@@ -12,6 +12,7 @@
 //! | Whether a pull request's code may run | [`Provenance::hold`] |
 //! | The order of workspaces | [`Dependencies`] |
 //! | The versions of a registry module | [`releases::of`] |
+//! | The unfinished runs that a pass reads | [`LastRead::recall`] |
 //! | The commit statuses | [`statuses::wanted`] |
 //!
 //! The records are stored as JSON, so later releases must be able to read them.
@@ -21,6 +22,7 @@ pub mod dataflow;
 mod dependencies;
 pub mod discovery;
 pub mod failure;
+mod last_read;
 pub mod outbox;
 mod outcome;
 mod posted;
@@ -33,6 +35,7 @@ pub mod statuses;
 mod trust;
 
 pub use dependencies::Dependencies;
+pub use last_read::LastRead;
 pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};

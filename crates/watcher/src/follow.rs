@@ -189,7 +189,7 @@ async fn reconcile_loop(context: &WatcherPort, key: &str, live: &Live, publish: 
             .map_or(0, |settled| settled.pushes.iter().filter(|push| !push.followed.ended).count());
         publish.send_replace(Some(settled));
         drop(registry);
-        // Each pass reads all unfinished runs, so a backlog gets a millisecond for each.
+        // Each pass reads the records of all pushes, so a backlog gets a millisecond for each.
         sleep(RECONCILE_GAP.max(Duration::from_millis(pushes as u64))).await;
     }
 }

@@ -1,21 +1,21 @@
 //! Collects the facts about a repository, and brings its records and plans in line with them.
 
-use crate::plan_settings::PlanSettings;
 use std::collections::{HashMap, HashSet};
 
 use automation::{
-    Dependencies, Failure, Followed, Merge, Observed, PlanningWorkspace, Progress, PullRequest, Pushed,
-    Retried,
+    Dependencies, Failure, Followed, LastRead, Merge, Observed, PlanningWorkspace, Progress, PullRequest,
+    Pushed, Retried,
 };
-use jiff::SignedDuration;
-use lifecycle::id::{RunId, WorkspaceId};
-use store::{Digest, Tracked as _, Waiver};
-use vcs::{Refs, StatusState};
-
-use crate::pull_requests::PullRequests;
-use crate::{dataflow, discover};
 use engine::repositories::Error;
 use engine::repositories::Ranges;
+use jiff::SignedDuration;
+use lifecycle::id::{RunId, WorkspaceId};
+use store::{Digest, Run, Tracked as _, Waiver};
+use vcs::{Refs, StatusState};
+
+use crate::plan_settings::PlanSettings;
+use crate::pull_requests::PullRequests;
+use crate::{dataflow, discover};
 
 /// How long after a push an outdated plan waits for that push's run, so that it is repeated only once.
 const APPLY_AWAITED: SignedDuration = SignedDuration::from_mins(15);
@@ -30,14 +30,15 @@ impl PullRequests<'_> {
         let (store, key) = (self.context.store(), &self.repository.key);
         // The pushes of these refs have been recorded.
         drop(self.repository.live.cursors.lock().await);
-        let mut ranges = self.repository.live.pull_requests.lock().await;
+        let (ranges, last_read) = &mut *self.repository.live.pull_requests.lock().await;
+        last_read.begin_pass();
         let refs = self.repository.live.refs();
-        let pushes = self.follow_pushes(&mut ranges).await?;
+        let pushes = self.follow_pushes(ranges, last_read).await?;
         let retries: Vec<Retried> = store.tracked(key).await?;
         // Runs are read first. Whatever state a finished plan has seen, the facts below are at least as new.
         let mut pairs = Vec::new();
         for stored in self.all().await?.into_values() {
-            pairs.push((self.follow_runs(stored.clone(), &pushes, &ranges).await?, stored));
+            pairs.push((self.follow_runs(stored.clone(), &pushes, ranges, last_read).await?, stored));
         }
         pairs.sort_by_key(|(record, _)| record.merge != Merge::Unknown);
         let registry = self.context.registry().await?;
@@ -187,6 +188,7 @@ impl PullRequests<'_> {
         mut record: PullRequest,
         pushes: &[Pushed],
         ranges: &Ranges,
+        last_read: &mut LastRead,
     ) -> Result<PullRequest, store::Error> {
         let covering: HashSet<_> = ranges
             .iter()
@@ -198,14 +200,12 @@ impl PullRequests<'_> {
                 pushes.iter().filter(|push| range(push).is_some_and(|range| covering.contains(&range))),
             );
         }
-        let runs = self.context.store().runs_with(&record.active_runs()).await?;
-        let readiness = self.context.readiness_by_run(&runs).await?;
-        for entry in record.plans.values_mut().chain(record.applies.values_mut()) {
-            let Progress::Started(followed) = &mut entry.progress else { continue };
-            if !followed.ended {
-                followed.update(runs.get(&followed.run), readiness.get(&followed.run));
-            }
-        }
+        let entries = record.plans.values_mut().chain(record.applies.values_mut());
+        let active = entries.filter_map(|entry| match &mut entry.progress {
+            Progress::Started(followed) if !followed.ended => Some(followed),
+            _ => None,
+        });
+        let runs = self.update_statuses(active.collect(), last_read).await?;
         let is_open = record.closed.is_none();
         let planned = Vec::from_iter(
             record.plans.values().filter(|_| is_open).filter_map(|entry| entry.progress.run()),
@@ -241,7 +241,11 @@ impl PullRequests<'_> {
     }
 
     /// The recent pushes, oldest first, with the states of their runs.
-    async fn follow_pushes(&self, ranges: &mut Ranges) -> Result<Vec<Pushed>, store::Error> {
+    async fn follow_pushes(
+        &self,
+        ranges: &mut Ranges,
+        last_read: &mut LastRead,
+    ) -> Result<Vec<Pushed>, store::Error> {
         let (store, key) = (self.context.store(), &self.repository.key);
         let mut pushes: Vec<Pushed> = store.tracked(key).await?;
         pushes.sort_by(|one, other| {
@@ -256,13 +260,15 @@ impl PullRequests<'_> {
                 push.name.clone_from(first);
             }
         }
-        let active: Vec<RunId> =
-            pushes.iter().filter(|push| !push.followed.ended).map(|push| push.followed.run).collect();
-        let (runs, mut writes) = (store.runs_with(&active).await?, Vec::new());
-        let readiness = self.context.readiness_by_run(&runs).await?;
+        let mut active = HashMap::<_, Vec<_>>::new();
         for push in pushes.iter_mut().filter(|push| !push.followed.ended) {
-            push.followed.update(runs.get(&push.followed.run), readiness.get(&push.followed.run));
-            writes.extend(push.followed.ended.then(|| push.saved(key)));
+            active.entry(push.tip.sha.clone()).or_default().push(push);
+        }
+        let mut writes = Vec::new();
+        for mut of_commit in active.into_values() {
+            let followed = Vec::from_iter(of_commit.iter_mut().map(|push| &mut push.followed));
+            self.update_statuses(followed, last_read).await?;
+            writes.extend(of_commit.iter().filter(|push| push.followed.ended).map(|push| push.saved(key)));
         }
         store.track(writes).await?;
         let needed: HashSet<_> = pushes.iter().filter_map(range).collect();
@@ -275,6 +281,29 @@ impl PullRequests<'_> {
             }
         }
         Ok(pushes)
+    }
+
+    /// Updates the unfinished runs of one push or pull request. Returns those that it has read, which include all that ended.
+    async fn update_statuses(
+        &self,
+        mut group: Vec<&mut Followed>,
+        last_read: &mut LastRead,
+    ) -> Result<HashMap<RunId, Run>, store::Error> {
+        let (store, mut versions) = (self.context.store(), HashMap::new());
+        if group.len() > LastRead::UNCHANGED_PER_PASS {
+            versions = store.run_versions(&Vec::from_iter(group.iter().map(|one| one.run))).await?;
+        }
+        let due = last_read.recall(&mut group, &versions);
+        let runs = store.runs_with(&due).await?;
+        let (readiness, due) = (self.context.readiness_by_run(&runs).await?, HashSet::<_>::from_iter(due));
+        for followed in group.into_iter().filter(|followed| due.contains(&followed.run)) {
+            let run = runs.get(&followed.run);
+            followed.update(run, readiness.get(&followed.run));
+            if let Some(run) = run.filter(|_| !followed.ended) {
+                last_read.remember(followed, run.version);
+            }
+        }
+        Ok(runs)
     }
 }
 

@@ -1,7 +1,5 @@
 //! The supervisor of all workspace actors.
 
-use lifecycle::attention::Attention;
-use lifecycle::controls::Freeze;
 use std::collections::hash_map;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -9,6 +7,8 @@ use std::time::Duration;
 
 use async_util::Backoff;
 use authz::Authorizer;
+use lifecycle::attention::Attention;
+use lifecycle::controls::Freeze;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
 use lifecycle::slots::{self, Slots};
@@ -281,8 +281,8 @@ impl WorkspacesState {
     /// Wakes every workspace that has an unfinished run or an actor, which may still have to clean up its last run.
     async fn wake_all(&mut self, myself: &ActorRef<WorkspacesMessage>) -> Result<(), ActorProcessingErr> {
         let mut workspaces: BTreeSet<_> = self.children.alive().map(|(workspace, _)| *workspace).collect();
-        match self.context.store.busy_workspaces().await {
-            Ok(busy) => workspaces.extend(busy),
+        match self.context.store.queue_stamps().await {
+            Ok(busy) => workspaces.extend(busy.into_keys()),
             Err(error) => tracing::error!(%error, "runs can't be read; trying again"),
         }
         self.rounds.add(workspaces);

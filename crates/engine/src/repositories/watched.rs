@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use automation::Dependencies;
+use automation::{Dependencies, LastRead};
 use change_impact::Root;
 use config::{
     Config, DiscoverBlock, Discovery, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig,
@@ -310,7 +310,7 @@ pub struct Live {
     /// Held while the runs of a push to many workspaces are recorded.
     pub wide_push: RwLock<()>,
     /// Held while pull request records are changed.
-    pub pull_requests: Mutex<Ranges>,
+    pub pull_requests: Mutex<(Ranges, LastRead)>,
     watched_since: Instant,
 }
 

@@ -88,9 +88,9 @@ impl Context {
         let others: Vec<_> = others.into_iter().map(|workspace| workspace.id).collect();
         let others =
             if others.is_empty() { HashMap::new() } else { self.store.settings_with(&others).await? };
+        let by_id = HashMap::<_, _>::from_iter(workspaces.iter().map(|workspace| (workspace.id, workspace)));
         let mode = |id: WorkspaceId, settings: &Settings| {
-            let workspace = workspaces.iter().find(|workspace| workspace.id == id);
-            workspace.map(|workspace| self.execution_mode(workspace, settings)).unwrap_or_default()
+            by_id.get(&id).map(|workspace| self.execution_mode(workspace, settings)).unwrap_or_default()
         };
         // Cached, because most workspaces share a binary and the lookup reads files.
         let mut versions = HashMap::<EngineSettings, Result<String, String>>::new();

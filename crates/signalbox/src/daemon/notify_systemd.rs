@@ -41,7 +41,7 @@ pub(super) async fn watchdog(engine: Engine) {
     // Notify twice per watchdog interval.
     let pause = (limit / 2).max(Duration::from_millis(100));
     loop {
-        match engine.store().busy_workspaces().await {
+        match engine.store().queue_stamps().await {
             Ok(_) => send(&[NotifyState::Watchdog]),
             Err(error) => {
                 tracing::error!(%error, "the records can't be read, so the systemd watchdog is not reset")

@@ -54,15 +54,11 @@ pub(crate) async fn newest(
 ) -> Result<Vec<ChangeId>, Error> {
     // The first run of each change, so that the scan ends with the page.
     let mut select = Statement::new("SELECT r.change_id AS id FROM runs r WHERE ");
-    let hint = if db.is_postgres() { "" } else { "+" };
-    push_visible(
-        select.push(format!("{hint}r.change_id IS NOT NULL")),
-        visible,
-        " AND ",
-        &format!("{hint}r.workspace"),
-    );
+    let way = runs::Strategy::for_many(db);
+    select.push(way.column("r.change_id")).push(" IS NOT NULL");
+    push_visible(&mut select, visible, " AND ", &way.column("r.workspace"));
     select.push(" AND NOT EXISTS (SELECT 1 FROM runs e WHERE e.change_id = r.change_id AND e.seq < r.seq");
-    push_visible(&mut select, visible, " AND ", &format!("{hint}e.workspace"));
+    push_visible(&mut select, visible, " AND ", &way.column("e.workspace"));
     select.push(") ORDER BY r.seq DESC LIMIT ").push_bind(page.limit() + 1);
     let rows = select.push(" OFFSET ").push_bind(page.offset()).fetch_all(db).await?;
     all(&rows, |row| Record::new(row)?.parse("id"))

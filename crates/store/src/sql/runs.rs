@@ -1,10 +1,10 @@
 //! The `runs` table.
 
-use lifecycle::turns::Lane;
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::Stall;
+use lifecycle::turns::Lane;
 use lifecycle::{Facts, PolicyOutcome, State, StoredFacts, queue};
 
 use super::pattern::literal;
@@ -146,14 +146,13 @@ pub(crate) async fn by_ids(db: &mut Db, ids: &[RunId]) -> Result<Vec<Run>, Error
     Ok(readable(&select.fetch_all(db).await?, read))
 }
 
-pub(crate) async fn busy_workspaces(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
-    let rows = query("SELECT DISTINCT workspace FROM runs WHERE final = 0").fetch_all(db).await?;
-    rows.iter()
-        .map(|row| {
-            let id: String = row.try_get("workspace")?;
-            id.parse().map_err(|error| Error::damaged(&id, error))
-        })
-        .collect()
+pub(crate) async fn versions(db: &mut Db, ids: &[RunId]) -> Result<Vec<(RunId, i64)>, Error> {
+    let mut select = Statement::new("SELECT id, version FROM runs WHERE id");
+    push_in(&mut select, ids);
+    Ok(readable(&select.fetch_all(db).await?, |row| {
+        let record = Record::new(row)?;
+        Ok((record.parse("id")?, record.get("version")?))
+    }))
 }
 
 /// For each workspace with unfinished runs, a value that changes whenever one of them does.
@@ -278,7 +277,7 @@ fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
 
 /// The query strategy for a filtered list of runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Strategy {
+pub(super) enum Strategy {
     /// Use an index on the filtered column, then sort.
     Index,
     /// Scan in list order until the page is full.
@@ -287,7 +286,7 @@ enum Strategy {
 
 impl Strategy {
     /// Formats a column for a condition. A `+` stops SQLite from using the column's index and sorting every match.
-    fn column(self, column: &str) -> String {
+    pub(super) fn column(self, column: &str) -> String {
         if self == Self::Scan { format!("+{column}") } else { column.to_owned() }
     }
 
@@ -301,9 +300,14 @@ impl Strategy {
 const MAX_SORTED_ROWS: i64 = 1_000;
 
 impl Strategy {
-    /// Chooses the strategy for `found` matches. PostgreSQL needs no hint.
+    /// The strategy for a query with many matches. PostgreSQL needs no hint.
+    pub(super) fn for_many(db: &Db) -> Self {
+        if db.is_postgres() { Self::Index } else { Self::Scan }
+    }
+
+    /// Chooses the strategy for `found` matches.
     fn choose(found: i64, db: &Db) -> Self {
-        if found > MAX_SORTED_ROWS && !db.is_postgres() { Self::Scan } else { Self::Index }
+        if found > MAX_SORTED_ROWS { Self::for_many(db) } else { Self::Index }
     }
 }
 

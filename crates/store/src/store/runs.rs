@@ -228,12 +228,8 @@ impl Records {
         sql::runs::non_final(&mut self.reader().await?).await
     }
 
-    /// Returns the workspaces with unfinished runs. Decodes no run, so damaged runs count too.
-    pub async fn busy_workspaces(&self) -> Result<Vec<WorkspaceId>, Error> {
-        sql::runs::busy_workspaces(&mut self.reader().await?).await
-    }
-
-    /// Like [`Self::busy_workspaces`], with a value for each that changes whenever its unfinished runs do.
+    /// Returns the workspaces with unfinished runs, each with a value that changes whenever those runs do. Decodes no run, so
+    /// damaged runs count too.
     pub async fn queue_stamps(&self) -> Result<HashMap<WorkspaceId, [i64; 3]>, Error> {
         sql::runs::stamps(&mut self.reader().await?).await
     }
@@ -260,6 +256,15 @@ impl Records {
             runs.extend(sql::runs::by_ids(&mut self.reader().await?, batch).await?);
         }
         Ok(runs.into_iter().map(|run| (run.id, run)).collect())
+    }
+
+    /// Returns the [`Run::version`] of each of these runs that exists.
+    pub async fn run_versions(&self, ids: &[RunId]) -> Result<HashMap<RunId, i64>, Error> {
+        let mut versions = HashMap::new();
+        for batch in ids.chunks(500) {
+            versions.extend(sql::runs::versions(&mut self.reader().await?, batch).await?);
+        }
+        Ok(versions)
     }
 
     /// Counts runs by state, omitting states without runs.

@@ -448,7 +448,7 @@ impl Drop for TestDaemon {
 }
 
 async fn read_on_each_connection(store: &Store) {
-    let read = || async { drop(store.busy_workspaces().await.unwrap()) };
+    let read = || async { drop(store.queue_stamps().await.unwrap()) };
     tokio::join!(read(), read(), read(), read());
 }
 

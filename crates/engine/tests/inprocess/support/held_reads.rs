@@ -56,7 +56,7 @@ impl HeldReads<'_> {
 
     fn hold(&mut self) {
         let store = self.life.store().clone();
-        let mut read = Box::pin(async move { drop(store.busy_workspaces().await) });
+        let mut read = Box::pin(async move { drop(store.queue_stamps().await) });
         self.life.wait("a read begins", async {
             // Poll once to join the connection queue.
             let _ = read.as_mut().poll(&mut Context::from_waker(Waker::noop()));
