@@ -166,7 +166,7 @@ impl Engine {
         })
     }
 
-    pub(crate) async fn decide(
+    async fn decide(
         &self,
         caller: Principal<'_>,
         run: RunId,
@@ -174,73 +174,77 @@ impl Engine {
         overridden: Overridden,
         reason: Option<&str>,
     ) -> Result<Run, Refusal> {
-        let by = caller.name();
         loop {
             let (run, workspace) = self.run_for(caller, run, Action::Apply).await?;
             let readiness = self.context.readiness_of(&run, &workspace).await?;
-            let note = |kind, action: &str, text| self.note(caller, &run, &workspace, kind, action, text);
-            let mut update = RunUpdate::default();
-            if overridden != Overridden::default() {
-                self.may_override(caller, &run, &workspace, overridden, &readiness)?;
-                let (freezes, rules) = overridden.names(&readiness);
-                let named = [("freeze", &freezes), ("rule", &rules)]
-                    .into_iter()
-                    .filter(|(_, names)| !names.is_empty());
-                let mut named =
-                    Vec::from_iter(named.map(|(kind, names)| format!("the {kind} {}", names.join(", "))));
-                if overridden.skips_fetch(&readiness) {
-                    named.push("the check of the repository after a freeze".to_owned());
-                    update.approvals.push(Change::Fetched);
-                }
-                update.notes.push(note(
-                    NoteKind::Override,
-                    &format!("Overrode {}", named.join(" and ")),
-                    reason,
-                ));
-                update.approvals.push(Change::Override { by: by.clone(), freezes, rules });
-            } else if let Some(freeze) =
-                readiness.controls.freezes.last().filter(|_| run.state.is_apply_queued())
-            {
-                return Err(Refusal::Conflict(format!(
-                    "the apply is queued already, and waits for the end of {freeze}"
-                )));
-            } else {
-                let _ = step(run.state, run.facts, Event::Confirm)?;
+            let plan = (&run, &workspace, &readiness);
+            if let Some(run) = self.try_decide(caller, plan, comment.as_deref(), overridden, reason).await? {
+                return Ok(run);
             }
-            let confirmation = readiness.confirmation_by(&by);
-            let confirm = Change::Confirm(confirmation.clone());
-            let after = run
-                .approvals()
-                .after(&[&update.approvals[..], std::slice::from_ref(&confirm)].concat())
-                .unwrap_or_default();
-            let controls = &readiness.controls;
-            let is_held = controls.unmet(&after).next().is_some()
-                || controls.holding(&after).next().is_some()
-                || readiness.blockers.contains(&Blocker::Fetch);
-            if run.state.waits_for_person() && !is_held {
-                match self
-                    .record_action(caller, &run, &workspace, Event::Confirm, comment.clone(), update)
-                    .await?
-                {
-                    Some(run) => return Ok(run),
-                    None => continue,
-                }
+        }
+    }
+
+    /// Confirms a plan with exactly the warnings of `readiness`. Returns `None` if the run has changed since it was read.
+    pub(crate) async fn try_decide(
+        &self,
+        caller: Principal<'_>,
+        (run, workspace, readiness): (&Run, &Workspace, &Readiness),
+        comment: Option<&str>,
+        overridden: Overridden,
+        reason: Option<&str>,
+    ) -> Result<Option<Run>, Refusal> {
+        let by = caller.name();
+        let note = |kind, action: &str, text| self.note(caller, run, workspace, kind, action, text);
+        let mut update = RunUpdate::default();
+        if overridden != Overridden::default() {
+            self.may_override(caller, run, workspace, overridden, readiness)?;
+            let (freezes, rules) = overridden.names(readiness);
+            let named =
+                [("freeze", &freezes), ("rule", &rules)].into_iter().filter(|(_, names)| !names.is_empty());
+            let mut named =
+                Vec::from_iter(named.map(|(kind, names)| format!("the {kind} {}", names.join(", "))));
+            if overridden.skips_fetch(readiness) {
+                named.push("the check of the repository after a freeze".to_owned());
+                update.approvals.push(Change::Fetched);
             }
-            if run.state.waits_for_person() {
-                let action = match confirmation.rules.is_empty()
-                    || confirmation.rules.values().any(|counts| *counts)
-                {
+            update.notes.push(note(NoteKind::Override, &format!("Overrode {}", named.join(" and ")), reason));
+            update.approvals.push(Change::Override { by: by.clone(), freezes, rules });
+        } else if let Some(freeze) = readiness.controls.freezes.last().filter(|_| run.state.is_apply_queued())
+        {
+            return Err(Refusal::Conflict(format!(
+                "the apply is queued already, and waits for the end of {freeze}"
+            )));
+        } else {
+            let _ = step(run.state, run.facts, Event::Confirm)?;
+        }
+        let confirmation = readiness.confirmation_by(&by);
+        let confirm = Change::Confirm(confirmation.clone());
+        let after = run
+            .approvals()
+            .after(&[&update.approvals[..], std::slice::from_ref(&confirm)].concat())
+            .unwrap_or_default();
+        let controls = &readiness.controls;
+        let is_held = controls.unmet(&after).next().is_some()
+            || controls.holding(&after).next().is_some()
+            || readiness.blockers.contains(&Blocker::Fetch);
+        if run.state.waits_for_person() && !is_held {
+            return self
+                .record_confirmation(caller, run, readiness, comment.map(str::to_owned), update)
+                .await;
+        }
+        if run.state.waits_for_person() {
+            let action =
+                match confirmation.rules.is_empty() || confirmation.rules.values().any(|counts| *counts) {
                     true => "Confirmed the plan",
                     false => "Confirmed the plan, which does not count as an approval",
                 };
-                update.notes.push(note(NoteKind::Approval, action, comment.as_deref()));
-                update.approvals.push(confirm);
-                update.approvals.extend(controls.holding(&after).next().map(|_| Change::Frozen));
-            }
-            match self.context.store.change_approvals(&run, update.approvals, update.notes).await {
-                Err(RecordError::StateChanged(_)) => {}
-                changed => return changed.map_err(refusal),
-            }
+            update.notes.push(note(NoteKind::Approval, action, comment));
+            update.approvals.push(confirm);
+            update.approvals.extend(controls.holding(&after).next().map(|_| Change::Frozen));
+        }
+        match self.context.store.change_approvals(run, update.approvals, update.notes).await {
+            Err(RecordError::StateChanged(_)) => Ok(None),
+            changed => changed.map(Some).map_err(refusal),
         }
     }
 

@@ -9,6 +9,7 @@ use lifecycle::access::Action;
 use lifecycle::approvals::Change;
 use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::readiness::Readiness;
 use lifecycle::{Event, Priority, RunCause, WorkspacePermissionSet, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
@@ -211,28 +212,41 @@ impl Engine {
             _ => is_first.then(|| self.now()),
         };
         let update = RunUpdate { force_cancel_from, ..RunUpdate::default() };
-        self.record_action(caller, &current, &workspace, event, comment, update).await
+        if event == Event::Confirm {
+            let readiness = self.context.readiness_of(&current, &workspace).await?;
+            return self.record_confirmation(caller, &current, &readiness, comment, update).await;
+        }
+        self.record_action(caller, &current, event, comment, update).await
     }
 
-    /// Records an action that the caller is permitted. Returns `None` if the run changed concurrently.
-    pub(crate) async fn record_action(
+    /// Like [`Self::record_action`], for a confirmation that accepts exactly the warnings of `readiness`.
+    pub(crate) async fn record_confirmation(
         &self,
         caller: Principal<'_>,
         current: &Run,
-        workspace: &Workspace,
-        event: Event,
-        mut comment: Option<String>,
+        readiness: &Readiness,
+        comment: Option<String>,
         mut update: RunUpdate,
     ) -> Result<Option<Run>, Refusal> {
+        update.approvals.push(Change::Confirm(readiness.confirmation_by(&caller.name())));
+        let note = readiness
+            .newer_commit
+            .as_ref()
+            .map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
+        let comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
+        self.record_action(caller, current, Event::Confirm, comment, update).await
+    }
+
+    /// Records an action that the caller is permitted. Returns `None` if the run changed concurrently.
+    async fn record_action(
+        &self,
+        caller: Principal<'_>,
+        current: &Run,
+        event: Event,
+        comment: Option<String>,
+        update: RunUpdate,
+    ) -> Result<Option<Run>, Refusal> {
         let (run, by) = (current.id, caller.name());
-        if event == Event::Confirm {
-            let readiness = self.context.readiness_of(current, workspace).await?;
-            update.approvals.push(Change::Confirm(readiness.confirmation_by(&by)));
-            let note = readiness
-                .newer_commit
-                .map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
-            comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
-        }
         match self.context.record_decision(current, event, Actor::User(by), comment, update).await {
             Ok(run) => Ok(Some(run)),
             Err(RecordError::StateChanged(_)) => Ok(None),

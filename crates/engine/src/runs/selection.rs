@@ -53,32 +53,48 @@ impl Engine {
         selected: Selected<'_>,
         comment: Option<String>,
     ) -> Result<Run, Refusal> {
-        let refuse = |why: &str| Err(Refusal::Conflict(why.to_owned()));
+        check_text("/comment", comment.as_deref().unwrap_or_default())?;
         // First, so that the token is compared after a fetch that another plan of the selection has asked for.
         Box::pin(self.catch_up(caller, selected.run, Fetch::SharedByChange)).await?;
-        let (run, workspace) = self.run_for(caller, selected.run, Action::Apply).await?;
+        loop {
+            let (run, workspace) = self.run_for(caller, selected.run, Action::Apply).await?;
+            let readiness = self.context.readiness_of(&run, &workspace).await?;
+            self.check_selected(&run, &readiness, selected).await?;
+            let plan = (&run, &workspace, &readiness);
+            let decided = self.try_decide(caller, plan, comment.as_deref(), Overridden::default(), None);
+            if let Some(run) = Box::pin(decided).await? {
+                return Ok(run);
+            }
+        }
+    }
+
+    async fn check_selected(
+        &self,
+        run: &Run,
+        readiness: &Readiness,
+        selected: Selected<'_>,
+    ) -> Result<(), Refusal> {
+        let refuse = |why: &str| Err(Refusal::Conflict(why.to_owned()));
         if !run.state.waits_for_person() {
             return refuse(&format!(
                 "the run does not wait for a confirmation: its state is {}",
                 run.state.name()
             ));
         }
-        let ReviewStatus { token, warnings } =
-            ReviewStatus::of(&run, &self.context.readiness_of(&run, &workspace).await?);
+        let ReviewStatus { token, warnings } = ReviewStatus::of(run, readiness);
         if token != selected.token {
             return refuse("the run or its commit has changed since it was shown; review it again");
         }
-        if !selected.is_explicit {
-            if let Some(warning) = warnings.first() {
-                return refuse(&format!("the plan must be selected explicitly, because {warning}"));
-            }
-            let review = self.context.masked_review(&run).await?;
-            if review.is_none_or(|review| review.changes.iter().any(|change| change.action.is_destructive()))
-            {
-                return refuse("the plan must be selected explicitly, because it is destructive");
-            }
+        if selected.is_explicit {
+            return Ok(());
         }
-        check_text("/comment", comment.as_deref().unwrap_or_default())?;
-        Box::pin(self.decide(caller, run.id, comment, Overridden::default(), None)).await
+        if let Some(warning) = warnings.first() {
+            return refuse(&format!("the plan must be selected explicitly, because {warning}"));
+        }
+        let review = self.context.masked_review(run).await?;
+        if review.is_none_or(|review| review.changes.iter().any(|change| change.action.is_destructive())) {
+            return refuse("the plan must be selected explicitly, because it is destructive");
+        }
+        Ok(())
     }
 }
