@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use lifecycle::Stage;
 use lifecycle::id::{AgentId, AgentPoolId, RunId};
 use lifecycle::job::JobState;
-use lifecycle::turns::{Rank, Turns, Urgency};
+use lifecycle::turns::{Lane, Rank, Turns, Urgency};
 use runner::protocol::{Order, Ticket};
 use store::{JobRecord, Run};
 use tokio::sync::{Mutex, MutexGuard, watch};
@@ -114,14 +114,18 @@ impl Board {
             pool: record.pool,
             assignee: taker,
         };
+        self.put(posted, entry.lane, (urgency, run.seq));
+    }
+
+    fn put(&self, posted: Posted, lane: Lane, rank: Rank) {
         self.jobs.send_if_modified(|jobs| {
-            let mut pools = self.turns();
-            let turns = pools.entry(record.pool).or_default();
+            let (mut pools, run) = (self.turns(), posted.ticket.run);
+            let turns = pools.entry(posted.pool).or_default();
             match posted.assignee {
-                Assignee::Any(_) => turns.wait(run.id, entry.lane, (urgency, run.seq)),
-                Assignee::Claimant(_) | Assignee::Unavailable => turns.hold(run.id, entry.lane),
+                Assignee::Any(_) => turns.wait(run, lane, rank),
+                Assignee::Claimant(_) | Assignee::Unavailable => turns.hold(run, lane),
             }
-            jobs.insert(run.id, posted.clone()).is_none_or(|before| before != posted)
+            jobs.insert(run, posted.clone()).is_none_or(|before| before != posted)
         });
     }
 
@@ -135,12 +139,18 @@ impl Board {
     }
 
     /// The next offer for this agent. Other polls no longer see it, so they do not all try to claim it.
-    pub(super) fn take_offer(&self, pool: AgentPoolId, site: &str) -> Option<Ticket> {
+    pub(super) fn take_offer(
+        &self,
+        pool: AgentPoolId,
+        site: &str,
+        may_start: impl Fn(RunId) -> bool,
+    ) -> Option<Ticket> {
         let mut taken = None;
         self.jobs.send_if_modified(|jobs| {
             let mut pools = self.turns();
             let turns = pools.entry(pool).or_default();
-            let fits = |run| jobs.get(&run).is_some_and(|posted| posted.is_offered_to(pool, site));
+            let fits =
+                |run| may_start(run) && jobs.get(&run).is_some_and(|posted| posted.is_offered_to(pool, site));
             if let Some((run, lane)) = turns.next(|_, _| true, fits)
                 && let Some(first) = jobs.get_mut(&run)
             {
@@ -157,5 +167,49 @@ impl Board {
     pub(super) async fn lock(&self, run: RunId) -> MutexGuard<'_, ()> {
         let [index, ..] = self.hasher.hash_one(run).to_le_bytes();
         self.locks[usize::from(index) % self.locks.len()].lock().await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use lifecycle::Priority;
+    use lifecycle::id::ChangeId;
+
+    use super::*;
+
+    /// Offers the runs of a new change, after `earlier` others.
+    fn offer(board: &Board, pool: AgentPoolId, earlier: i64, count: i64, urgency: Urgency) -> Vec<RunId> {
+        let lane = Lane::of(Some(ChangeId::generate()), "", Priority::Automatic);
+        let one = |seq| {
+            let ticket = Ticket { run: RunId::generate(), stage: Stage::Plan, epoch: 0 };
+            board.put(
+                Posted { ticket, order: Order::Run, pool, assignee: Assignee::Any(None) },
+                lane,
+                (urgency, seq),
+            );
+            ticket.run
+        };
+        (earlier..earlier + count).map(one).collect()
+    }
+
+    #[test]
+    fn new_change_gets_the_next_agent() {
+        let (board, pool) = (Board::default(), AgentPoolId::generate());
+        let take = || board.take_offer(pool, "site", |_| true).unwrap().run;
+        let wide = offer(&board, pool, 0, 30, Urgency::Apply);
+        assert_eq!([take(), take()], wide[..2]);
+
+        let small = offer(&board, pool, 30, 1, Urgency::AutomaticPlanOnly);
+        assert_eq!(board.place(small[0]).map(|(ahead, _)| ahead), Some(0));
+        assert_eq!([take(), take()], [small[0], wide[2]]);
+    }
+
+    #[test]
+    fn withheld_run_keeps_its_place_and_is_not_offered() {
+        let (board, pool) = (Board::default(), AgentPoolId::generate());
+        let runs = offer(&board, pool, 0, 3, Urgency::Plan);
+        let take =
+            |withheld: &[RunId]| Some(board.take_offer(pool, "site", |run| !withheld.contains(&run))?.run);
+        assert_eq!([take(&runs), take(&runs[..1]), take(&[])], [None, Some(runs[1]), Some(runs[0])]);
     }
 }

@@ -202,7 +202,8 @@ async fn claim(
     {
         return Ok(Some(ticket));
     }
-    while let Some(Ticket { run, stage, .. }) = context.agents.take_offer(caller.pool, site) {
+    let may_start = |run| !context.withheld.contains(run);
+    while let Some(Ticket { run, stage, .. }) = context.agents.take_offer(caller.pool, site, may_start) {
         let update = JobUpdate { site: Some(site.to_owned()), ..JobUpdate::default() };
         if let Some(record) =
             context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update).await?

@@ -25,16 +25,16 @@ impl Engine {
             workspace
                 .is_some_and(|workspace| self.authorize_on(caller, run, workspace, Action::Discard).is_ok())
         });
-        Ok(self.context.withheld.withhold(permitted.map(|run| run.id).collect()))
+        Ok(self.context.withheld.withhold(permitted.map(|run| run.id)))
     }
 }
 
 impl Context {
     /// Cancels runs on the daemon's behalf, unless they have ended.
     pub(crate) async fn cancel(&self, runs: &[RunId], why: &str) -> Result<(), store::Error> {
-        let _withheld = self.withheld.withhold(runs.into());
+        let _withheld = self.withheld.withhold(runs.iter().copied());
         let mut runs = Vec::from_iter(self.store.runs_with(runs).await?.into_values());
-        // Agents take the oldest jobs first, and executing runs free their slots.
+        // A Kubernetes launcher takes the oldest jobs first, and executing runs free their slots.
         runs.sort_by_key(|run| (run.state.execution().is_some(), std::cmp::Reverse(run.seq)));
         let cancels = Vec::from_iter(runs.iter().map(|run| self.cancel_one(run, why)));
         futures::stream::iter(cancels).buffer_unordered(DECIDED_AT_ONCE).try_collect().await
