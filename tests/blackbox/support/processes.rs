@@ -31,6 +31,12 @@ pub fn alive_below(directory: &Path, except: Option<u32>) -> Vec<Process> {
     found
 }
 
+/// `None` if the process has gone.
+pub fn parent(pid: u32) -> Option<u32> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
+}
+
 /// Lists the processes for `directory` whose command line contains `text`.
 pub fn with_command(directory: &Path, text: &str) -> Vec<Process> {
     alive_below(directory, None).into_iter().filter(|process| process.command.contains(text)).collect()

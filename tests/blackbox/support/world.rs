@@ -271,7 +271,9 @@ impl World {
         let mut left = processes::alive_below(self.path(), daemon);
         // The daemon checks engine versions independently of runs. Until its exec, that process has the daemon's command line.
         left.retain(|process| {
-            ![" version -json", "signalbox serve "].iter().any(|text| process.command.contains(text))
+            let is_fork = process.command.contains("signalbox serve ")
+                && processes::parent(process.pid).is_none_or(|parent| Some(parent) == daemon);
+            !is_fork && !process.command.contains(" version -json")
         });
         assert!(left.is_empty(), "left behind: {left:#?}");
     }
