@@ -1,6 +1,5 @@
 //! State shared by all actors and callers.
 
-use crate::runs::compared_variables::ChangedVariables;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -28,6 +27,7 @@ use crate::logs::watch::LogWatch;
 use crate::repositories::called::CalledRepositories;
 use crate::repositories::{Connector, Watched};
 use crate::revisions::RecentParts;
+use crate::runs::compared_variables::ChangedVariables;
 use crate::runs::creation::CreationLocks;
 use crate::runs::tokens::RunTokens;
 use crate::runs::withheld::Withholding;

@@ -1,11 +1,11 @@
 //! The reasons why a plan needs a user's confirmation.
 
-use crate::id::RunId;
 use std::fmt;
 
 use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
+use crate::id::RunId;
 use crate::requirement::Tally;
 use crate::revision::Objection;
 

@@ -1,6 +1,5 @@
 //! Streams a plan, and collects its sensitive values.
 
-use crate::sensitive::SIDES;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::Read;
@@ -15,6 +14,7 @@ use crate::masked::without_stars;
 use crate::read::Source;
 use crate::secrets::{MIN_SHARED_LEN, Secrets};
 use crate::seen::SENSITIVE;
+use crate::sensitive::SIDES;
 use crate::{Error, Json};
 
 pub(crate) const CHANGES: &str = "resource_changes";

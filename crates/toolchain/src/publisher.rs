@@ -1,8 +1,9 @@
 //! Release URLs and signing keys.
 
+use std::collections::HashMap;
+
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use std::collections::HashMap;
 use url::Url;
 use versions::{Engine, Version};
 

@@ -3,10 +3,10 @@
 mod applied;
 mod variables;
 
-use lifecycle::Priority;
 use std::collections::HashSet;
 
 use jiff::SignedDuration;
+use lifecycle::Priority;
 use lifecycle::baseline::Hazard;
 use lifecycle::catalog::{BlockerKind, ClearedBy};
 use lifecycle::id::{RunId, WorkspaceId};

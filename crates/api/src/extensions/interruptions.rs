@@ -1,8 +1,8 @@
 //! The workspaces whose pushes or statuses are interrupted.
 
-use engine::repositories::Flow;
 use std::collections::BTreeSet;
 
+use engine::repositories::Flow;
 use store::Visibility;
 use wire::Interruption;
 

@@ -1,8 +1,8 @@
 //! The messages to the supervisor of the workspaces.
 
-use lifecycle::attention::Attention;
 use std::collections::BTreeSet;
 
+use lifecycle::attention::Attention;
 use lifecycle::id::WorkspaceId;
 use lifecycle::slots::Demand;
 use store::Change;

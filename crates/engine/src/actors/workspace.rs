@@ -1,15 +1,15 @@
 //! The actor that owns a workspace's queue.
 
-use lifecycle::attention::Attention;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 
 use async_util::Backoff;
+use lifecycle::attention::Attention;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Stage, State, Work, slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::{RecordError, RunUpdate};
+use tokio::time::Instant;
 
 use super::messages::WorkspacesMessage;
 use super::run::{Run, RunMessage};

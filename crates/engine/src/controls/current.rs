@@ -1,11 +1,11 @@
 //! Finds the rules and freezes that bind a run now.
 
-use automation::Forecast;
-use automation::discovery::Proposals;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::PoisonError;
 
 use authz::{Authorizer, Principal};
+use automation::Forecast;
+use automation::discovery::Proposals;
 use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::approvals::{Authors, Requirement};

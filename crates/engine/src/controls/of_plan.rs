@@ -131,10 +131,7 @@ async fn has_plan(
                 && (has_same_code || code(plan).await?.acts_like(&code(json).await?)),
         )
     };
-    match compare.await {
-        Err(error) if !error.is_transient() => Ok(false),
-        compared => compared,
-    }
+    Ok(store::unless_lost(compare.await)?.unwrap_or(false))
 }
 
 #[derive(Deserialize)]

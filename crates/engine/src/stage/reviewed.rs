@@ -60,11 +60,8 @@ pub(super) async fn compare(
     loop {
         let mut records: Vec<PullRequest> = context.store.tracked(&repository.key).await?;
         records.retain(|record| record.plans.contains_key(&run.workspace));
-        let comparison =
-            match Box::pin(compare_with(context, run, plan, merged(&records, &commits, run))).await {
-                Err(error) if !error.is_transient() => None,
-                compared => compared?,
-            };
+        let compared = Box::pin(compare_with(context, run, plan, merged(&records, &commits, run))).await;
+        let comparison = store::unless_lost(compared)?.flatten();
         // Git can show a merge before the forge's API does.
         let may_lag = |record: &PullRequest| match &record.closed {
             Some(closed) => closed.lacks_merge_time() && record.is_merged_in(&commits),

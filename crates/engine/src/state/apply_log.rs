@@ -1,8 +1,9 @@
 //! Collects per-resource progress from an apply's log. It can flag a discrepancy, but never decides the run's outcome.
 
-use apply_progress::{Event, Operation, ProgressLine};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read};
+
+use apply_progress::{Event, Operation, ProgressLine};
 
 /// A provisioner can write a log of any length.
 const MAX_BYTES: u64 = 256 << 20;

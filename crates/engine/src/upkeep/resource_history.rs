@@ -1,15 +1,15 @@
 //! Derives the history of resources from the plans of applies, and from uploaded states. No run waits for it.
 
-use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use store::unless_lost;
 
 use async_util::blocking;
+use jiff::Timestamp;
 use lifecycle::id::{StateVersionId, WorkspaceId};
 use review::{Action, Review};
 use runner::Mask;
+use store::unless_lost;
 use store::{ChangeSource, ResourceChange, ResourceEvent, Run, UnindexedChanges, Workspace};
 
 use crate::Engine;

@@ -17,10 +17,11 @@ mod unit;
 
 pub use passed::withheld_credentials;
 
-use executor::{Confinement, Spec};
-use lifecycle::StageError;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+
+use executor::{Confinement, Spec};
+use lifecycle::StageError;
 
 pub use environment::WORKSPACE as TERRAFORM_WORKSPACE;
 

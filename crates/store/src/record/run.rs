@@ -1,6 +1,5 @@
 //! A run and its options.
 
-use lifecycle::turns::Lane;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
@@ -13,6 +12,7 @@ use lifecycle::inputs::Input;
 use lifecycle::readiness::Stall;
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
+use lifecycle::turns::Lane;
 use lifecycle::{Facts, PlanOptions, Priority, RunCause, RunVariable, Stage, State, queue};
 use serde::{Deserialize, Serialize};
 

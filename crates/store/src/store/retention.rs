@@ -33,9 +33,8 @@ impl Store {
     /// Deletes a batch of a workspace's expired runs and state versions, oldest first. The next
     /// [`sweep_blobs`](Self::sweep_blobs) removes their blobs.
     ///
-    /// Unfinished runs, those `in_use`, those that later runs read, and the current state are retained.
-    /// In a deleted workspace everything
-    /// expires, and finally the workspace itself.
+    /// Unfinished runs, those `in_use`, those that later runs read, and the current state are retained. In a deleted workspace
+    /// everything expires, and finally the workspace itself.
     pub async fn expire(
         &self,
         workspace: WorkspaceId,
