@@ -80,5 +80,6 @@ impl Host for Answers {
 }
 
 fn unknown() -> io::Error {
-    io::Error::new(io::ErrorKind::NotFound, "a block with `discover` cannot choose a file by `each`")
+    let why = "it was missing when the config file was loaded, or a block with `discover` builds its path from `each`";
+    io::Error::new(io::ErrorKind::NotFound, why)
 }

@@ -1,6 +1,7 @@
 //! Evaluates expressions. Error messages name types, never values, because a value may be a secret.
 
 mod access;
+mod alternatives;
 mod calls;
 mod host_calls;
 mod loops;
@@ -36,6 +37,9 @@ pub(crate) fn evaluate(expression: &Expression<'_>, mode: Mode, context: &mut Co
     let mut node = evaluator.node(expression);
     if evaluator.check_depth(&node).is_none() || mode == Mode::Shared && context.errors() > errors {
         node.value = Value::Invalid;
+    }
+    if mode == Mode::Setting && context.scope.is_example {
+        alternatives::read(expression, context);
     }
     if mode != Mode::Shared {
         record_origins(&node, &expression.span, context);

@@ -13,20 +13,27 @@ pub(super) fn local_name<'e>(steps: &'e [Step<'_>]) -> Option<&'e str> {
     }
 }
 
-/// Returns the name and span of each reference to a local value.
-pub(crate) fn local_references<'e>(expression: &'e Expression<'_>) -> Vec<(&'e str, &'e Span)> {
-    let (mut found, mut pending) = (Vec::new(), vec![expression]);
-    while let Some(expression) = pending.pop() {
-        if let Kind::Operation(operation) = &expression.kind
-            && let Operation::Access { value, steps } = &**operation
-            && value.kind == Kind::Variable("local")
-        {
-            found.extend(local_name(steps).map(|name| (name, &expression.span)));
-        }
+/// The expression, and all that it contains.
+pub(super) fn descendants<'e, 's>(
+    expression: &'e Expression<'s>,
+) -> impl Iterator<Item = &'e Expression<'s>> {
+    let mut pending = vec![expression];
+    std::iter::from_fn(move || {
+        let expression = pending.pop()?;
         let Parts { keys, values } = Parts::of(expression);
         pending.extend(keys.into_iter().chain(values));
-    }
-    found
+        Some(expression)
+    })
+}
+
+/// Returns the name and span of each reference to a local value.
+pub(crate) fn local_references<'e>(expression: &'e Expression<'_>) -> Vec<(&'e str, &'e Span)> {
+    let found = descendants(expression).filter_map(|expression| {
+        let Kind::Operation(operation) = &expression.kind else { return None };
+        let Operation::Access { value, steps } = &**operation else { return None };
+        Some((local_name(steps).filter(|_| value.kind == Kind::Variable("local"))?, &expression.span))
+    });
+    found.collect()
 }
 
 /// Hides the literals of an expression whose value may be used as a secret elsewhere. Keys, references and the arguments

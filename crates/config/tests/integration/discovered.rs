@@ -185,3 +185,38 @@ fn a_template_can_index_a_map_by_its_key() {
     assert_eq!(Vec::from_iter(expanded.invalid), ["prod-new"]);
     assert!(with("\"typo\"").unwrap_err().contains("no such key"));
 }
+
+#[test]
+fn secrets_that_a_template_selects_are_read_and_hidden() {
+    let mut host = FakeHost::new();
+    host.files.extend(["a", "b", "c", "plain"].map(|name| (format!("/keys/{name}").into(), name.into())));
+    let settings = r#"
+        sensitive_variables = each.key == "web" ? { key = file("/keys/a"), db = env("DB_PASSWORD") } : {}
+        sensitive_environment = { TOKEN = local.tokens[each.key], OTHER = each.key == "new" ? file("/keys/missing") : "" }
+        variables = { note = each.key == "web" ? file("/keys/plain") : "" }
+    "#;
+    let text = format!(
+        "organization = \"acme\"\nlocals {{ tokens = {{ new = file(\"/keys/b\"), web = file(\"/keys/c\") }} }}\n{}",
+        discover("prod", settings)
+    );
+    let config = Config::parse(&text, "/etc/signalbox/f".as_ref(), &host).unwrap().config;
+    let hidden = Vec::from_iter(config.secret_files.iter().map(|path| path.to_str().unwrap()));
+    assert_eq!(hidden, ["/keys/a", "/keys/b", "/keys/c"]);
+
+    let expanded = config.expand(&derived([present("prod-web"), present("prod-new")]));
+    let web = &expanded.config.workspaces["prod-web"];
+    assert_eq!(
+        [web.sensitive_variables["key"].expose(), web.sensitive_variables["db"].expose()],
+        ["a", "hunter2"]
+    );
+    assert_eq!(web.variables["note"], "plain");
+    assert_eq!(Vec::from_iter(expanded.invalid), ["prod-new"]);
+    assert!(expanded.error.contains("it was missing"), "{}", expanded.error);
+}
+
+#[test]
+fn a_directory_name_cannot_select_a_file() {
+    let block = discover("prod", "sensitive_variables = { key = try(file(each.key), \"none\") }");
+    let config = expand(&parse(&[block]).unwrap(), [present("prod-secret")]);
+    assert_eq!(config.workspaces["prod-secret"].sensitive_variables["key"].expose(), "none");
+}
