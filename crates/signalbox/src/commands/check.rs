@@ -45,16 +45,15 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let counts = counts(diagnostics, warnings);
     match config {
         Some(config) if exit == Exit::Success => {
-            let mut has = vec![
-                text::count(config.workspaces.len(), "workspace"),
+            let (explicit, blocks) = (config.workspaces.len(), config.discover.len());
+            let mut has =
+                Vec::from_iter((explicit > 0 || blocks == 0).then(|| text::count(explicit, "workspace")));
+            has.extend((blocks > 0).then(|| format!("{} with `discover`", text::count(blocks, "block"))));
+            has.extend([
                 text::count(config.users.len(), "user"),
                 text::count(config.teams.len(), "team"),
                 text::count(config.policy_sets.len(), "policy set"),
-            ];
-            has.extend(
-                (!config.discover.is_empty())
-                    .then(|| format!("{} with `discover`", text::count(config.discover.len(), "block"))),
-            );
+            ]);
             has.extend((!config.modules.is_empty()).then(|| text::count(config.modules.len(), "module")));
             let good = output.paint.with(paint::GOOD, "ok");
             let counts = if counts.is_empty() { counts } else { format!("; {counts}") };

@@ -147,7 +147,9 @@ impl Reloader {
                 tracing::error!(%file, "the config file was not reloaded: {conflict}");
             }
             self.reject(
-                conflicts.iter().map(|conflict| format!("{conflict}, then send SIGHUP")),
+                conflicts
+                    .iter()
+                    .map(|conflict| format!("{conflict}, then save the config file or send SIGHUP")),
                 conflicts.len(),
             );
             notify_systemd::ready();
