@@ -12,7 +12,7 @@ use engine::repositories::{Error, OnPush, Watch};
 
 impl PullRequests<'_> {
     /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces. The merge
-    /// stays unknown while that branch has not been fetched, or a workspace that it adds is not watched yet.
+    /// stays unknown while that branch has not been fetched or is moving, or a workspace that it adds is not watched yet.
     pub(crate) async fn analyze(
         &self,
         record: &PullRequest,
@@ -23,13 +23,9 @@ impl PullRequests<'_> {
             |id| observed.workspaces.get(id).is_some_and(|planning| planning.branch == record.base);
         let watches: Vec<_> =
             self.repository.watches.values().filter(|watch| follows_base(&watch.workspace)).collect();
-        let Some((base, refs)) = base.zip(self.repository.live.refs()) else {
-            return Ok(Analysis {
-                merge: Merge::Unknown,
-                roots: record.roots.clone(),
-                ..Analysis::default()
-            });
-        };
+        let unknown =
+            || Analysis { merge: Merge::Unknown, roots: record.roots.clone(), ..Analysis::default() };
+        let Some((base, refs)) = base.zip(self.repository.live.refs()) else { return Ok(unknown()) };
         if !self.followed_branches(&refs).contains(&record.base) {
             return Ok(Analysis::default());
         }
@@ -50,9 +46,9 @@ impl PullRequests<'_> {
         if analysis.merge == Merge::Conflict {
             analysis.roots.workspaces.clone_from(&record.roots.workspaces);
         } else {
-            analysis.roots =
-                Box::pin(discover::propose(self.context, self.repository, record, (base, &to), &mut trees))
-                    .await?;
+            let proposed = discover::propose(self.context, self.repository, record, (base, &to), &mut trees);
+            let Some(roots) = Box::pin(proposed).await? else { return Ok(unknown()) };
+            analysis.roots = roots;
             let mut added = analysis
                 .roots
                 .workspaces

@@ -28,11 +28,12 @@ impl PullRequests<'_> {
         analyzes_new: bool,
     ) -> Result<(Vec<PullRequest>, Vec<Pushed>), Error> {
         let (store, key) = (self.context.store(), &self.repository.key);
-        // The pushes of these refs have been recorded.
-        drop(self.repository.live.cursors.lock().await);
         let (ranges, last_read) = &mut *self.repository.live.pull_requests.lock().await;
         last_read.begin_pass();
+        // The pushes and roots of these refs have been recorded.
+        let recording = self.repository.live.cursors.lock().await;
         let refs = self.repository.live.refs();
+        drop(recording);
         let pushes = self.follow_pushes(ranges, last_read).await?;
         let retries: Vec<Retried> = store.tracked(key).await?;
         // Runs are read first. Whatever state a finished plan has seen, the facts below are at least as new.

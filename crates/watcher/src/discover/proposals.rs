@@ -22,14 +22,15 @@ const MAX_ADDED: usize = 500;
 /// A forge can report a merge before git shows it.
 const MERGE_AWAITED: SignedDuration = SignedDuration::from_mins(10);
 
-/// Searches the commit `merge`, which merges a pull request into `base`, and creates the workspaces that it adds.
+/// Searches the commit `merge`, which merges a pull request into `base`, and creates the workspaces that it adds. Returns
+/// `None` if the branch has moved on, because the known workspaces may then be those of a later commit.
 pub(crate) async fn propose(
     context: &WatcherPort,
     repository: &Repository,
     record: &PullRequest,
     (base, merge): (&str, &str),
     trees: &mut Trees,
-) -> Result<Proposals, Error> {
+) -> Result<Option<Proposals>, Error> {
     let refs = repository.live.refs().unwrap_or_default();
     let follows_base = |block: &&DiscoverBlock| {
         tip_of(block, &refs).is_some_and(|(tip, _)| tip.name.branch() == Some(&record.base))
@@ -41,23 +42,27 @@ pub(crate) async fn propose(
     };
     let mut found = Proposer::new(context, repository, record, &paths);
     if blocks.is_empty() && found.unowned().is_empty() {
-        return Ok(found.proposals);
+        return Ok(Some(found.proposals));
     }
     let before = Tip { name: GitName::Branch(record.base.clone()), sha: base.to_owned() };
     let mut scan = None;
     for block in &blocks {
+        let _guard = context.watched().discovering.lock().await;
+        if repository.live.refs().is_none_or(|now| now.branches.get(&record.base) != Some(&before.sha)) {
+            return Ok(None);
+        }
         match Box::pin(found.search(block, before.clone(), merge, trees)).await? {
             Ok(searched) => scan = Some(searched),
             Err(text) => {
                 found.proposals.errors.push(Note { directory: ".".to_owned(), text });
-                return Ok(found.proposals);
+                return Ok(Some(found.proposals));
             }
         }
     }
     if scan.is_none() {
         scan = trees.scan(repository, merge, &record.base, Known::default()).await?.ok();
     }
-    let Some(scan) = scan else { return Ok(found.proposals) };
+    let Some(scan) = scan else { return Ok(Some(found.proposals)) };
     let is_decided = |directory: &str| {
         blocks.iter().any(|block| block.selector.patterns.selects_directory(directory).is_some())
     };
@@ -79,7 +84,7 @@ pub(crate) async fn propose(
             }
         }
     }
-    Ok(found.proposals)
+    Ok(Some(found.proposals))
 }
 
 fn parent(path: &str) -> &str {
@@ -128,6 +133,7 @@ impl<'a> Proposer<'a> {
             || self.paths.range(prefix.clone()..).next().is_some_and(|path| path.starts_with(&prefix))
     }
 
+    /// The caller holds the lock for discovery.
     async fn search(
         &mut self,
         block: &DiscoverBlock,
@@ -136,7 +142,6 @@ impl<'a> Proposer<'a> {
         trees: &mut Trees,
     ) -> Result<Result<Arc<Scan>, String>, Error> {
         let Self { context, repository, record, .. } = *self;
-        let _guard = context.watched().discovering.lock().await;
         let (config, derived, label) = (context.config(), context.derived(), &block.selector.label);
         let (before, branch) = (Some(before), &record.base);
         let search = Search { context, repository, config: &config, block, before, commit: merge, branch };
