@@ -54,6 +54,7 @@ macro_rules! conformance_of {
             runs:
                 run_round_trips_with_options
                 run_requires_workspace_and_unique_id
+                versions_follow_each_event
                 concurrent_decisions_have_one_winner
                 force_cancel_uses_stored_cool_off
                 final_run_rejects_all_events

@@ -83,6 +83,14 @@ pub(crate) async fn run_requires_workspace_and_unique_id(store: Store) {
     assert_eq!(store.queue(network.id).await.unwrap(), [run.entry()]);
 }
 
+pub(crate) async fn versions_follow_each_event(store: Store) {
+    let run = queued(&store, &workspace(&store, "network").await).await;
+    let planned = through(&store, &run, &TO_CONFIRMATION).await;
+    assert_ne!(planned.version, run.version);
+    let ids = Vec::from_iter(std::iter::repeat_with(RunId::generate).take(600).chain([run.id]));
+    assert_eq!(store.run_versions(&ids).await.unwrap(), [(run.id, planned.version)].into());
+}
+
 pub(crate) async fn concurrent_decisions_have_one_winner(store: Store) {
     let network = workspace(&store, "network").await;
     let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
