@@ -67,7 +67,7 @@ def await_confirmation(run):
     return run
 
 
-@pytest.mark.parametrize("kind", ["root", "unit"])
+@pytest.mark.parametrize("kind", ["root", pytest.param("unit", marks=pytest.mark.slow)])
 def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     state = f'remote_state {{\nbackend = "local"\nconfig = {{ path = "{scratch}/dns.tfstate" }}\n}}\n'
     repository.clone.push({"live/base/main.tf": 'resource "terraform_data" "x" {}', "live/root.hcl": state})

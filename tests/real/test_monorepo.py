@@ -19,8 +19,8 @@ BUCKET = "orders-staging-artifacts"
 MIGRATION = "module.release.terraform_data.migration"
 
 
-@pytest.mark.parametrize("scope", ["adoption", pytest.param("lifecycle", marks=pytest.mark.slow)])
-def test_monorepo(scope, daemon, terraform, moto, registry, scratch, tmp_path):
+@pytest.mark.slow
+def test_monorepo(daemon, terraform, moto, registry, scratch, tmp_path):
     """One test, because each step builds on the last and the AWS provider is slow to start."""
     registry.connect(daemon)
     repo = Monorepo(tmp_path, daemon, terraform, moto, scratch)
@@ -30,11 +30,10 @@ def test_monorepo(scope, daemon, terraform, moto, registry, scratch, tmp_path):
 
     check_first_runs(repo)
     check_change_and_policy(repo)
-    if scope == "lifecycle":
-        check_drift_repair(repo)
-        check_cancel(repo)
-        check_daemon_crash(repo)
-        check_destroy(repo)
+    check_drift_repair(repo)
+    check_cancel(repo)
+    check_daemon_crash(repo)
+    check_destroy(repo)
 
     assert repo.state("prod") == prod_state
     assert registry.downloads == {"archive": 1, "aws": 1, "random": 1}
