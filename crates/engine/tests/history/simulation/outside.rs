@@ -78,8 +78,9 @@ impl Outside {
                 && !record.confirmations.is_empty()
                 && record.applied_in.is_none()
                 && !record.is_rejected
+                // A confirmation that is about to be refused can name a run without a plan.
+                && self.plans.get(id).is_some_and(|plan| plan.changes() == changes)
                 && self.checkouts[id].workspace == workspace
-                && self.plans[id].changes() == changes
         });
         if let Some((earlier, _)) = earlier.max_by_key(|(id, _)| self.plans[id].started_at) {
             self.ledger.carry_confirmations(*earlier, run);
