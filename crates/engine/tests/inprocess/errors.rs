@@ -133,9 +133,7 @@ fn force_cancel_ends_run_despite_executor_errors() {
                 }
                 daemon.act(run, RunAction::Cancel);
                 daemon.advance(Duration::from_secs(1));
-                if !daemon.run(run).state.is_final() {
-                    daemon.act(run, RunAction::ForceCancel);
-                }
+                daemon.act_unless_final(run, RunAction::ForceCancel);
                 daemon.advance_by(Duration::from_secs(5), 3 * MINUTE);
                 let state = daemon.run(run).state;
                 let applied = stage == Stage::Apply && *point == Point::Settle && state == State::Applied;

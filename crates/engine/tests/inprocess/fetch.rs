@@ -160,13 +160,9 @@ fn fetch_executor_errors_never_strand_run() {
             daemon.advance(Duration::from_secs(2));
             world.executor().end_all();
             daemon.advance(Duration::from_secs(2));
-            if !daemon.run(run).state.is_final() {
-                daemon.act(run, RunAction::Cancel);
-                daemon.advance(Duration::from_secs(1));
-            }
-            if !daemon.run(run).state.is_final() {
-                daemon.act(run, RunAction::ForceCancel);
-            }
+            daemon.act_unless_final(run, RunAction::Cancel);
+            daemon.advance(Duration::from_secs(1));
+            daemon.act_unless_final(run, RunAction::ForceCancel);
             daemon.advance_by(Duration::from_secs(5), Duration::from_secs(120));
             let ended = daemon.run(run).state;
             let went_on = point == Point::Wait && ended.is_final();

@@ -379,6 +379,15 @@ impl TestDaemon {
         self.try_act("owner", run, action).unwrap()
     }
 
+    /// Performs `action` as `owner`, on a run that may finish first.
+    pub fn act_unless_final(&self, run: RunId, action: RunAction) {
+        match self.try_act("owner", run, action) {
+            Ok(_) => {}
+            Err(Refusal::Illegal(illegal)) if illegal.state.is_final() => {}
+            Err(refusal) => panic!("{action:?} was refused: {refusal}\n{}", self.describe()),
+        }
+    }
+
     pub fn try_act(&self, user: &str, run: RunId, action: RunAction) -> Result<Run, Refusal> {
         self.wait("it is recorded", self.engine().act(Principal::User(user), run, action, None))
     }
