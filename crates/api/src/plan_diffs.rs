@@ -4,8 +4,9 @@ use std::io::Read as _;
 use std::sync::Arc;
 
 use lifecycle::Stage;
-use review::{Filter, PlanDiff, PlanSecrets, Review, Warning};
-use store::Run;
+use lifecycle::id::RunId;
+use review::{Filter, PlanDiff, PlanSecrets, Review, Warning, stored_diff};
+use store::{Digest, Run};
 
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::AuthorizedRequest;
@@ -32,26 +33,38 @@ pub(crate) fn filter(request: &AuthorizedRequest) -> Result<Filter> {
 
 /// The diff of a run's plan, with the workspace's secrets masked. `None` if there is no plan yet.
 pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> {
-    let id = run.id;
-    let broken = move |error: &dyn std::error::Error| {
-        tracing::error!(%error, run = %id, "the JSON of a plan can't be read");
-        ApiError::internal()
-    };
     let Some(digest) = plan_json::masked_digest(run)? else { return Ok(None) };
-    if let Some(json) = api.diffs().get(id) {
-        return serde_json::from_slice(&json).map(Some).map_err(|error| broken(&error));
+    if let Some(json) = api.diffs().get(run.id) {
+        return serde_json::from_slice(&json).map(Some).map_err(|error| broken(run.id, &error));
     }
-    let plan = Reviewed::open(api.store().blobs(), run, digest).await?;
-    let log = log_tail(api, run).await?;
+    let mut diff = match stored(api, run).await? {
+        Some(diff) => diff,
+        None => compare(api, run, digest).await?,
+    };
+    // Paths in a warning contain the run's ID, which would make it differ between workspaces.
+    let log = String::from_utf8_lossy(&log_tail(api, run).await?).replace(&run.id.to_string(), "RUN");
+    diff.warnings.extend(Warning::in_log(&log));
+    api.diffs().insert(run.id, &diff);
+    Ok(Some(diff))
+}
+
+/// The diff from the end of the plan, if it has a usable one.
+async fn stored(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> {
+    let Some(digest) = run.plan.as_ref().and_then(|plan| plan.diff) else { return Ok(None) };
+    let Some(json) = store::unless_lost(api.store().blobs().read(digest).await)? else { return Ok(None) };
+    async_util::spawn_blocking(move || stored_diff::read(&json)).await.map_err(|error| broken(run.id, &error))
+}
+
+async fn compare(api: &ApiState, run: &Run, digest: Digest) -> Result<PlanDiff> {
+    let (id, plan) = (run.id, Reviewed::open(api.store().blobs(), run, digest).await?);
     let fits = plan.size() <= PlanDiff::MAX_PLAN_BYTES;
     let share = api.budget().take(if fits { plan.size() } else { 0 }).await?;
     let is_masked = run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some());
-    let api = api.clone();
     let read = async_util::spawn_blocking(move || {
         let _share = share;
         let diff = if fits {
             let mut json = Vec::with_capacity(usize::try_from(plan.size()).unwrap_or_default());
-            plan.reader().read_to_end(&mut json).map_err(|error| broken(&error))?;
+            plan.reader().read_to_end(&mut json).map_err(|error| broken(id, &error))?;
             PlanDiff::read(&json, is_masked, PlanDiff::MAX_DIFF_BYTES)
         } else {
             Review::read(plan.reader()).and_then(|mut review| {
@@ -61,14 +74,14 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
                 Ok(PlanDiff::outline(&review, is_masked))
             })
         };
-        let mut diff = diff.map_err(|error| broken(&error))?;
-        // Paths in a warning contain the run's ID, which would make it differ between workspaces.
-        let log = String::from_utf8_lossy(&log).replace(&id.to_string(), "RUN");
-        diff.warnings.extend(Warning::in_log(&log));
-        api.diffs().insert(id, &diff);
-        Ok(Some(diff))
+        diff.map_err(|error| broken(id, &error))
     });
-    read.await.map_err(|error| broken(&error))?
+    read.await.map_err(|error| broken(id, &error))?
+}
+
+fn broken(run: RunId, error: &dyn std::error::Error) -> ApiError {
+    tracing::error!(%error, %run, "the JSON of a plan can't be read");
+    ApiError::internal()
 }
 
 async fn log_tail(api: &ApiState, run: &Run) -> Result<bytes::Bytes> {

@@ -52,6 +52,7 @@ mod side;
 pub mod state;
 mod state_marks;
 mod steps;
+pub mod stored_diff;
 mod summary;
 mod text_diff;
 mod tree;

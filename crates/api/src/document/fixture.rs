@@ -54,6 +54,7 @@ pub(crate) fn plan() -> PlanSummary {
         plan_digest: Digest::of(b"plan"),
         plan_json: Some(Digest::of(b"{}")),
         masked_plan_json: None,
+        diff: None,
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,

@@ -5,10 +5,10 @@ use std::io::Read as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
-use futures::future::try_join;
+use futures::future::{OptionFuture, try_join};
 use lifecycle::id::StateVersionId;
 use lifecycle::{PlanOutcome, Stage};
-use review::Summary;
+use review::{Summary, stored_diff};
 use store::{Digest, PlanSummary, Run};
 
 use super::provider_schemas;
@@ -24,6 +24,7 @@ pub(super) struct Plan {
     digest: Digest,
     json: Digest,
     masked_json: Option<Digest>,
+    diff: Option<Digest>,
     provider_schemas: Option<Digest>,
     state: Option<StateVersionId>,
     generated_configuration: bool,
@@ -45,6 +46,7 @@ impl Plan {
             plan_digest: self.digest,
             plan_json: Some(self.json),
             masked_plan_json: self.masked_json,
+            diff: self.diff,
             provider_schemas: self.provider_schemas,
             state: self.state,
             generated_configuration: self.generated_configuration,
@@ -67,6 +69,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let mask = secrets::mask_of_run(context, run).await?;
     let state = crate::logs::marked::state(context, run).await?;
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
+    let is_in_change = run.options.change.is_some();
     open_required(&run_dir.plan())?;
     let mut file = open_required(&path)?;
     // A large plan has tens of megabytes.
@@ -75,6 +78,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
         let plan = Summary::of(&json).map_err(|error| StageError::Permanent(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
+        let original = (is_in_change && json.len() <= stored_diff::MAX_PLAN_BYTES).then(|| json.clone());
         // Mask now, because the run's secrets are unavailable once it finishes.
         let former = runner::Mask::of(&review::Maskable::of(&json, &state).former);
         let mut is_masked = false;
@@ -82,11 +86,17 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
             is_masked |= mask.apply_to_json(&mut json)?;
         }
         let masked = is_masked.then_some(json);
-        Ok::<_, StageError>((plan, masked, schemas))
+        // Its own task, because no failure of the comparison may fail the plan.
+        let diff = original.map(|original| {
+            let masked = masked.clone();
+            async_util::spawn_blocking(move || stored_diff::write(&original, masked.as_deref()))
+        });
+        Ok::<_, StageError>((plan, masked, schemas, diff))
     });
     let (plan, json) =
         try_join(blobs.adopt_file(run_dir.plan()), blobs.adopt_file(run_dir.plan_json())).await?;
-    let (file, masked, schemas) = read.await.map_err(|error| StageError::from_join_error(&error))??;
+    let (file, masked, schemas, diff) = read.await.map_err(|error| StageError::from_join_error(&error))??;
+    let diff = OptionFuture::from(diff).await.and_then(Result::ok).flatten();
     let keep = async |bytes: Option<Vec<u8>>| match bytes {
         Some(bytes) => blobs.put_bytes(bytes).await.map(|blob| Some(blob.digest)),
         None => Ok(None),
@@ -97,6 +107,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         digest: plan.digest,
         json: json.digest,
         masked_json: keep(masked).await?,
+        diff: keep(diff).await?,
         provider_schemas: keep(schemas).await?,
         plain_variables: crate::runs::run_variables::store_plain(context, run, run_dir).await?,
         state: read_json(&run_dir.planned_on())?.flatten(),

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use review::edits::{Edits, Grouper, Printer};
-use review::{PlanDiff, Warning};
+use review::{PlanDiff, Warning, stored_diff};
+use sha2::{Digest as _, Sha256};
 
 /// By path, such as `terraform/default-tag/dev.json`.
 pub(crate) static FILES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
@@ -46,4 +47,28 @@ pub(crate) fn printed(edit: &str, expands: bool) -> String {
     let names = environments(edit);
     let edits = grouped(names.iter().map(|name| diff(&format!("{edit}/{name}"))));
     Printer { names: &names, expands, paint: &|_, text| text.to_owned() }.lines(&edits).join("\n")
+}
+
+#[test]
+fn stored_diffs_change_only_with_their_format() {
+    let mut all = Sha256::new();
+    for (path, json) in FILES.iter().filter(|(path, _)| path.ends_with("/dev.json")) {
+        let stored = stored_diff::write(json.as_bytes(), None).unwrap();
+        let compared = PlanDiff::read(json.as_bytes(), false, PlanDiff::MAX_DIFF_BYTES).unwrap();
+        assert_eq!(stored_diff::read(&stored), Some(compared), "{path}");
+        all.update(stored);
+    }
+    let found = (stored_diff::FORMAT, text::hex(&all.finalize()[..8]));
+    assert_eq!(
+        found,
+        (1, "8c351b6a6dd103ff".to_owned()),
+        "increase `stored_diff::FORMAT`, unless only the recordings changed"
+    );
+}
+
+#[test]
+fn stored_diff_of_another_format_is_ignored() {
+    let stored = |format: u32| serde_json::to_vec(&(format, PlanDiff::default())).unwrap();
+    assert!(stored_diff::read(&stored(stored_diff::FORMAT)).is_some());
+    assert!(stored_diff::read(&stored(stored_diff::FORMAT + 1)).is_none());
 }

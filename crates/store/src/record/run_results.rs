@@ -38,6 +38,9 @@ pub struct PlanSummary {
     /// The JSON plan with the workspace's sensitive values masked, if it contains any.
     #[serde(default)]
     pub masked_plan_json: Option<Digest>,
+    /// The blob with the [diff](review::stored_diff) of a plan that belongs to a change. It is derived, and may be lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff: Option<Digest>,
     /// The provider schemas of a saved plan, which the Terraform CLI needs to render it.
     #[serde(default)]
     pub provider_schemas: Option<Digest>,

@@ -219,6 +219,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
         plan_digest: Digest::of(b"plan"),
         plan_json: Some(Digest::of(b"json")),
         masked_plan_json: None,
+        diff: None,
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,

@@ -324,6 +324,7 @@ pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
         plan_digest: store::Digest::of(b"plan"),
         plan_json: Some(json),
         masked_plan_json: None,
+        diff: None,
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
