@@ -48,6 +48,16 @@ impl Client {
             .await
     }
 
+    /// Lists up to `count` of the plans that wait for the caller, after skipping `first`. Those of wide changes come last.
+    pub async fn awaited_approvals_from(
+        &self,
+        first: u64,
+        count: u32,
+    ) -> Result<Vec<RunApprovals>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "approvals"]);
+        self.get_json(url, &[("first", first.to_string()), ("count", count.to_string())]).await
+    }
+
     /// Returns the order, rules, freezes and policy sets that bind a workspace.
     pub async fn governance(&self, workspace_id: &str) -> Result<Governance, ClientError> {
         self.get_json(self.extension_url(["workspaces", workspace_id, "governance"]), &[]).await

@@ -1,13 +1,16 @@
 //! The plans that wait for the signed-in user.
 
 use askama::Template;
-use axum::extract::Path;
+use axum::extract::{Path, Query};
 use axum::response::Html;
 use wire::RunApprovals;
 
 use crate::frame::{Layout, page};
+use crate::parts::{PageLinks, PageQuery};
 use crate::problem::Result;
 use crate::session::CurrentUser;
+
+const PAGE_SIZE: u32 = 50;
 
 #[derive(Template)]
 #[template(path = "approvals.html")]
@@ -15,9 +18,22 @@ struct ApprovalsPage {
     frame: Layout,
     organization: String,
     runs: Vec<RunApprovals>,
+    pages: PageLinks,
 }
 
-pub(crate) async fn show(visitor: CurrentUser, Path(organization): Path<String>) -> Result<Html<String>> {
-    let runs = visitor.client.in_organization(&organization).awaited_approvals().await?;
-    page(&ApprovalsPage { frame: Layout::new(&visitor, &organization, "approvals"), organization, runs })
+pub(crate) async fn show(
+    visitor: CurrentUser,
+    Path(organization): Path<String>,
+    Query(query): Query<PageQuery>,
+) -> Result<Html<String>> {
+    let (client, first) = (visitor.client.in_organization(&organization), u64::from(query.number() - 1));
+    let mut runs = client.awaited_approvals_from(first * u64::from(PAGE_SIZE), PAGE_SIZE + 1).await?;
+    let pages = query.links(runs.len() > PAGE_SIZE as usize);
+    runs.truncate(PAGE_SIZE as usize);
+    page(&ApprovalsPage {
+        frame: Layout::new(&visitor, &organization, "approvals"),
+        organization,
+        runs,
+        pages,
+    })
 }

@@ -12,12 +12,11 @@ use axum::response::Html;
 use client::{Decision, Tone};
 use review::Filter;
 use review::edits::{Section, SharedWarning};
-use serde::Deserialize;
 use wire::{ChangeReview, ChangeRun, ChangeSummary, SelectedRun};
 
 use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
-use crate::parts::PageLinks;
+use crate::parts::{PageLinks, PageQuery};
 use crate::plan::{Blocks, PlanQuery, Plans};
 use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
@@ -32,24 +31,13 @@ struct ListPage {
     pages: PageLinks,
 }
 
-#[derive(Deserialize)]
-pub(crate) struct ListQuery {
-    #[serde(default)]
-    page: String,
-}
-
 pub(crate) async fn list(
     visitor: CurrentUser,
     Path(organization): Path<String>,
-    Query(query): Query<ListQuery>,
+    Query(query): Query<PageQuery>,
 ) -> Result<Html<String>> {
-    let number: u32 = query.page.parse().unwrap_or(1).max(1);
-    let found = visitor.client.in_organization(&organization).list_changes(number, PAGE_SIZE).await?;
-    let pages = PageLinks {
-        total: None,
-        previous: (number > 1).then(|| format!("?page={}", number - 1)),
-        next: found.has_more.then(|| format!("?page={}", number + 1)),
-    };
+    let found = visitor.client.in_organization(&organization).list_changes(query.number(), PAGE_SIZE).await?;
+    let pages = query.links(found.has_more);
     page(&ListPage { frame: Layout::new(&visitor, &organization, "changes"), changes: found.changes, pages })
 }
 

@@ -169,6 +169,29 @@ impl PageLinks {
     }
 }
 
+/// The query of a list that has no other parameter, and no total.
+#[derive(serde::Deserialize)]
+pub(crate) struct PageQuery {
+    #[serde(default)]
+    page: String,
+}
+
+impl PageQuery {
+    /// From 1.
+    pub(crate) fn number(&self) -> u32 {
+        self.page.parse().unwrap_or(1).max(1)
+    }
+
+    pub(crate) fn links(&self, has_more: bool) -> PageLinks {
+        let number = u64::from(self.number());
+        PageLinks {
+            total: None,
+            previous: (number > 1).then(|| format!("?page={}", number - 1)),
+            next: has_more.then(|| format!("?page={}", number + 1)),
+        }
+    }
+}
+
 /// The badge of a workspace whose last drift check was not clean.
 pub(crate) const fn drift(drift: &wire::Drift) -> Option<&'static str> {
     match (drift.status, drift.checked_at) {

@@ -158,3 +158,46 @@ async fn change_of_a_push_includes_the_destroy_of_a_deleted_root() {
         ["push", &commit, "Edit <a/main.tf>"]
     );
 }
+
+#[tokio::test]
+async fn page_of_waiting_plans_counts_only_those_that_wait_for_the_user() {
+    let world = frozen_change().await;
+    let client = world.client("owner");
+    for (first, count, expected) in [(0, 1, &["c"][..]), (0, 0, &[]), (1, 50, &[])] {
+        let found = client.awaited_approvals_from(first, count).await.unwrap();
+        assert_eq!(Vec::from_iter(found.iter().map(|run| run.workspace.as_str())), expected);
+    }
+    let html = page(&world, "owner", "approvals").await;
+    assert!(html.contains("workspaces/c/runs") && !html.contains("rel=\"next\""), "{html}");
+    let html = page(&world, "owner", "approvals?page=2").await;
+    assert!(html.contains("No further plan") && html.contains("href=\"?page=1\""), "{html}");
+}
+
+#[tokio::test]
+async fn stored_diff_is_masked_and_replaced_if_it_is_lost() {
+    let main = |index: u8| {
+        format!(
+            "variable \"texts\" {{}}\nresource \"terraform_data\" \"login\" {{ input = var.texts[{index}] }}"
+        )
+    };
+    let secrets = r#"sensitive_variables = { texts = ["SECRET-1", "SECRET-2"] }"#;
+    let mut world = Setup::new().workspace_with("net", &main(0), |net| net.with(secrets)).start();
+    world.auto_applies("net", "Applied").await;
+    std::fs::write(world.source("net").join("main.tf"), main(1)).unwrap();
+    assert_eq!(piped(&world, "owner", "run start net* --follow", "").0, 4);
+    let entries = |path| std::fs::read_dir(path).into_iter().flatten().map(|entry| entry.unwrap().path());
+    let blobs = entries(world.data_dir().join("blobs")).flat_map(entries);
+    let texts = blobs.filter_map(|path| Some((std::fs::read_to_string(&path).ok()?, path)));
+    let diffs =
+        Vec::from_iter(texts.filter(|(text, _)| review::stored_diff::read(text.as_bytes()).is_some()));
+    let [(text, path)] = &diffs[..] else { panic!("{diffs:?}") };
+    assert!(text.contains("input") && !text.contains("SECRET"), "{text}");
+
+    let shown = json_of(&world, "change show latest");
+    assert!(shown["edits"].to_string().contains("terraform_data.login"), "{shown}");
+    world.stop_daemon();
+    std::fs::remove_file(path).unwrap();
+    world.start_daemon();
+    let again = json_of(&world, "change show latest");
+    assert_eq!([&again["edits"], &again["groups"]], [&shown["edits"], &shown["groups"]]);
+}

@@ -1,11 +1,12 @@
 //! Confirmations, approvals and freezes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use engine::ListedFreeze;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::controls::Freeze;
+use lifecycle::id::ChangeId;
 use lifecycle::readiness::{Blocker, Readiness};
 use store::{Run, Workspace};
 use wire::{Comment, EndedFreeze, NewConfirmation, NewFreeze, RuleStatus, RunApprovals};
@@ -32,7 +33,32 @@ pub(super) async fn approvals(on: OnRun, _: AuthorizedRequest) -> Result<Plain<R
     Ok(Plain(document(&on.reader.user, &on.run, &on.workspace, &readiness)))
 }
 
-pub(super) async fn awaited(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<RunApprovals>>> {
+pub(super) const AWAITED_PARAMETERS: [Parameter; 2] = [
+    Parameter::new("first", "How many plans to skip."),
+    Parameter::new(
+        "count",
+        "The number of plans; the default is all. With it, the changes that have more than 50 waiting plans come last.",
+    ),
+];
+
+/// A change with more waiting plans would hide all later plans from the first page.
+const WIDE_CHANGE: usize = 50;
+/// How many plans are examined at once for a page.
+const BATCH: usize = 64;
+
+/// A part of a list.
+#[derive(Clone, Copy, Default)]
+struct Window {
+    first: usize,
+    count: Option<usize>,
+}
+
+pub(super) async fn awaited(
+    on: InOrganization,
+    request: AuthorizedRequest,
+) -> Result<Plain<Vec<RunApprovals>>> {
+    let window =
+        Window { first: request.query.number("first")?.unwrap_or(0), count: request.query.number("count")? };
     let user = &on.reader.user;
     let is_owner = user.permissions(on.id).contains(OrganizationPermissionSet::OWN);
     let is_candidate = |run: &Run, workspace: &Workspace| {
@@ -40,7 +66,7 @@ pub(super) async fn awaited(on: InOrganization, _: AuthorizedRequest) -> Result<
     };
     let is_awaited =
         |readiness: &Readiness| readiness.awaits(&user.name) || is_owner && readiness.is_deadlocked();
-    Ok(Plain(waiting_plans(&on.reader, is_candidate, is_awaited).await?))
+    Ok(Plain(waiting_plans(&on.reader, is_candidate, is_awaited, window).await?))
 }
 
 pub(super) const APPLIES_PARAMETERS: [Parameter; 1] =
@@ -61,7 +87,7 @@ pub(super) async fn frozen_applies(
             && freezes.reduce(|all, one| all && one) == Some(true)
     };
     let is_visible = |_: &Run, workspace: &Workspace| on.reader.user.access(workspace).allows(Action::Read);
-    Ok(Plain(waiting_plans(&on.reader, is_visible, starts).await?))
+    Ok(Plain(waiting_plans(&on.reader, is_visible, starts, Window::default()).await?))
 }
 
 /// Lists the waiting plans that pass both tests, oldest first.
@@ -69,6 +95,7 @@ async fn waiting_plans(
     Reader { api, user }: &Reader,
     is_candidate: impl Fn(&Run, &Workspace) -> bool,
     is_wanted: impl Fn(&Readiness) -> bool,
+    Window { first, count }: Window,
 ) -> Result<Vec<RunApprovals>> {
     let mut runs = api.store().non_final_runs().await?;
     runs.retain(|run| run.state.has_waiting_plan());
@@ -78,9 +105,27 @@ async fn waiting_plans(
     let mut pairs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
     pairs.retain(|(run, workspace)| is_candidate(run, workspace));
-    let readiness = api.engine().readiness(user.principal(), &pairs).await?;
-    let wanted = pairs.iter().zip(&readiness).filter(|(_, readiness)| is_wanted(readiness));
-    Ok(wanted.map(|((run, workspace), readiness)| document(user, run, workspace, readiness)).collect())
+    let (mut batch_size, mut end) = (usize::MAX, usize::MAX);
+    if let Some(count) = count {
+        (batch_size, end) = (BATCH, first.saturating_add(count));
+        put_wide_changes_last(&mut pairs, |(run, _)| run.options.change);
+    }
+    let mut found = Vec::new();
+    for batch in pairs.chunks(batch_size) {
+        let readiness = api.engine().readiness(user.principal(), batch).await?;
+        let wanted = batch.iter().zip(&readiness).filter(|(_, readiness)| is_wanted(readiness));
+        found.extend(wanted.map(|((run, workspace), readiness)| document(user, run, workspace, readiness)));
+        if found.len() >= end {
+            break;
+        }
+    }
+    Ok(found.into_iter().take(end).skip(first).collect())
+}
+
+fn put_wide_changes_last<T>(plans: &mut [T], change: impl Fn(&T) -> Option<ChangeId>) {
+    let mut sizes = HashMap::<_, usize>::new();
+    plans.iter().filter_map(&change).for_each(|id| *sizes.entry(id).or_default() += 1);
+    plans.sort_by_key(|plan| change(plan).is_some_and(|id| sizes[&id] > WIDE_CHANGE));
 }
 
 fn is_confirmable(run: &Run) -> bool {
@@ -143,4 +188,20 @@ pub(super) fn freeze(ListedFreeze { freeze, is_active, from, minutes }: ListedFr
     (document.is_active, document.started_by) = (is_active, freeze.started_by);
     (document.from, document.until, document.minutes) = (from, freeze.until, minutes);
     document
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn later_plans_come_before_a_wide_change() {
+        let [wide, small] = [1, 2].map(|number| Some(ChangeId::from_entropy([number; 16])));
+        let changes = [vec![wide; WIDE_CHANGE + 1], vec![small; WIDE_CHANGE], vec![None; WIDE_CHANGE + 1]];
+        let mut plans = Vec::from_iter(changes.concat().into_iter().enumerate());
+        let mut expected = plans.clone();
+        expected.rotate_left(WIDE_CHANGE + 1);
+        put_wide_changes_last(&mut plans, |(_, change)| *change);
+        assert_eq!(plans, expected);
+    }
 }

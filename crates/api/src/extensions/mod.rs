@@ -176,6 +176,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .to(controls::approvals),
         get("/api/signalbox/v1/organizations/{organization}/approvals", Visible)
             .summary("Lists the plans that wait for the caller, and for owners, those that too few people can approve.")
+            .parameters(&controls::AWAITED_PARAMETERS)
             .to(controls::awaited),
         get("/api/signalbox/v1/freezes", OrganizationPermissionSet::MEMBER)
             .summary("Lists the current and future freezes of the workspaces that the caller may read.")
