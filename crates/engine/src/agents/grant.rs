@@ -34,6 +34,8 @@ pub enum JobInput {
 impl Engine {
     /// Starts a claimed job, and launches the run's stage in the same transaction. Idempotent.
     pub async fn start_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
+        // An earlier claim, or the token of a single job, may name a run that is being ended.
+        self.context.withheld.released(ticket.run).await;
         let grant = self.grant_job(caller, ticket).await?;
         self.context.store.mark_launch(ticket.run, ticket.stage).await?;
         Ok(grant)
