@@ -13,7 +13,7 @@ const ROTATION: usize = 6;
 const MAX_IN_FLIGHT: usize = 4;
 
 /// See [`store::Records::queue_stamps`].
-type Stamp = [i64; 3];
+pub(super) type Stamp = [i64; 3];
 
 #[derive(Debug)]
 struct Known {

@@ -21,7 +21,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use super::messages::{Changes, WorkspacesMessage};
-use super::rounds::Rounds;
+use super::rounds::{Rounds, Stamp};
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
 use crate::actors::supervise::{Children, Exhausted, Policy, stop_children};
 use crate::context::{Context, slot_limits};
@@ -44,6 +44,8 @@ pub(crate) struct WorkspacesState {
     rounds: Rounds,
     /// The store's revision and the freezes at the last round.
     seen: (Revision, Vec<Freeze>),
+    /// The queues at that revision. `None` before the first round.
+    stamps: Option<HashMap<WorkspaceId, Stamp>>,
     /// Whether a configuration change has yet to be synced to the store.
     sync_due: bool,
     /// When failed cleanups were last retried.
@@ -104,6 +106,7 @@ impl Actor for Workspaces {
             reconciling: asked,
             rounds: Rounds::default(),
             seen: Default::default(),
+            stamps: None,
             sync_due: true,
             cleaned_up_at: now,
             started_at: now,
@@ -247,11 +250,15 @@ impl WorkspacesState {
         Ok(())
     }
 
-    /// Finds the workspaces that may need a step, with one query, and returns their number.
+    /// Finds the workspaces that may need a step, with at most one query, and returns their number.
     async fn begin_round(&mut self) -> usize {
         let now = (self.context.store.revision(), self.context.current_freezes());
-        let stamps = match self.context.store.queue_stamps().await {
-            Ok(stamps) => stamps,
+        let stamps = match self.stamps.take().filter(|_| now.0 == self.seen.0) {
+            Some(unchanged) => Ok(unchanged),
+            None => self.context.store.queue_stamps().await,
+        };
+        let stamps = match stamps {
+            Ok(stamps) => self.stamps.insert(stamps),
             Err(error) => {
                 tracing::error!(%error, "runs can't be read; trying again");
                 return self.children.alive().count();
@@ -264,7 +271,7 @@ impl WorkspacesState {
         let is_forced =
             |id: &WorkspaceId| has_new_freezes || !stamps.contains_key(id) || !slots.granted(*id).is_empty();
         let forced = self.children.alive().map(|(id, _)| *id).filter(is_forced);
-        self.rounds.begin(&stamps, was_written, forced)
+        self.rounds.begin(stamps, was_written, forced)
     }
 
     async fn wake_due(&mut self, myself: &ActorRef<WorkspacesMessage>) -> Result<(), ActorProcessingErr> {
