@@ -53,7 +53,11 @@ pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::
 
 /// The run directories that still have working files. Blocks.
 fn dirty_run_dirs(data_dir: &Path) -> Vec<RunDir> {
+    run_dirs(data_dir).filter(|run_dir| !run_dir.check_clean()).collect()
+}
+
+/// The directories of all runs. Blocks.
+pub(super) fn run_dirs(data_dir: &Path) -> impl Iterator<Item = RunDir> {
     let entries = std::fs::read_dir(data_dir.join("runs")).into_iter().flatten().flatten();
-    let runs = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    runs.map(|run| RunDir::new(data_dir, run)).filter(|run_dir| !run_dir.is_clean()).collect()
+    entries.filter_map(|entry| Some(RunDir::new(data_dir, entry.file_name().to_str()?.parse().ok()?)))
 }

@@ -10,6 +10,7 @@ use lifecycle::id::RunId;
 use lifecycle::retention::Retention;
 use store::{Error, Expired, Object, ObjectFilter, Origin, PolicySet, PolicySetVersion, SweepStats, Token};
 
+use super::leftovers::run_dirs;
 use crate::context::Context;
 use runner::RunDir;
 
@@ -156,18 +157,17 @@ async fn remove_directories(context: &Context, runs: Vec<RunId>) {
 
 /// Removes run directories whose record was deleted before a crash.
 async fn remove_orphans(context: &Context) {
-    let runs = context.data_dir.join("runs");
+    let (data_dir, limit) = (context.data_dir.clone(), SystemTime::now() - ORPHAN_AGE);
     let listed = move || -> Vec<RunId> {
-        let old = |entry: &std::fs::DirEntry| {
-            let modified = entry.metadata().and_then(|metadata| metadata.modified());
-            modified.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= ORPHAN_AGE))
-        };
-        let entries = std::fs::read_dir(runs).into_iter().flatten().flatten().filter(old);
-        entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+        run_dirs(&data_dir)
+            .filter(|run_dir| run_dir.is_older_than(limit))
+            .map(|run_dir| run_dir.run())
+            .collect()
     };
     let Ok(old) = async_util::spawn_blocking(listed).await else { return };
+    let Ok(recorded) = context.store.run_versions(&old).await else { return };
     let mut orphans = Vec::new();
-    for run in old {
+    for run in old.into_iter().filter(|run| !recorded.contains_key(run)) {
         if matches!(context.store.run(run).await, Err(Error::NotFound(_))) {
             orphans.push(run);
         }

@@ -3,13 +3,17 @@
 use std::collections::BTreeSet;
 use std::fs::DirEntry;
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use lifecycle::Stage;
 
 use super::RunDir;
 use crate::workdir;
+
+/// The modification time of a directory that was found clean. Any new entry replaces it.
+const CLEAN: SystemTime = SystemTime::UNIX_EPOCH;
 
 impl RunDir {
     /// A marker that the working directory holds a state that could not be stored.
@@ -33,15 +37,37 @@ impl RunDir {
         self.unstored_state_marker().try_exists().unwrap_or_else(|error| files::is_transient(&error))
     }
 
-    /// Whether the directory was last modified before `time`.
+    /// Whether the directory was last modified, or [marked as clean](Self::check_clean), before `time`.
     pub fn is_older_than(&self, time: SystemTime) -> bool {
-        let changed = std::fs::metadata(&self.root).and_then(|metadata| metadata.modified());
+        let changed = std::fs::metadata(&self.root).and_then(|found| match found.modified()? {
+            CLEAN => Ok(CLEAN + Duration::from_secs(found.ctime().unsigned_abs())),
+            modified => Ok(modified),
+        });
         changed.is_ok_and(|changed| changed < time)
     }
 
     /// Whether cleanup has nothing left to remove.
     pub fn is_clean(&self) -> bool {
         self.leftovers().is_ok_and(|leftovers| leftovers.is_empty())
+    }
+
+    /// Like [`is_clean`](Self::is_clean), but marks a clean directory, so that the next call reads only its metadata.
+    pub fn check_clean(&self) -> bool {
+        if std::fs::metadata(&self.root).and_then(|found| found.modified()).is_ok_and(|at| at == CLEAN) {
+            return true;
+        }
+        if !self.is_clean() {
+            return false;
+        }
+        let set_time = |time| std::fs::File::open(&self.root).and_then(|root| root.set_modified(time));
+        // Without the mark it is only listed again.
+        let _ = set_time(CLEAN);
+        // The mark would hide an entry that was added just before it.
+        let is_clean = self.is_clean();
+        if !is_clean {
+            let _ = set_time(SystemTime::now());
+        }
+        is_clean
     }
 
     /// Removes everything except claims, results, logs and any retained state. Also removes the logs of the stages in
@@ -93,7 +119,8 @@ impl RunDir {
     /// [`clean_up`](Self::clean_up) on a thread that may block: a working directory can hold hundreds of megabytes of
     /// providers.
     pub async fn clean_up_in_background(self, logs: BTreeSet<Stage>) -> io::Result<()> {
-        async_util::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
+        let clean_up = move || self.clean_up(&logs).inspect(|()| _ = self.check_clean());
+        async_util::spawn_blocking(clean_up).await.map_err(io::Error::other)?
     }
 
     /// Like [`clean_up`](Self::clean_up), but also removes claims, results and logs unless a state is retained.
@@ -180,6 +207,18 @@ mod tests {
         assert!(run_dir.execution(Stage::Plan).join("result.json").exists());
         assert!(!run_dir.log(Stage::Plan).exists());
         run_dir.clean_up(&logs).unwrap();
+    }
+
+    #[test]
+    fn clean_directory_is_marked_until_it_gets_an_entry() {
+        let (_dir, run_dir) = run_dir();
+        let is_marked = || run_dir.root().metadata().unwrap().modified().unwrap() == CLEAN;
+        assert!(!run_dir.check_clean() && !is_marked());
+        run_dir.clean_up(&BTreeSet::new()).unwrap();
+        assert!(run_dir.check_clean() && is_marked());
+        assert!(!run_dir.is_older_than(SystemTime::now() - Duration::from_hours(1)));
+        std::fs::write(run_dir.job(Stage::Plan), "secrets").unwrap();
+        assert!(!run_dir.check_clean() && !is_marked());
     }
 
     #[test]
