@@ -322,7 +322,8 @@ pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> 
 /// Returns a page without a total, counting only enough rows to choose a strategy.
 pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
     let mut count = Statement::new("SELECT count(*) FROM (SELECT 1 FROM runs r ");
-    push_conditions(&mut count, filter, Strategy::Index);
+    // No index serves a search, so counting its matches would read the runs twice.
+    push_conditions(&mut count, &RunFilter { search: None, ..filter.clone() }, Strategy::Index);
     count.push(" LIMIT ").push_bind(MAX_SORTED_ROWS + 1).push(") found");
     let found: i64 = count.one(db).await?;
     let mut items = newest(db, filter, found, page.limit() + 1, page.offset()).await?;
@@ -360,7 +361,8 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
         created_before,
     } = filter;
 
-    if commit.is_some() || search.is_some() {
+    let may_be_commit = search.as_ref().is_some_and(|text| text.bytes().all(|byte| byte.is_ascii_hexdigit()));
+    if commit.is_some() || may_be_commit {
         sql.push("LEFT JOIN configuration_versions c ON c.id = r.configuration_version ");
     }
     sql.push("WHERE true");
@@ -401,9 +403,8 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Strategy) {
     }
     if let Some(search) = search {
         let pattern = format!("%{}%", literal(&search.to_lowercase()));
-        for (column, before) in
-            [("r.id", " AND ("), ("r.message", " OR "), ("r.created_by", " OR "), ("c.commit_sha", " OR ")]
-        {
+        let own = [("r.id", " AND ("), ("r.message", " OR "), ("r.created_by", " OR ")];
+        for (column, before) in own.into_iter().chain(may_be_commit.then_some(("c.commit_sha", " OR "))) {
             sql.push(before)
                 .push("lower(")
                 .push(column)
