@@ -73,6 +73,10 @@ fn name(path: &Path) -> &[u8] {
     path.as_os_str().as_bytes()
 }
 
+fn attribute_files(fetched: &FetchedCommit) -> impl Iterator<Item = git::TreeEntry<'_>> {
+    fetched.listing.iter().filter(|listed| name(listed.path).ends_with(b".gitattributes"))
+}
+
 /// Identifies everything besides a file's object that decides its content. `None` if a filter program may.
 fn conversions(fetched: &FetchedCommit) -> Option<Checksum> {
     let config = fetched.repository.output(&["config", "--list", "-z"]).ok()?;
@@ -84,7 +88,7 @@ fn conversions(fetched: &FetchedCommit) -> Option<Checksum> {
         let converts = ["core.autocrlf", "core.eol", "core.attributesfile", "attr."];
         inputs.extend(converts.iter().any(|key| setting.starts_with(key.as_bytes())).then_some(setting));
     }
-    for listed in fetched.listing.iter().filter(|listed| name(listed.path).ends_with(b".gitattributes")) {
+    for listed in attribute_files(fetched) {
         inputs.extend([name(listed.path), listed.object.as_bytes()]);
     }
     Some(checksum(&inputs))
@@ -104,7 +108,10 @@ fn archive(
     let settings =
         ["filter.lfs.process=", "filter.lfs.smudge=", "filter.lfs.required=false", "tar.umask=0022"];
     let mut command = fetched.repository.command(settings.map(|setting| ["-c", setting]).as_flattened());
-    command.args(["--literal-pathspecs", "archive", "--format=tar", "--", &fetched.commit.sha]).args(named);
+    command.args(["--literal-pathspecs", "archive", "--format=tar"]);
+    // Git otherwise reads every tree of the commit to find attributes. A bare repository has none in a work tree.
+    command.args(attribute_files(fetched).next().is_none().then_some("--worktree-attributes"));
+    command.args(["--", &fetched.commit.sha]).args(named);
     let mut child =
         KillOnDrop(command.stdout(Stdio::piped()).spawn().map_err(|cause| failed(Failure::Start(cause)))?);
     let stream =
