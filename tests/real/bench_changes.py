@@ -16,6 +16,7 @@ from bench_vcs import count_runs, peak_megabytes, query, report
 from harness.daemon import Daemon
 from harness.forge_stubs import GitHub
 from harness.recordings import recorded_plans
+from harness.reference import ENVIRONMENTS
 from harness.tools import TOOLS, Engine
 from harness.usage import CpuMeter, outside_engine, step_seconds
 from harness.util import execute, write_files
@@ -25,6 +26,11 @@ RESOURCES = 1000
 SLOTS = 4
 TEMPLATE = 'variable "image" { default = "v1" }\nresource "terraform_data" "app" { input = var.image }\n'
 EDIT = "tag-and-open-database"
+PLAN_BLOBS = ("plan-json", "diff")
+RECORDED_TERRAFORM = """#!/bin/sh
+if [ "$1" = show ] && [ -f recorded.json ]; then exec cat recorded.json; fi
+exec terraform "$@"
+"""
 MODULE = 'variable "size" {{}}\nresource "random_pet" "name" {{ prefix = "release{}" }}\n'
 
 
@@ -51,31 +57,59 @@ def store_beside(blob: Path, content: bytes) -> str:
     return digest
 
 
+def waiting_blob(daemon: Daemon, workspace: str, field: str) -> Path:
+    own = f"workspace = (SELECT id FROM workspaces WHERE name = '{workspace}')"
+    (digest,) = query(daemon, f"SELECT plan ->> '{field}' FROM runs WHERE final = 0 AND {own}")
+    (path,) = daemon.data_dir.rglob(f"*{digest[2:]}")
+    return path
+
+
+def plan_recordings(daemon: Daemon) -> None:
+    """Leaves a change in which a workspace for each environment waits with the recorded plan as its own."""
+    for environment, recorded in recorded_plans(EDIT).items():
+        (daemon.directory / f"sources/original-{environment}/recorded.json").write_bytes(recorded)
+    daemon.cli("run", "start", "original-*", "--var", "image=v2", "--follow", status=4)
+
+
 def copy_records(daemon: Daemon, names: list[str]) -> None:
     """Gives each workspace a waiting run with its own variant of a recorded plan, and a large state."""
-    (original,) = query(daemon, "SELECT plan ->> 'plan-json' FROM runs WHERE final = 0")
-    (path,) = daemon.data_dir.rglob(f"*{original[2:]}")
-
-    script = """BEGIN; CREATE TEMP TABLE r AS SELECT * FROM runs WHERE final = 0;
-        CREATE TEMP TABLE s AS SELECT * FROM state_versions ORDER BY seq DESC LIMIT 1;"""
-    for name, (environment, recorded) in zip(names, cycle(recorded_plans(EDIT).items())):
-        plan = store_beside(path, recorded.replace(f"shop-{environment}".encode(), name.encode()))
+    originals = {
+        environment: {field: waiting_blob(daemon, f"original-{environment}", field) for field in PLAN_BLOBS}
+        for environment in ENVIRONMENTS
+    }
+    of_template = f"workspace = (SELECT id FROM workspaces WHERE name = 'original-{ENVIRONMENTS[-1]}')"
+    script = f"""BEGIN; CREATE TEMP TABLE r AS SELECT * FROM runs WHERE final = 0 AND {of_template};
+        CREATE TEMP TABLE s AS SELECT * FROM state_versions WHERE {of_template};
+        UPDATE r SET seq = (SELECT max(seq) FROM runs);
+        UPDATE s SET seq = (SELECT max(seq) FROM state_versions);"""
+    for number, (name, (environment, blobs)) in enumerate(zip(names, cycle(originals.items()))):
+        # Of the same length, because a diff has offsets into its lines.
+        old = f"shop-{environment}"
+        new = f"{number:0{len(old)}}"
+        for field, path in blobs.items():
+            variant = store_beside(path, path.read_bytes().replace(old.encode(), new.encode()))
+            script += f"UPDATE r SET plan = json_set(plan, '$.{field}', '{variant}');"
         workspace = f"(SELECT id FROM workspaces WHERE name = '{name}')"
         own = f"substr({workspace}, 3), seq = seq + 1, workspace = {workspace}"
-        script += f"""UPDATE r SET id = 'run' || {own}, plan = json_set(plan, '$.plan-json', '{plan}');
+        script += f"""UPDATE r SET id = 'run' || {own};
             UPDATE s SET id = 'sv' || {own}, run = NULL, digest = '{store_beside(path, large_state(name))}';
+            UPDATE r SET plan = json_set(plan, '$.state', (SELECT id FROM s));
             INSERT INTO runs SELECT * FROM r; INSERT INTO state_versions SELECT * FROM s;"""
     execute(TOOLS / "sqlite/bin/sqlite3", "-bail", daemon.data_dir / "signalbox.db", stdin=script + "COMMIT;")
 
 
 def measure_pages(count: int) -> bool:
     daemon, names = Daemon(Path.home() / f"pages-{count}"), [f"app-{number}" for number in range(count)]
-    source = daemon.workspace("original", {"main.tf": TEMPLATE})
+    engine = write_files(daemon.home, {"recorded-terraform": RECORDED_TERRAFORM}) / "recorded-terraform"
+    engine.chmod(0o755)
+    for environment in ENVIRONMENTS:
+        source = daemon.workspace(f"original-{environment}", {"main.tf": TEMPLATE}, terraform=engine)
     for name in names:
         daemon.workspace(name, source)
     daemon.start()
-    daemon.apply("original")
-    daemon.cli("run", "start", "original*", "--var", "image=v2", "--follow", status=4)
+    for environment in ENVIRONMENTS:
+        daemon.apply(f"original-{environment}")
+    plan_recordings(daemon)
     change = daemon.json("change", "list")["changes"][0]["id"]
     browser = urllib.request.build_opener(urllib.request.HTTPCookieProcessor())
     browser.open(f"{daemon.url}/app/sign-in", f"token={daemon.token}".encode()).close()
@@ -88,7 +122,7 @@ def measure_pages(count: int) -> bool:
         assert expected in page, page[:3000]
         return page
 
-    def measure(label: str, path: str, expected: str, target: float) -> bool:
+    def measure(label: str, path: str, expected: str, target: float, is_first_limited: bool = False) -> bool:
         daemon.restart()
         reference = median(timed(lambda: load("workspaces")) for _ in range(20))
         before = peak_megabytes(daemon)
@@ -96,14 +130,17 @@ def measure_pages(count: int) -> bool:
         extra, later = peak_megabytes(daemon) - before, median(others)
         times = f"{first:.2f} s after a restart, then {later:.2f} s ({later / reference:.1f} workspace lists)"
         report(label, f"{times}, {extra:.0f} MB more (targets: {target} s, 100 MB)")
-        return later <= target and extra <= 100
+        return (first if is_first_limited else later) <= target and extra <= 100
 
     def index() -> None:
         while "not been indexed" in load("search?q=absent"):
             assert "cannot index" not in daemon.log(), daemon.log()
 
     print(f"{count} plans, and states with {count * RESOURCES} resources")
-    met = [measure("change page", f"changes/{change}", f"resources in {count} workspaces", 2)]
+    expected = f"resources in {count + len(ENVIRONMENTS)} workspaces"
+    met = [measure("change page", f"changes/{change}", expected, 2, is_first_limited=True)]
+    met.append(measure("first page of waiting plans", "approvals", ">app-0<", 2))
+    assert count_runs(daemon, "final = 0") == count + len(ENVIRONMENTS)
     report("building the search index", f"{timed(index):.1f} s")
     met.append(measure("search, one workspace matches", "search?q=app-7-3.", "<h2>1 workspace<", 0.2))
     met.append(measure("search, everything matches", "search?q=aws_subnet", f"<h2>{count} workspaces", 0.2))
