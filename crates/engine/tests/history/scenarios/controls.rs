@@ -3,16 +3,17 @@
 use super::expect::net;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
-use crate::actions::Edit;
 use crate::actions::Target::{Daemon, FirstAgent};
+use crate::actions::{Edit, Operation};
 use crate::controls::Control::*;
 use crate::controls::Route;
 use crate::settings::Workspace::{App, Net};
-use crate::settings::{Link, Mode, Setup};
+use crate::settings::{Feature, Kind, Link, Mode, Setup};
 use crate::simulation::controls::Person::{self, *};
 use crate::simulation::controls::Rule;
 use crate::simulation::forge::Author::Member;
 use crate::simulation::forge::Outage;
+use crate::simulation::outside::Command;
 use crate::simulation::repository::File::{A, B};
 use crate::world::World;
 
@@ -106,6 +107,26 @@ fn queued_apply_waits_for_a_freeze_that_began_after_its_confirmation() {
         .converge()
         .expect_applies(0)
         .after(&[Control(EndFreezes)])
+        .expect_applies(1);
+}
+
+#[test]
+fn apply_that_waits_for_a_slot_gives_up_its_place_in_a_freeze() {
+    let (workspaces, features) = (vec![(Net, Mode::Manual), (App, Mode::Manual)], vec![Feature::FewSlots]);
+    let mut world = World::new(Setup { workspaces, link: Link::Independent, features, agents: 0 });
+    let waiting = |world: &World| world.call_engine(async |engine| engine.slot_counts().1);
+    let slow_plan = [Slow(Net, Command::Plan), User(Net, Operation::Queue(Kind::PlanOnly)), Ticks(1)];
+    world.after(&[Git(Push(&[(App, B)]))]).perform(&slow_plan).perform(&slow_plan);
+    let others = waiting(&world);
+    world.perform(&[User(App, Operation::Confirm)]);
+    assert_eq!(waiting(&world), others + 1);
+    world.perform(&[Control(StartFreeze), Ticks(1)]);
+    assert_eq!(waiting(&world), others);
+    world
+        .after(&[Resume])
+        .expect_applies(0)
+        .after(&[Control(EndFreezes)])
+        .after(&[Ticks(3)])
         .expect_applies(1);
 }
 
