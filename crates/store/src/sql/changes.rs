@@ -4,7 +4,7 @@ use lifecycle::State;
 use lifecycle::id::ChangeId;
 
 use super::read::Record;
-use super::visibility::push_visible;
+use super::visibility::push_readable;
 use super::{all, readable, runs};
 use crate::Error;
 use crate::db::{Db, Statement};
@@ -12,7 +12,7 @@ use crate::record::{ChangeOutline, PageRequest, Run, Visibility};
 
 fn select(columns: &str, id: ChangeId, visible: &Visibility) -> Statement {
     let mut select = Statement::new(format!("SELECT {columns} FROM runs r WHERE r.change_id = "));
-    push_visible(select.push_bind(id.to_string()), visible, " AND ", "r.workspace");
+    push_readable(select.push_bind(id.to_string()), visible, "r.workspace");
     select
 }
 
@@ -56,9 +56,9 @@ pub(crate) async fn newest(
     let mut select = Statement::new("SELECT r.change_id AS id FROM runs r WHERE ");
     let way = runs::Strategy::for_many(db);
     select.push(way.column("r.change_id")).push(" IS NOT NULL");
-    push_visible(&mut select, visible, " AND ", &way.column("r.workspace"));
+    push_readable(&mut select, visible, &way.column("r.workspace"));
     select.push(" AND NOT EXISTS (SELECT 1 FROM runs e WHERE e.change_id = r.change_id AND e.seq < r.seq");
-    push_visible(&mut select, visible, " AND ", &way.column("e.workspace"));
+    push_readable(&mut select, visible, &way.column("e.workspace"));
     select.push(") ORDER BY r.seq DESC LIMIT ").push_bind(page.limit() + 1);
     let rows = select.push(" OFFSET ").push_bind(page.offset()).fetch_all(db).await?;
     all(&rows, |row| Record::new(row)?.parse("id"))

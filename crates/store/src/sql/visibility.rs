@@ -24,6 +24,15 @@ pub(super) fn push_access_is_active(sql: &mut Statement, w: &str, now: Timestamp
     sql.push_bind(time(now - ACCESS_GRACE_PERIOD)).push("))");
 }
 
+/// Appends `AND` and a condition that the workspace ID in `column` is visible, and not deleted. Nobody can read the runs of a
+/// deleted workspace, although they remain until retention removes them.
+pub(super) fn push_readable(sql: &mut Statement, visible: &Visibility, column: &str) {
+    push_visible(sql, visible, " AND ", column);
+    sql.push(format_args!(
+        " AND NOT EXISTS (SELECT 1 FROM workspaces d WHERE d.id = {column} AND d.origin = 'api' AND d.removed_at IS NOT NULL)"
+    ));
+}
+
 /// Appends a condition that the workspace ID in `column` is visible. Appends nothing for [`Visibility::All`].
 pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &str, column: &str) {
     if *visible == Visibility::All {
