@@ -201,3 +201,28 @@ async fn stored_diff_is_masked_and_replaced_if_it_is_lost() {
     let again = json_of(&world, "change show latest");
     assert_eq!([&again["edits"], &again["groups"]], [&shown["edits"], &shown["groups"]]);
 }
+
+#[tokio::test]
+async fn change_outlives_the_workspace_of_its_first_run() {
+    let world = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE).start();
+    world.workspace("b").await;
+    assert_eq!(piped(&world, "owner", "run start * --follow", "").0, 4);
+    let runs = world.client("owner").awaited_approvals().await.unwrap();
+    let [first, second] = &runs[..] else { panic!("{runs:?}") };
+    let old = format!("workspace \"{}\"", first.workspace);
+    world.change_config(|text| text.replace(&old, "workspace \"c\"")).await;
+    ok(&world, &format!("workspace delete {} --force --yes", first.workspace));
+
+    assert!(ok(&world, "change list").contains("1 Needs Confirmation"));
+    assert_eq!(each(&json_of(&world, "change show latest")["runs"], "id"), json!([second.run]));
+    ok(&world, "change discard latest --yes");
+}
+
+#[tokio::test]
+async fn followed_confirmation_names_the_runs_that_it_leaves_out() {
+    let world = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", "invalid").start();
+    world.workspace("b").await;
+    assert_eq!(piped(&world, "owner", "run start * --follow", "").0, 1);
+    let (status, _, notes) = piped(&world, "owner", "change confirm latest --yes --follow", "");
+    assert!(status == 0 && notes.contains("this result leaves out 1 other run;"), "{notes}");
+}

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use client::{Decision, PlanFingerprint};
+use lifecycle::State;
 use serde_json::json;
 use wire::{ChangeReview, ChangeRun};
 
@@ -129,6 +130,19 @@ pub(super) fn is_approved(
     let question =
         format!("{verb} {} ({})?", text::count(names.len(), "run"), terminal::line(&names.join(", ")));
     Ok(yes || output.confirm(&question)?)
+}
+
+/// Ends `change confirm --follow`, whose exit status could be taken for that of the whole change.
+pub(super) fn note_others(change: &ChangeReview, selected: &[&ChangeRun], output: Output) {
+    let has_succeeded =
+        |run: &ChangeRun| matches!(run.state.known(), Some(State::Applied | State::NoChanges));
+    let others = change.runs.iter().filter(|run| !has_succeeded(run)).count().saturating_sub(selected.len());
+    if others > 0 {
+        let (others, id) = (text::count(others, "other run"), terminal::line(&change.summary.id));
+        output.note(&format!(
+            "this result leaves out {others}; for all, run: signalbox change show {id} --follow"
+        ));
+    }
 }
 
 /// Prints each result, and returns the IDs of the runs for which it succeeded.

@@ -55,6 +55,9 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 }
                 false => Exit::Success,
             };
+            if follow.follow && !context.output.json {
+                decide::note_others(&change, &selected, context.output);
+            }
             Ok(if confirmed.len() < selected.len() { Exit::Errored } else { exit })
         }
         ChangeCommand::Discard { decision } => {
