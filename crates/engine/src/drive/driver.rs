@@ -164,7 +164,7 @@ impl Driver {
                 }
             }
             Some(Due::RunTasks(stage)) => self.await_run_tasks(&run, stage).await,
-            Some(Due::Execute(stage, requested)) => self.execute(&run, stage, requested).await,
+            Some(Due::Execute(stage, requested)) => Box::pin(self.execute(&run, stage, requested)).await,
             Some(Due::CleanUp) => {
                 if run.facts.on_agent
                     && let Err(error) = turn::withdraw(&self.context, &run).await
