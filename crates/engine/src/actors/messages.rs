@@ -13,7 +13,7 @@ use super::supervise::Restart;
 pub(crate) enum WorkspacesMessage {
     /// Workspaces or their runs have changed. The sender waits for the acknowledgement.
     Changed(Changes, oneshot::Sender<()>),
-    /// Read the configuration again.
+    /// Read the configuration and the freezes again.
     ConfigurationChanged,
     /// Reconcile the workspaces that may need it.
     Reconcile,

@@ -87,12 +87,14 @@ impl Actor for Workspaces {
         context: Self::Arguments,
     ) -> Result<WorkspacesState, ActorProcessingErr> {
         // Subscribe before the first read, so that no change is missed.
-        let (changes, configuration) = (context.store.changes(), context.authz.subscribe());
+        let changes = context.store.changes();
+        let configuration =
+            watch_configuration(context.authz.subscribe(), context.freezes.subscribe(), myself.clone());
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
         let listeners = [
             async_util::spawn(listen(changes, myself.clone())).abort_handle(),
-            async_util::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
+            async_util::spawn(configuration).abort_handle(),
         ];
         let of_workspaces = context.clone();
         let children = Children::new("workspace actor", POLICY, move |workspace: &WorkspaceId, _| {
@@ -414,19 +416,27 @@ async fn listen(mut changes: broadcast::Receiver<Change>, supervisor: ActorRef<W
     }
 }
 
+/// Reports each reload, and each freeze that a user starts or ends.
 async fn watch_configuration(
     mut directory: watch::Receiver<Arc<Authorizer>>,
+    mut freezes: watch::Receiver<Vec<Freeze>>,
     supervisor: ActorRef<WorkspacesMessage>,
 ) {
     // The first notification always counts as a change.
     let mut config = None;
-    while directory.changed().await.is_ok() {
-        let now = directory.borrow_and_update().config.clone();
-        // Other authorization data is read at each decision.
-        if config.as_ref().is_some_and(|config| Arc::ptr_eq(&now, config)) {
-            continue;
+    loop {
+        tokio::select! {
+            biased;
+            Ok(()) = directory.changed() => {
+                let now = directory.borrow_and_update().config.clone();
+                // Other authorization data is read at each decision.
+                if config.replace(now.clone()).is_some_and(|before| Arc::ptr_eq(&now, &before)) {
+                    continue;
+                }
+            }
+            Ok(()) = freezes.changed() => {}
+            else => return,
         }
-        config = Some(now);
         if supervisor.send_message(WorkspacesMessage::ConfigurationChanged).is_err() {
             return;
         }

@@ -72,7 +72,6 @@ impl World {
                 };
                 let started = self.call_engine(async |engine| engine.start_freeze(freeze).await).ok()?;
                 self.outside.lock().settings.controls.started.insert(started.name);
-                self.oracle.frozen_at = Some(now());
                 self.oracle.count("freezes");
             }
             Control::AddFreeze => self

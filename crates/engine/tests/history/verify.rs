@@ -15,7 +15,7 @@ use crate::settings::{Feature, Workspace};
 use crate::simulation::repository::Commit;
 use crate::simulation::state::{self, STATE_SECRET};
 use crate::switches::Switch;
-use crate::world::{TICK, World};
+use crate::world::World;
 
 impl World {
     pub fn verify_step(&mut self) {
@@ -102,12 +102,8 @@ impl World {
         if in_use <= self.oracle.unfinished().filter(|run| run.state.execution().is_some()).count() {
             return Ok(());
         }
-        // An apply that already waits for a slot gives up its place in the timer's next round.
-        let is_freeze_new = self.oracle.frozen_at.is_some_and(|at| now() < at + TICK);
-        let is_entitled = |(run, readiness): &(Run, Readiness)| {
-            readiness.may_take_slot() && !run.state.waits_for_person()
-                || is_freeze_new && run.state.is_apply_queued() && readiness.is_frozen()
-        };
+        let is_entitled =
+            |(run, readiness): &(Run, Readiness)| readiness.may_take_slot() && !run.state.waits_for_person();
         require(
             in_use <= self.readiness().into_iter().filter(is_entitled).count(),
             "a blocked run takes a slot",

@@ -116,8 +116,6 @@ pub struct Oracle {
     /// The runs of the last review, with their states and tokens.
     pub reviewed: Vec<(RunId, State, String)>,
     pub released: BTreeSet<RunId>,
-    /// When a user last started a freeze.
-    pub frozen_at: Option<jiff::Timestamp>,
     /// Plan-only runs that a user or a restore canceled.
     pub canceled: BTreeSet<RunId>,
     /// Runs whose failed policies were overridden, or whose failed plan was waived.

@@ -120,7 +120,7 @@ fn apply_that_waits_for_a_slot_gives_up_its_place_in_a_freeze() {
     let others = waiting(&world);
     world.perform(&[User(App, Operation::Confirm)]);
     assert_eq!(waiting(&world), others + 1);
-    world.perform(&[Control(StartFreeze), Ticks(1)]);
+    world.perform(&[Control(StartFreeze)]);
     assert_eq!(waiting(&world), others);
     world
         .after(&[Resume])
