@@ -61,6 +61,8 @@ server {
   # Share downloaded providers between runs.
   provider_cache      = true
   provider_cache_size = "10 GiB"
+  # Cache the schemas of the AWS provider, which it otherwise builds for every command.
+  schema_cache = true
 
   # Fetches and policy checks have separate slots, so they never delay an apply.
   max_concurrent_runs          = 4 # plans and applies

@@ -150,6 +150,11 @@ pub(crate) const SERVER: Schema = Schema {
             "[Provider and module caches](../guides/terraform-versions.md#provider-cache)",
         ),
         entry("provider_cache_size", "\"10 GiB\"").doc("size", "`\"10 GiB\"`", "Eviction threshold"),
+        entry("schema_cache", "true").doc(
+            "bool",
+            "`true`",
+            "[Schema cache](../guides/terraform-versions.md#schema-cache), also on agents",
+        ),
         entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
             "IP:port",
             "none",

@@ -13,8 +13,8 @@ use crate::lock_file::Selection;
 
 pub(crate) const VARIABLE: &str = "TF_REATTACH_PROVIDERS";
 
-/// Returns the path of a JSON file with environment variables for `init`. No other subcommand may use it. The file
-/// exists only if there are providers to skip.
+/// Returns the path of a JSON file with environment variables for `init` and `state pull`, which start no
+/// provider. The file exists only if there are providers to skip.
 pub fn init_environment_file(packages_dir: &Path) -> PathBuf {
     packages_dir.join("init-environment.json")
 }

@@ -13,10 +13,10 @@ use crate::cache::{self, Entry, Slot};
 use crate::constraint::Constraints;
 use crate::error::{Bypass, Error};
 use crate::lock_file::{LOCK_FILE, LockFile, Locked, Selection};
-use crate::request::InstallRequest;
+use crate::request::{InstallRequest, SchemaRequest};
 use crate::requirements::{self, Requirements};
 use crate::source::{Offer, Source, Sources};
-use crate::{fast_init, fast_show, workdir};
+use crate::{fast_init, fast_show, schemas, workdir};
 
 const PARALLEL_INSTALLS: usize = 6;
 
@@ -43,6 +43,7 @@ pub fn install(request: &InstallRequest, log: &(dyn Fn(&str) + Sync)) -> Result<
     for stale in [
         fast_init::init_environment_file(&request.packages_dir),
         fast_show::show_environment_file(&request.packages_dir),
+        schemas::schemas_file(&request.packages_dir),
     ] {
         files::remove(&stale).map_err(Error::file("remove", &stale))?;
     }
@@ -142,7 +143,13 @@ impl<'r> Installer<'r> {
         {
             workdir::link(working_dir, &link, &directory).map_err(Error::file("create", &link))?;
             (self.log)(&format!("- Using {address} v{version} in {}", directory.display()));
-            return Ok(Selection { address: address.clone(), version, h1: h1.clone(), package: None });
+            self.offer_schemas(address, |_| Err(Bypass::new("the provider is not in the provider cache")));
+            return Ok(Selection {
+                address: address.clone(),
+                version,
+                hashes: vec![h1.clone()],
+                package: None,
+            });
         }
         let offer = sources.iter().find_map(|source| source.offer(&version).transpose());
         let offer =
@@ -152,7 +159,7 @@ impl<'r> Installer<'r> {
         if self.lock_file.get(address).is_some_and(|locked| !entry.matches(&locked.hashes)) {
             return Err(Bypass::new(format!("the package matches none of the checksums in {LOCK_FILE}")));
         }
-        if !entry.has_executable(&address.name) {
+        if entry.executables(&address.name).is_empty() {
             return Err(Bypass::new("the package has no provider executable"));
         }
         let linked = entry.link(packages_dir).map_err(Error::file("write", packages_dir))?;
@@ -160,7 +167,26 @@ impl<'r> Installer<'r> {
         workdir::link(working_dir, &link, &package).map_err(Error::file("create", &link))?;
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
-        Ok(Selection { address: address.clone(), version, h1: entry.h1(), package: Some(package) })
+        let locked = self.lock_file.get(address).map_or(&[][..], |locked| &locked.hashes);
+        let with_launcher =
+            self.offer_schemas(address, |how| schemas::install(self.request, how, &entry, locked, self.log));
+        let hashes = [entry.h1()].into_iter().chain(with_launcher).collect();
+        Ok(Selection { address: address.clone(), version, hashes, package: Some(package) })
+    }
+
+    /// Calls `install` if the schema cache is on and covers this provider, and logs why it is not used.
+    fn offer_schemas(
+        &self,
+        address: &Address,
+        install: impl FnOnce(&SchemaRequest) -> Result<String, Bypass>,
+    ) -> Option<String> {
+        let how = self.request.schemas.as_ref().filter(|_| schemas::covers(address))?;
+        // They could share a package's directory, and with it the launcher.
+        let installed = match self.requirements.keys().filter(|other| other.name == address.name).count() {
+            1 => install(how),
+            _ => Err(Bypass::new(format!("several providers are named {}", address.name))),
+        };
+        installed.inspect_err(|reason| (self.log)(&format!("- Not using the schema cache: {reason}"))).ok()
     }
 
     fn select_version(

@@ -11,7 +11,8 @@
 //! - Knowing a hash does not give access to a package. The source is queried for every run, and a download is skipped
 //!   only if the same URL has delivered that package before, with the same token, proxy and trusted certificates.
 //! - A hash is added to a lock file entry only if the package matches that entry.
-//! - Nothing is executed, and paths that a workspace controls are read only within the run's scope.
+//! - Paths that a workspace controls are read only within the run's scope. A package is executed only to read its
+//!   schemas, confined and without the workspace's variables or files.
 //!
 //! # Failure modes
 //!
@@ -28,6 +29,7 @@ mod install;
 mod lock_file;
 mod request;
 mod requirements;
+mod schemas;
 mod source;
 mod workdir;
 
@@ -36,4 +38,5 @@ pub use error::Error;
 pub use fast_init::init_environment_file;
 pub use fast_show::show_environment_file;
 pub use install::{install, run_install};
-pub use request::{DEFAULT_MAX_CACHE_BYTES, InstallRequest, relevant_environment};
+pub use request::{DEFAULT_MAX_CACHE_BYTES, InstallRequest, SchemaRequest, relevant_environment};
+pub use schemas::schemas_file;

@@ -33,7 +33,8 @@ enum Insertion {
 pub(crate) struct Selection {
     pub(crate) address: Address,
     pub(crate) version: Version,
-    pub(crate) h1: String,
+    /// The package's `h1:` hash, and another if it has a launcher.
+    pub(crate) hashes: Vec<String>,
     /// The run's copy of the package; `None` if it is used in place, where it could still change.
     pub(crate) package: Option<PathBuf>,
 }
@@ -56,11 +57,15 @@ impl LockFile {
     /// Returns the lock file's text with `selections` added, or `None` if it already has them.
     pub(crate) fn completed(&self, selections: &[Selection]) -> Option<String> {
         let mut edits = Vec::new();
-        for Selection { address, version, h1, .. } in selections {
-            let hashes = format!("hashes = [\n    \"{h1}\",\n  ]\n");
-            edits.push(match self.get(address) {
-                Some(locked) if locked.hashes.contains(h1) => continue,
-                Some(Locked { insertion: Insertion::Element(at), .. }) => (*at, format!("\"{h1}\",\n    ")),
+        for Selection { address, version, hashes, .. } in selections {
+            let locked = self.get(address);
+            let missing =
+                hashes.iter().filter(|hash| locked.is_none_or(|locked| !locked.hashes.contains(hash)));
+            let elements: String = missing.flat_map(|hash| ["\"", hash, "\",\n    "]).collect();
+            let hashes = format!("hashes = [\n    {}\n  ]\n", elements.trim_end());
+            edits.push(match locked {
+                _ if elements.is_empty() => continue,
+                Some(Locked { insertion: Insertion::Element(at), .. }) => (*at, elements),
                 Some(Locked { insertion: Insertion::Attribute(at), .. }) => (*at, format!("{hashes}  ")),
                 None => {
                     let block =

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use cli_config::{Environment, ReadScope, variable};
+use executor::Confinement;
 use serde::{Deserialize, Serialize};
 use versions::Engine;
 
@@ -33,6 +34,24 @@ pub struct InstallRequest {
     pub max_cache_bytes: u64,
     /// Receives this run's packages. It should be on the same mount as the cache, and read-only to the run.
     pub packages_dir: PathBuf,
+    /// `None` if the schema cache is off.
+    #[serde(default)]
+    pub schemas: Option<SchemaRequest>,
+}
+
+/// How the run may use the schema cache.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct SchemaRequest {
+    /// Whether the cache is tested with the engine's version.
+    pub is_engine_tested: bool,
+    /// Whether the run has a plan already. That contains the lock file, which therefore must not change.
+    pub is_planned: bool,
+    /// The binary that reads a package's schemas.
+    pub program: PathBuf,
+    /// Its working directory, to which no run can write.
+    pub directory: PathBuf,
+    /// Its sandbox.
+    pub confinement: Option<Confinement>,
 }
 
 impl InstallRequest {

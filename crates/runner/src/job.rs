@@ -37,6 +37,9 @@ pub struct JobSpec {
     pub limits: TimeLimits,
     /// How missing engine versions are installed.
     pub installation: Installation,
+    /// Whether the server's `schema_cache` is on.
+    #[serde(default)]
+    pub schema_cache: bool,
     /// The stage's workload identity tokens.
     pub identity: Vec<IssuedToken>,
     /// The stage to execute.

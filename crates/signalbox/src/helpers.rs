@@ -20,6 +20,8 @@ pub(crate) fn run() -> Option<ExitCode> {
         exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
         steps::CHECK_ENCRYPTION => Some(state_encryption::run_check()),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
+        schema_cache::WRAP => Some(schema_cache::run_wrap(arguments)),
+        schema_cache::SERVE => Some(schema_cache::run_serve(arguments)),
         terragrunt::HOOKS => Some(terragrunt::run_hooks(arguments)),
         name => match (helper(name)?, arguments.next()?, arguments.next()) {
             (part, argument, None) => Some(part(Path::new(&argument))),
@@ -36,6 +38,7 @@ fn helper(name: &str) -> Option<Helper> {
         steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
         steps::ASSUME_ROLE => Some(terragrunt::run_assume_role),
         steps::MODULES => Some(modules::run_install),
+        schema_cache::READ => Some(schema_cache::run_read),
         "executor" => Some(executor::run),
         "policy-check" => Some(policy::run_check),
         "take-configuration" => Some(source::run_fetch),

@@ -331,6 +331,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         max_state_size,
         provider_cache,
         provider_cache_size,
+        schema_cache,
         max_connections_per_address,
         max_requests_per_second,
         encryption,
@@ -361,6 +362,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.show("max_state_size", max_state_size);
     block.show("provider_cache", provider_cache);
     block.show("provider_cache_size", provider_cache_size);
+    block.show("schema_cache", schema_cache);
     block.show("max_connections_per_address", max_connections_per_address);
     block.show("max_requests_per_second", max_requests_per_second);
     block

@@ -54,6 +54,7 @@ pub(crate) fn server<'a>(
         max_state_size: 1 << 30,
         provider_cache: true,
         provider_cache_size: 10 << 30,
+        schema_cache: true,
         metrics_listen: None,
         tls: None,
         oidc: None,
@@ -123,6 +124,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     );
     set(&mut settings.vcs_poll_interval, poll_interval(&fields, "vcs_poll_interval", context));
     set(&mut settings.provider_cache, fields.optional("provider_cache", context));
+    set(&mut settings.schema_cache, fields.optional("schema_cache", context));
     let connections = fields.integer("max_connections_per_address", 1..=100_000, context);
     set(
         &mut settings.max_connections_per_address,

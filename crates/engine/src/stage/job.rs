@@ -170,6 +170,7 @@ fn spec(context: &Context, run: &Run, identity: Vec<IssuedToken>, work: Work) ->
             tofu: releases(Engine::Tofu),
             config_file: config.file.clone(),
         },
+        schema_cache: server.schema_cache,
         identity,
         work,
     }

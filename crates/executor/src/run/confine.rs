@@ -74,7 +74,10 @@ const DEFERRED_REST: &str = "REST_";
 const THIS_PROGRAM: &str = "/proc/self/exe";
 
 /// Starts a program confined, with the arguments, environment and directory that `prepare` gives to a command.
-pub(crate) fn spawn(
+///
+/// # Errors
+/// If the sandbox cannot be built, or the program cannot be started.
+pub fn spawn(
     program: &Path,
     confinement: &Confinement,
     prepare: impl Fn(&mut Command) -> io::Result<()> + Sync,

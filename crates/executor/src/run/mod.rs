@@ -36,7 +36,7 @@ use crate::result::{ExecutionResult, Outcome, StepResult};
 use crate::salvage::salvage;
 use crate::spec::{FORMAT, Spec};
 
-pub use confine::{can_mount, confine};
+pub use confine::{can_mount, confine, spawn as spawn_confined};
 pub use space::space_left;
 
 use diagnostics::write_diagnostic;

@@ -110,6 +110,14 @@ impl Manifest {
         h1(self.files.iter().map(|(name, record)| (name, &record.sha256)))
     }
 
+    /// The hash of the package with one more file.
+    pub(super) fn h1_with(&self, name: &str, content: &str) -> String {
+        let added = (name.to_owned(), text::hex(&Sha256::digest(content)));
+        let mut sums = BTreeMap::from_iter(self.files.iter().map(|(name, record)| (name, &record.sha256)));
+        sums.insert(&added.0, &added.1);
+        h1(sums.into_iter())
+    }
+
     /// Approximate disk usage.
     pub(super) fn bytes(&self) -> u64 {
         let files: u64 =

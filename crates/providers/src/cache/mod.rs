@@ -29,6 +29,7 @@ const RECEIPTS: &str = "receipts";
 const STAGING: &str = "staging";
 const FILES: &str = "files";
 const MANIFEST: &str = "manifest.json";
+const SCHEMAS: &str = "schemas";
 const VERIFY: &str = "verify";
 const MAX_RECEIPTS: usize = 4096;
 
@@ -119,11 +120,27 @@ impl Entry {
         matches(&self.digest, &self.manifest, hashes)
     }
 
-    /// Whether the engine would find the provider's executable.
-    pub(crate) fn has_executable(&self, provider: &str) -> bool {
+    /// The hash of the installed package with one more file.
+    pub(crate) fn h1_with(&self, name: &str, content: &str) -> String {
+        self.manifest.h1_with(name, content)
+    }
+
+    /// The files that the engine would take for the provider's executable. It runs the first.
+    pub(crate) fn executables(&self, provider: &str) -> Vec<&str> {
         let prefix = format!("terraform-provider-{provider}");
-        let mut suffixes = self.manifest.files.keys().filter_map(|name| name.strip_prefix(&prefix));
-        suffixes.any(|suffix| !suffix.contains('/') && (suffix.is_empty() || suffix.starts_with(['_', '.'])))
+        let fits =
+            |suffix: &str| !suffix.contains('/') && (suffix.is_empty() || suffix.starts_with(['_', '.']));
+        self.manifest
+            .files
+            .keys()
+            .map(String::as_str)
+            .filter(|name| name.strip_prefix(&prefix).is_some_and(fits))
+            .collect()
+    }
+
+    /// Where the package's schemas are stored, so that they are evicted with it.
+    pub(crate) fn schemas(&self) -> PathBuf {
+        self.directory.join(SCHEMAS)
     }
 
     /// Hard-links the package to `packages_dir/<digest>`. Returns false if it had to be copied instead.

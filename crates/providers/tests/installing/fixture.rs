@@ -152,6 +152,7 @@ impl Fixture {
             cache_dir: self.path("data/cache"),
             max_cache_bytes: providers::DEFAULT_MAX_CACHE_BYTES,
             packages_dir: directory.path().join("packages"),
+            schemas: None,
         };
         let run = Run { request, _directory: directory };
         run.configure(|config| {

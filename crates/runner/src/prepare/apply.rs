@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, passed, unit};
+use super::{confinement, install, passed, schemas, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -80,6 +80,10 @@ pub(super) async fn apply(
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
+    if job.schema_cache && (apply.restore.is_some() || providers::schemas_file(&run_dir.providers()).exists())
+    {
+        schemas::wrap(runner, &run_dir, &settings, &mut spec.steps)?;
+    }
     connect_exports(runner, &run_dir, &settings, Stage::Apply, &mut spec.steps)?;
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));

@@ -129,6 +129,17 @@ pub(super) fn for_install(runner: &Runner, run_dir: &RunDir, places: Vec<PathBuf
     confinement(runner, runner.programs().toolchain.directories().to_vec(), own)
 }
 
+/// Builds the sandbox for reading a provider's schemas, which other workspaces will use. It has none of the run's files.
+pub(super) fn for_schema_reader(runner: &Runner, run_dir: &RunDir) -> Option<Confinement> {
+    let mut confinement = confinement(runner, Vec::new(), Vec::new())?;
+    confinement.hidden.extend(passed::files(runner, &minimal(runner.host())).1);
+    Some(Confinement {
+        visible: vec![run_dir.providers()],
+        writable: vec![run_dir.schema_reader()],
+        ..confinement
+    })
+}
+
 /// Returns the canonical paths of the config file and of secret, key and token files. They are also excluded from
 /// fetched configurations.
 pub(super) fn hidden_files(runner: &Runner) -> Vec<PathBuf> {

@@ -12,6 +12,7 @@ mod passed;
 mod plan;
 mod provider_cache;
 mod restore;
+mod schemas;
 mod setup;
 mod unit;
 

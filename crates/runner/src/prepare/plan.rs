@@ -12,7 +12,7 @@ use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{checkout, confinement, module_cache, provider_cache, unit};
+use super::{checkout, confinement, module_cache, provider_cache, schemas, unit};
 use crate::checkouts;
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
@@ -79,7 +79,8 @@ pub(super) async fn plan(
     let Ready { stages, scope, variables, warnings } =
         setup::write(runner, job, &plan.setup, terraform, &place, owner).await?;
     spec.preamble += &warnings;
-    let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
+    let providers = provider_cache::step(runner, job, &run_dir, &stages, scope)?;
+    let may_cache_schemas = job.schema_cache && providers.is_some();
     let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &stages };
     let before_init = hooks.at(HookPoint::BeforeInit);
     if let Some(directory) = &stages.options.unit {
@@ -96,6 +97,9 @@ pub(super) async fn plan(
     extras.add_hooks(&mut steps, crate::steps::INIT, "init");
     extras.add_hooks(&mut steps, crate::steps::PLAN, "plan");
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
+    if may_cache_schemas {
+        schemas::wrap(runner, &run_dir, &stages, &mut steps)?;
+    }
     spec.steps.extend(steps);
     connect_exports(runner, &run_dir, &stages, Stage::Plan, &mut spec.steps)?;
     spec.steps

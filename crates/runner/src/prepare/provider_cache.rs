@@ -6,15 +6,16 @@ use cli_config::ReadScope;
 use executor::Step;
 use lifecycle::StageError;
 use providers::InstallRequest;
-use versions::Engine;
 
+use super::schemas;
 use super::setup::CLI_CONFIG;
+use crate::job::JobSpec;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private;
 use crate::stage_settings::{StageSettings, bypasses_provider_cache};
 use crate::steps::PROVIDERS;
-use crate::terraform::{Terraform, is_at_least};
+use crate::terraform::Terraform;
 
 fn cache_dir(runner: &Runner) -> PathBuf {
     runner.data_dir.join("providers")
@@ -23,6 +24,7 @@ fn cache_dir(runner: &Runner) -> PathBuf {
 /// Builds the step, or returns `None` if the run does not use the cache.
 pub(super) fn step(
     runner: &Runner,
+    job: &JobSpec,
     run_dir: &RunDir,
     stages: &StageSettings,
     scope: ReadScope,
@@ -44,6 +46,7 @@ pub(super) fn step(
         cache_dir: cache_dir(runner),
         max_cache_bytes,
         packages_dir,
+        schemas: schemas::request(runner, job, run_dir, &stages.terraform()),
     };
     let path = run_dir.providers_request();
     write_private(&path, &request)?;
@@ -59,15 +62,7 @@ pub(super) fn step(
 /// Gives a step the variables in `file`, which keep it from hashing cached providers. That relies on undocumented behaviour,
 /// so only tested versions get them.
 pub(super) fn without_hashing(mut step: Step, file: PathBuf, terraform: &Terraform) -> Step {
-    let (first, untested) = match terraform.engine {
-        Engine::Terraform => ((1, 5), (1, 16)),
-        Engine::Tofu => ((1, 11), (1, 12)),
-    };
-    if terraform
-        .version
-        .as_deref()
-        .is_some_and(|version| is_at_least(version, first) && !is_at_least(version, untested))
-    {
+    if terraform.is_tested_since((1, 5)) {
         step.extra_environment = Some(file);
     }
     step

@@ -61,7 +61,7 @@ pub(super) async fn prepare(
         stages.options.init.push("-upgrade=false".to_owned());
         unit::resolve_root(&mut stages, &run_dir)?;
     }
-    let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
+    let providers = provider_cache::step(runner, job, &run_dir, &stages, scope)?;
     let mut init = Commands { run_dir: &run_dir, stages: &stages }.init();
     if providers.is_some() {
         let file = providers::init_environment_file(&run_dir.providers());

@@ -185,6 +185,11 @@ impl RunDir {
         self.root.join("providers")
     }
 
+    /// The working directory of the process that reads a provider's schemas. Terraform cannot access it.
+    pub(crate) fn schema_reader(&self) -> PathBuf {
+        self.root.join("schema-reader")
+    }
+
     /// The run's `TMPDIR`.
     pub fn temporary(&self) -> PathBuf {
         self.root.join("tmp")

@@ -1,0 +1,68 @@
+//! Gives `plan`, `show` and `apply` the schema cache. See [`schema_cache`].
+
+use executor::Step;
+use lifecycle::{Stage, StageError};
+use providers::SchemaRequest;
+use schema_cache::{Purpose, WRAP, Wrapper};
+
+use super::commands::Commands;
+use super::{confinement, unit};
+use crate::job::{JobSpec, Work};
+use crate::machine::Runner;
+use crate::run_dir::RunDir;
+use crate::stage_settings::StageSettings;
+use crate::steps::{APPLY, PLAN, SHOW};
+use crate::terraform::Terraform;
+
+/// Whether the engine is known to ask for schemas only at a command's first start of a provider.
+fn is_tested(terraform: &Terraform) -> bool {
+    terraform.is_tested_since((1, 11))
+}
+
+pub(super) fn request(
+    runner: &Runner,
+    job: &JobSpec,
+    run_dir: &RunDir,
+    terraform: &Terraform,
+) -> Option<SchemaRequest> {
+    job.schema_cache.then(|| SchemaRequest {
+        is_engine_tested: is_tested(terraform),
+        is_planned: matches!(job.work, Work::Apply(_)),
+        program: runner.program().to_owned(),
+        directory: run_dir.schema_reader(),
+        confinement: confinement::for_schema_reader(runner, run_dir),
+    })
+}
+
+/// Starts the three commands through the wrapper. Hooks and other commands get the provider itself.
+pub(super) fn wrap(
+    runner: &Runner,
+    run_dir: &RunDir,
+    stages: &StageSettings,
+    steps: &mut [Step],
+) -> Result<(), StageError> {
+    for step in steps.iter_mut().filter(|_| is_tested(&stages.terraform())) {
+        let purpose = match step.name.as_str() {
+            PLAN => {
+                let mut pull = [Commands { run_dir, stages }.pull()];
+                unit::wrap(runner, stages, Stage::Plan, &mut pull);
+                let [Step { program, arguments, .. }] = pull;
+                Purpose::Plan {
+                    pull: [program.display().to_string()].into_iter().chain(arguments).collect(),
+                    pull_environment: providers::init_environment_file(&run_dir.providers()),
+                    generated: run_dir.generated(),
+                }
+            }
+            SHOW => Purpose::Show,
+            APPLY => Purpose::Apply,
+            _ => continue,
+        };
+        let schemas = providers::schemas_file(&run_dir.providers());
+        let wrapper = Wrapper { schemas, temporary: run_dir.temporary(), plan: run_dir.plan(), purpose };
+        let wrapper =
+            serde_json::to_string(&wrapper).map_err(|error| StageError::Permanent(error.to_string()))?;
+        let program = std::mem::replace(&mut step.program, runner.program().to_owned());
+        step.arguments.splice(..0, [WRAP.to_owned(), wrapper, program.display().to_string()]);
+    }
+    Ok(())
+}

@@ -1,0 +1,35 @@
+//! Serves the AWS provider's schemas to the engine without starting the provider (docs/internals/schema-cache.md).
+//!
+//! Each engine command starts a provider once only to ask for its schemas, and again for the real work. The [`launcher`]
+//! gives the first start to a stub, which answers with the types that the run uses.
+//!
+//! | Helper process | Job |
+//! |---|---|
+//! | [`READ`] | Asks the provider for its [`Schemas`], once per package |
+//! | [`WRAP`] | Runs an engine command, and selects the types that it needs |
+//! | [`SERVE`] | The stub |
+//!
+//! # Invariants
+//!
+//! - The stub never forwards a call, and answers only with what the same package has returned.
+//! - Without the wrapper, the launcher starts the provider.
+//! - A plan that may have lacked a type is repeated without the stub. An apply is never repeated.
+
+mod error;
+mod grpc;
+pub mod launcher;
+mod obstacles;
+mod protobuf;
+mod reader;
+mod relay;
+mod schemas;
+mod stub;
+mod types;
+mod wrapper;
+
+pub use error::Error;
+pub use obstacles::obstacle_in_root_module;
+pub use reader::{READ, run_read};
+pub use schemas::{MAX_BYTES, Schemas};
+pub use stub::{SERVE, run_serve};
+pub use wrapper::{Purpose, WRAP, Wrapper, run_wrap};

@@ -1,0 +1,213 @@
+//! Runs an engine command with the schemas that it needs. This is inside the run's isolation.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io::{self, Read as _, Seek as _, Write as _};
+use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode, ExitStatus, Stdio};
+use std::{env, fs};
+
+use rustix::fs::{Mode, OFlags};
+use serde::{Deserialize, Serialize};
+use tempfile::NamedTempFile;
+
+use crate::error::Error;
+use crate::launcher::{SCHEMAS_VARIABLE, STUB_VARIABLE};
+use crate::relay::{self, Relay};
+use crate::schemas::Schemas;
+use crate::types::{self, Types};
+use crate::{grpc, obstacles};
+
+/// The hidden subcommand: `with-schemas WRAPPER PROGRAM ARGUMENTS…`, with a [`Wrapper`] in JSON.
+pub const WRAP: &str = "with-schemas";
+
+/// The input of the wrapper.
+#[derive(Serialize, Deserialize)]
+pub struct Wrapper {
+    /// The stored [`Schemas`]. Without this file, the command simply replaces the wrapper.
+    pub schemas: PathBuf,
+    /// A directory to which only this run can write.
+    pub temporary: PathBuf,
+    /// The plan file that the command writes or reads.
+    pub plan: PathBuf,
+    /// What the command does.
+    pub purpose: Purpose,
+}
+
+/// The engine's subcommand.
+#[derive(Serialize, Deserialize)]
+pub enum Purpose {
+    /// Creates the plan.
+    Plan {
+        /// The program and the arguments that print the state.
+        pull: Vec<String>,
+        /// A JSON file of variables for `pull`.
+        pull_environment: PathBuf,
+        /// The file of `-generate-config-out`, which the engine refuses to overwrite.
+        generated: PathBuf,
+    },
+    /// Prints the plan.
+    Show,
+    /// Applies the plan.
+    Apply,
+}
+
+/// Runs the wrapper with the arguments after [`WRAP`], and ends as the command did.
+pub fn run_wrap(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
+    let wrapper = arguments.next().and_then(|json| serde_json::from_str::<Wrapper>(json.to_str()?).ok());
+    let (Some(wrapper), Some(program)) = (wrapper, arguments.next()) else { return ExitCode::FAILURE };
+    let arguments = Vec::from_iter(arguments);
+    let command = || {
+        let mut command = Command::new(&program);
+        command.args(&arguments).env_remove(SCHEMAS_VARIABLE);
+        command
+    };
+    let ended = match (wrapper.schemas.exists(), &wrapper.purpose) {
+        (false, _) => Err(command().exec().into()),
+        (true, Purpose::Apply) => {
+            // Replacing this process leaves nothing between the executor and an apply.
+            let selection = types::in_plan(&wrapper.plan).and_then(|used| wrapper.select(&used));
+            let selection = selection.inspect_err(log_bypass);
+            Err(command().envs(selection.iter().flat_map(Selection::variables)).exec().into())
+        }
+        (true, _) => grpc::block_on(wrapper.run_repeatable(command)),
+    };
+    ended.map_or_else(
+        |error| {
+            log(&format!("Error: cannot run {}: {error}", program.display()));
+            ExitCode::FAILURE
+        },
+        relay::end_like,
+    )
+}
+
+/// Standard output may be the JSON plan.
+fn log(line: &str) {
+    let _ = writeln!(io::stderr(), "{}", text::escaped(line));
+}
+
+fn log_bypass(reason: &Error) {
+    log(&format!("Not using the schema cache: {reason}"));
+}
+
+/// The schemas for one command.
+struct Selection {
+    file: NamedTempFile,
+    /// A descriptor of this binary, whose file an upgrade may have replaced. It stays open across `exec`.
+    _binary: OwnedFd,
+    /// The path of that descriptor.
+    stub: PathBuf,
+    omitted: Types,
+}
+
+impl Selection {
+    fn variables(&self) -> [(&str, &Path); 2] {
+        [(SCHEMAS_VARIABLE, self.file.path()), (STUB_VARIABLE, &self.stub)]
+    }
+}
+
+impl Wrapper {
+    async fn run_repeatable(&self, command: impl Fn() -> Command) -> Result<ExitStatus, Error> {
+        let mut relay = Relay::new()?;
+        let selection = match self.used_types(&mut relay).await.and_then(|used| self.select(&used)) {
+            Ok(selection) => selection,
+            Err(reason) => {
+                if !relay.was_interrupted() {
+                    log_bypass(&reason);
+                }
+                return relay.run(command()).await;
+            }
+        };
+        // The errors of an attempt that is repeated would mislead.
+        let (mut held, mut errors) = (tempfile::tempfile_in(&self.temporary)?, Vec::new());
+        let mut served = command();
+        served.envs(selection.variables()).stderr(held.try_clone()?);
+        let status = relay.run(served).await?;
+        held.rewind()?;
+        held.read_to_end(&mut errors)?;
+        let doubt = self.doubt(status, &errors, &selection.omitted).filter(|_| !relay.was_interrupted());
+        let Some(doubt) = doubt else {
+            let _ = io::stderr().write_all(&errors);
+            return Ok(status);
+        };
+        log(&format!("Repeating the command without the schema cache: {doubt}"));
+        if let Purpose::Plan { generated, .. } = &self.purpose {
+            files::remove(generated)?;
+            files::remove(&self.plan)?;
+        }
+        relay.run(command()).await
+    }
+
+    async fn used_types(&self, relay: &mut Relay) -> Result<Types, Error> {
+        let Purpose::Plan { pull, pull_environment, .. } = &self.purpose else {
+            return types::in_plan(&self.plan);
+        };
+        let data_dir = env::var_os("TF_DATA_DIR").unwrap_or_else(|| ".terraform".into());
+        let mut used = types::in_configuration(Path::new("."), data_dir.as_ref())?;
+        used.extend(types_in_state(pull, pull_environment, relay).await?);
+        Ok(used)
+    }
+
+    fn select(&self, used: &Types) -> Result<Selection, Error> {
+        let names = env::vars_os().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
+        if let Some(name) =
+            names.flat_map(OsString::into_string).find(|name| obstacles::is_obstacle_variable(name))
+        {
+            return Err(Error::Unsupported(format!("{name} is set")));
+        }
+        let (selected, omitted) = Schemas::decode(fs::read(&self.schemas)?)?.select(used)?;
+        let mut file = NamedTempFile::new_in(&self.temporary)?;
+        file.write_all(&selected.encode())?;
+        let process = fs::canonicalize("/proc/self")?;
+        let binary =
+            rustix::fs::open(process.join("exe"), OFlags::PATH, Mode::empty()).map_err(io::Error::from)?;
+        Ok(Selection {
+            file,
+            stub: process.join(format!("fd/{}", binary.as_raw_fd())),
+            _binary: binary,
+            omitted,
+        })
+    }
+
+    /// Why the command might have had another result with all schemas.
+    fn doubt(&self, status: ExitStatus, errors: &[u8], omitted: &Types) -> Option<String> {
+        match (&self.purpose, status.code()) {
+            (Purpose::Plan { .. }, Some(0 | 2)) if self.plan.exists() => {
+                match types::in_plan_inputs(&self.plan) {
+                    Ok(used) => used.intersection(omitted).next().map(|name| {
+                        format!(
+                            "the state or the configuration has changed, and names {}",
+                            name.escape_ascii()
+                        )
+                    }),
+                    Err(error) => Some(error.to_string()),
+                }
+            }
+            (_, Some(1)) if obstacles::may_be_due_to_stub(errors, omitted) => {
+                Some("its error may be due to a missing schema".to_owned())
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Reads the state through the engine, whatever its backend. It is never written to a file.
+async fn types_in_state(pull: &[String], environment: &Path, relay: &mut Relay) -> Result<Types, Error> {
+    let [program, arguments @ ..] = pull else { return Err(Error::other("no command reads the state")) };
+    let environment: BTreeMap<String, String> =
+        serde_json::from_slice(&fs::read(environment)?).map_err(Error::other)?;
+    let (reader, writer) = io::pipe()?;
+    let scanner = std::thread::spawn(|| {
+        let mut types = Types::new();
+        types::scan(reader, &mut types).map(|()| types)
+    });
+    let mut command = Command::new(program);
+    command.args(arguments).envs(environment).stdout(writer).stderr(Stdio::null());
+    let status = relay.run(command).await?;
+    match status.success().then(|| scanner.join()) {
+        Some(Ok(types)) => Ok(types?),
+        _ => Err(Error::other("cannot read the state")),
+    }
+}
