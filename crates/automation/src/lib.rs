@@ -37,7 +37,7 @@ mod trust;
 pub use dependencies::Dependencies;
 pub use last_read::LastRead;
 pub use posted::{PostedComment, PostedStatus};
-pub use pull_requests::{Analysis, Observed, PlanningWorkspace};
+pub use pull_requests::{Analysis, Observed, PlanRequest, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};
 pub use records::{
     Closed, Entry, Failure, Followed, Forecast, Hold, Listed, Merge, PreviousHead, Progress, Provisional,

@@ -14,6 +14,7 @@ use crate::records::{
 };
 
 const MATCHES_REVIEW: &str = "; matches the reviewed plan";
+pub(crate) const NOT_REFRESHED: &str = "; not refreshed";
 
 impl Followed {
     /// A run that has just been queued.
@@ -23,6 +24,7 @@ impl Followed {
             outcome: Outcome::new(Pending, "Queued"),
             ended: false,
             has_changes: false,
+            is_unrefreshed: false,
             failure: None,
             dataflow: None,
         }
@@ -42,6 +44,7 @@ impl Followed {
         );
         self.has_changes =
             run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
+        self.is_unrefreshed = run.is_some_and(|run| !run.options.plan.refresh);
         self.failure = run.and_then(|run| match run.state {
             State::PolicySoftFailed => Some(Excusable::SoftPolicy),
             State::PlanErrored(Stage::Plan) => {
@@ -111,9 +114,18 @@ impl Entry {
         outcome
     }
 
+    /// Whether the plan has ended, and did not look for changes made outside Terraform.
+    pub(crate) fn is_unrefreshed(&self) -> bool {
+        self.ended().is_some_and(|plan| plan.is_unrefreshed && plan.outcome.state != Canceled)
+    }
+
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
+        let mut own = plan.outcome.clone();
+        if self.is_unrefreshed() {
+            own.description += NOT_REFRESHED;
+        }
         let mut outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
@@ -124,9 +136,9 @@ impl Entry {
             ),
             (Some(Provisional::UpstreamChanges), _) if plan.outcome.state == Success => Outcome::new(
                 Success,
-                format!("{}; provisional until the upstream changes are applied", plan.outcome.description),
+                format!("{}; provisional until the upstream changes are applied", own.description),
             ),
-            _ => plan.outcome.clone(),
+            _ => own,
         };
         if let Some(words) = self.forecast.words().filter(|_| plan.has_changes && outcome.state == Success) {
             outcome.description += &format!("; {words}");
@@ -244,6 +256,9 @@ fn changes(plan: &PlanSummary) -> String {
     let counts = plan.in_one_line();
     match &plan.reviewed {
         Some(reviewed) if reviewed.matches() => format!("{counts}{MATCHES_REVIEW}"),
+        Some(reviewed) if reviewed.was_unrefreshed => {
+            format!("{counts}; differs from the reviewed plan, which was not refreshed")
+        }
         Some(_) => format!("{counts}; differs from the reviewed plan"),
         None => counts,
     }

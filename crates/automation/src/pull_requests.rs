@@ -64,6 +64,15 @@ pub struct Analysis {
     pub roots: Proposals,
 }
 
+/// What a user asks for, besides a plan.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PlanRequest {
+    /// Approves an untrusted head.
+    pub approves: bool,
+    /// Refreshes the state, even if the workspace's pull request plans do not.
+    pub refreshes: bool,
+}
+
 impl PullRequest {
     /// Queues, holds and invalidates the plans of an open pull request. `analysis` is `None` if the previous analysis
     /// is still valid.
@@ -258,7 +267,8 @@ impl PullRequest {
     }
 
     /// Records a user's request for a plan of this head.
-    pub fn request(&mut self, workspace: WorkspaceId, run: RunId, user: &str, approves: bool) {
+    pub fn request(&mut self, workspace: WorkspaceId, run: RunId, user: &str, request: PlanRequest) {
+        let PlanRequest { approves, refreshes } = request;
         let entry =
             self.plans.entry(workspace).or_insert_with(|| Entry::new("", Progress::Held(Hold::Unaffected)));
         self.outdated.extend(entry.replace(Progress::Requested {
@@ -270,6 +280,7 @@ impl PullRequest {
             format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
         (entry.commit, entry.inputs, entry.is_requested) = (None, None, true);
         entry.is_approved |= approves;
+        entry.needs_refresh = refreshes;
         self.dormant = false;
     }
 
@@ -369,7 +380,7 @@ impl PullRequest {
 
 impl Entry {
     /// The current plan, once it has ended.
-    fn ended(&self) -> Option<&Followed> {
+    pub(crate) fn ended(&self) -> Option<&Followed> {
         match &self.progress {
             Progress::Started(plan) if plan.ended => Some(plan),
             _ => None,

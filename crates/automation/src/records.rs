@@ -23,6 +23,9 @@ pub struct Followed {
     /// Whether the plan has changes.
     #[serde(default)]
     pub has_changes: bool,
+    /// Whether the plan skips the refresh.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unrefreshed: bool,
     /// Set for a failure that need not block a pull request.
     #[serde(default)]
     pub failure: Option<Failure>,
@@ -245,6 +248,9 @@ pub struct Entry {
     /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
     #[serde(default)]
     pub is_requested: bool,
+    /// Whether that request was for a refresh, whatever the workspace's setting.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_refresh: bool,
     /// Whether a user approved the head.
     #[serde(default)]
     pub is_approved: bool,
@@ -304,6 +310,7 @@ impl Entry {
             commit: None,
             inputs: None,
             is_requested: false,
+            needs_refresh: false,
             is_approved: false,
             earlier: Vec::new(),
             provisional: None,

@@ -7,6 +7,7 @@ use store::Tracked as _;
 use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
+use crate::outcome::NOT_REFRESHED;
 use crate::posted::{PUSH_SUFFIX, PostedStatus};
 use crate::records::{Entry, Forecast, PullRequest, Pushed};
 
@@ -131,6 +132,9 @@ impl PullRequest {
                 Outcome::new(state, format!("{description} ({count} affected)"))
             }
         });
+        if summary.state == Success && affected.iter().any(|entry| entry.is_unrefreshed()) {
+            summary.description += NOT_REFRESHED;
+        }
         let changing = affected.iter().filter(|entry| entry.has_changes());
         let forecast = changing.fold(Forecast::default(), |all, entry| Forecast {
             needs_approval: all.needs_approval || entry.forecast.needs_approval,

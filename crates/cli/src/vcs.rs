@@ -25,9 +25,13 @@ pub(crate) async fn run(command: VcsCommand, context: &Context) -> Result<Exit, 
                 false => output.print(&render_explanation(&explanation, Timestamp::now(), output.paint))?,
             }
         }
-        VcsCommand::Plan { workspace, number, commit } => {
+        VcsCommand::Plan { workspace, number, commit, refresh } => {
             let id = &names::workspace(&workspace.workspace, context).await?.id;
-            print_queued(&client.plan_pull_request(id, number, commit.as_deref()).await?, context)?;
+            let run = match refresh {
+                true => client.plan_pull_request_with_refresh(id, number, commit.as_deref()).await?,
+                false => client.plan_pull_request(id, number, commit.as_deref()).await?,
+            };
+            print_queued(&run, context)?;
         }
         VcsCommand::Approve { workspace, number, commit } => {
             let id = &names::workspace(&workspace.workspace, context).await?.id;

@@ -44,7 +44,20 @@ impl Client {
         number: u64,
         commit: Option<&str>,
     ) -> Result<Run, ClientError> {
-        self.request_plan(workspace, "plan", number, commit).await
+        self.request_plan(workspace, "plan", number, commit, false).await
+    }
+
+    /// Like [`plan_pull_request`](Self::plan_pull_request), but always refreshes the state.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it is untrusted or has another head.
+    pub async fn plan_pull_request_with_refresh(
+        &self,
+        workspace: &str,
+        number: u64,
+        commit: Option<&str>,
+    ) -> Result<Run, ClientError> {
+        self.request_plan(workspace, "plan", number, commit, true).await
     }
 
     /// Approves the head of an untrusted pull request, and plans it.
@@ -57,7 +70,7 @@ impl Client {
         number: u64,
         commit: &str,
     ) -> Result<Run, ClientError> {
-        self.request_plan(workspace, "approve", number, Some(commit)).await
+        self.request_plan(workspace, "approve", number, Some(commit), false).await
     }
 
     async fn request_plan(
@@ -66,8 +79,9 @@ impl Client {
         action: &str,
         number: u64,
         commit: Option<&str>,
+        refresh: bool,
     ) -> Result<Run, ClientError> {
-        let request = PullRequestPlanRequest { number, commit: commit.map(str::to_owned) };
+        let request = PullRequestPlanRequest { number, commit: commit.map(str::to_owned), refresh };
         let queued: One<RunAttributes> = self
             .post_with_long_timeout(self.extension_url(["workspaces", workspace, "vcs", action]), &request)
             .await?;

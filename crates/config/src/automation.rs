@@ -47,6 +47,8 @@ pub struct PullRequestConfig {
     pub comment: bool,
     /// Whether a new commit cancels the plan of the previous one.
     pub cancel_outdated: bool,
+    /// Whether plans refresh the state first.
+    pub refresh: bool,
     /// Replaces the workspace's environment variables.
     pub environment: Option<Environment>,
 }
@@ -60,6 +62,7 @@ impl Default for PullRequestConfig {
             untrusted_branches: Vec::new(),
             comment: true,
             cancel_outdated: true,
+            refresh: true,
             environment: None,
         }
     }

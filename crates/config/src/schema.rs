@@ -904,6 +904,11 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
         ),
         entry("comment", "true").doc("bool", "`true`", "Post the plan as a comment"),
         entry("cancel_outdated", "true").doc("bool", "`true`", "Cancel the plan of an earlier commit"),
+        entry("refresh", "true").doc(
+            "bool",
+            "`true`",
+            "`false` [skips the refresh](../guides/pull-requests.md#plan-without-a-refresh)",
+        ),
         entry("environment", "{ AWS_PROFILE = \"read-only\" }").doc(
             "map of strings",
             "the workspace's",

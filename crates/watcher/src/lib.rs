@@ -51,6 +51,7 @@ mod unapplied;
 use engine::{Engine, StartError, WatcherPort};
 use ractor::Actor as _;
 
+pub use automation::PlanRequest;
 pub use check::{ConnectionCheck, check_repositories};
 pub use discover::BlockStatus;
 pub use explain::{Explanation, PullRequestStatus};

@@ -63,6 +63,8 @@ async fn stamp(
         (&settings.engine, &settings.command_options, &settings.hooks),
         policies,
     ));
+    // With the default, stored stamps stay valid.
+    let public = if config.refresh { public } else { Digest::of_json(&(public, "without refresh")) };
     let of_environment =
         settings.sensitive_environment.iter().filter(|(name, _)| name.starts_with("TF_VAR_"));
     let inputs = Digest::of_json(&(&settings.sensitive_variables, Vec::from_iter(of_environment)));

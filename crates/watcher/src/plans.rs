@@ -6,7 +6,7 @@ use automation::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 use futures::StreamExt as _;
 use lifecycle::access::DAEMON;
 use lifecycle::id::WorkspaceId;
-use lifecycle::{Priority, RunCause};
+use lifecycle::{PlanOptions, Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
 use vcs::{GitName, Tip};
 
@@ -66,6 +66,7 @@ impl PullRequests<'_> {
                     record,
                     workspace,
                     merge,
+                    entry.needs_refresh,
                     Submission {
                         by: Principal::parse(by),
                         priority,
@@ -94,6 +95,7 @@ impl PullRequests<'_> {
         record: &PullRequest,
         id: WorkspaceId,
         mut merge: PlannedMerge,
+        needs_refresh: bool,
         submission: Submission<'_>,
     ) -> Result<(Run, Option<u64>), Refusal> {
         let workspace = self.context.store().workspace(id).await?;
@@ -121,7 +123,8 @@ impl PullRequests<'_> {
         commit.merge = Some(merge);
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
-        let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
+        let plan = PlanOptions { refresh: config.refresh || needs_refresh, ..PlanOptions::default() };
+        let options = RunOptions { message, plan, commit: Some(commit), change, ..RunOptions::default() };
         let request = RunRequest {
             options,
             source: SOURCE.to_owned(),

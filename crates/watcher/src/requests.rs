@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use authz::Principal;
-use automation::{Entry, Hold, Merge, Progress, PullRequest};
+use automation::{Entry, Hold, Merge, PlanRequest, Progress, PullRequest};
 use lifecycle::access::{Action, OrganizationPermissionSet};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Tracked as _, Workspace};
@@ -118,8 +118,9 @@ impl Watcher {
         id: WorkspaceId,
         number: u64,
         commit: Option<&str>,
-        approves: bool,
+        asked: PlanRequest,
     ) -> Result<RunId, Refusal> {
+        let approves = asked.approves;
         let workspace = self
             .engine
             .workspace_for(caller, id, if approves { Action::Apply } else { Action::QueueRun })
@@ -173,7 +174,12 @@ impl Watcher {
         let request = |record: Option<PullRequest>| {
             let mut record = record
                 .filter(|record| (&record.head, &record.base, &record.closed) == (head, &seen.base, &None))?;
-            record.request(id, run, &caller.name(), approves && commit.is_some());
+            record.request(
+                id,
+                run,
+                &caller.name(),
+                PlanRequest { approves: approves && commit.is_some(), ..asked },
+            );
             Some(record)
         };
         pull_requests.change(number, request).await?;

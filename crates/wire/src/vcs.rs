@@ -75,10 +75,22 @@ pub struct ReviewedPlan {
     pub other_pull_requests: Vec<u64>,
     /// Whether both plans make identical changes.
     pub matches: bool,
+    /// Whether a reviewed plan skipped the refresh, so that changes made outside Terraform may explain a difference.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_unrefreshed: bool,
     /// How many addresses differ.
     pub difference_count: usize,
     /// The first 50 differences.
     pub differences: Vec<Difference>,
+}
+
+impl ReviewedPlan {
+    /// A possible cause of the differences.
+    pub fn hint(&self) -> Option<&'static str> {
+        (self.was_unrefreshed && !self.matches).then_some(
+            "The reviewed plan was not refreshed, so changes made outside Terraform may be the cause.",
+        )
+    }
 }
 
 /// Why a workspace did or did not run.
@@ -188,6 +200,9 @@ pub struct PullRequestPlanRequest {
     pub number: u64,
     /// The expected full hash of the head commit. Required for an approval.
     pub commit: Option<String>,
+    /// Whether to refresh the state, even if the workspace's pull request plans do not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refresh: bool,
 }
 
 /// The commits that change a run's workspace, since its last successful run.

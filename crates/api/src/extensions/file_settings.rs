@@ -63,6 +63,7 @@ fn vcs(
             setting("pull_requests.untrusted_branches", of.untrusted_branches.join(", ")),
             setting("pull_requests.comment", of.comment),
             setting("pull_requests.cancel_outdated", of.cancel_outdated),
+            setting("pull_requests.refresh", if of.refresh { "" } else { "false" }),
             setting(
                 "pull_requests.environment",
                 environment.map_or_else(|| "the workspace's".to_owned(), |names| format!("only {names:?}")),

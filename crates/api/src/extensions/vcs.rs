@@ -56,12 +56,13 @@ pub(super) async fn plan<const APPROVES: bool>(
     on: OnWorkspace,
     request: AuthorizedRequest<PullRequestPlanRequest>,
 ) -> Result<Created<One<RunAttributes>>> {
-    let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), request.body);
+    let (engine, PullRequestPlanRequest { number, commit, refresh }) = (on.reader.api.engine(), request.body);
+    let asked = watcher::PlanRequest { approves: APPROVES, refreshes: refresh };
     let run = on
         .reader
         .api
         .watcher()
-        .plan_pull_request(on.reader.user.principal(), on.workspace.id, number, commit.as_deref(), APPROVES)
+        .plan_pull_request(on.reader.user.principal(), on.workspace.id, number, commit.as_deref(), asked)
         .await?;
     Ok(Created(
         on.reader.run_document(&engine.store().run(run).await?, &on.workspace, &request.include).await?,

@@ -24,6 +24,9 @@ pub(crate) enum VcsCommand {
         /// Fail unless this full hash is the pull request's head commit
         #[arg(long, value_name = "SHA")]
         commit: Option<String>,
+        /// Refresh the state, even if `pull_requests` has `refresh = false`
+        #[arg(long)]
+        refresh: bool,
     },
     /// Approve one commit of an untrusted pull request, and plan it
     ///

@@ -175,6 +175,7 @@ impl Block {
             untrusted_branches,
             comment,
             cancel_outdated,
+            refresh,
             environment,
         }) = pull_requests
         else {
@@ -186,6 +187,7 @@ impl Block {
         self.show("vcs.pull_requests.untrusted_branches", untrusted_branches);
         self.show("vcs.pull_requests.comment", comment);
         self.show("vcs.pull_requests.cancel_outdated", cancel_outdated);
+        self.show("vcs.pull_requests.refresh", (!refresh).then_some(false));
         if let Some((plain, sensitive)) = environment {
             self.show("vcs.pull_requests.environment", "replaces the workspace's");
             self.map("vcs.pull_requests.environment", plain);

@@ -118,6 +118,7 @@ fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequ
         untrusted_branches: untrusted(&fields, "untrusted_branches", context),
         comment: fields.optional("comment", context).unwrap_or(default.comment),
         cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
+        refresh: fields.optional("refresh", context).unwrap_or(default.refresh),
         environment: has_environment.then(|| environment(&fields, context)),
     };
     fields.optional("plan", context).unwrap_or(true).then_some(config)

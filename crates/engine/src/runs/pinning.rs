@@ -207,7 +207,7 @@ impl Draft<'_> {
             .terraform_version
             .as_ref()
             .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
-        if self.is_plain() && has_same_engine && proposal != Some(Proposal::Deleted) {
+        if self.is_plain(config.refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
             let retried = Retried {
                 run: self.asked.id,
                 workspace: self.workspace.id,
@@ -220,10 +220,11 @@ impl Draft<'_> {
     }
 
     /// Whether the run has default plan options. Only such runs may update push and pull request statuses.
-    fn is_plain(&self) -> bool {
+    fn is_plain(&self, must_refresh: bool) -> bool {
         let RunRequest { options, destroy, .. } = &self.request;
         !destroy
-            && options.plan == PlanOptions::default()
+            && options.plan
+                == PlanOptions { refresh: must_refresh || options.plan.refresh, ..PlanOptions::default() }
             && options.exclude_addrs.is_empty()
             && options.variables.is_empty()
     }
@@ -234,7 +235,7 @@ impl Draft<'_> {
             return Ok(());
         };
         let is_pushed = commit.revision.as_ref().is_some_and(|revision| revision.arrival != Arrival::Initial);
-        if !is_pushed || commit.was_outdated || self.request.plan_only || !self.is_plain() {
+        if !is_pushed || commit.was_outdated || self.request.plan_only || !self.is_plain(true) {
             return Ok(());
         }
         let (store, id) = (&self.context.store, self.workspace.id);

@@ -20,6 +20,7 @@ const MAX_DIFFERENCES: usize = 50;
 struct Reviewed {
     run: RunId,
     json: Digest,
+    is_refreshed: bool,
     /// Set if the plan contains secrets.
     masked_json: Option<Digest>,
 }
@@ -114,6 +115,7 @@ async fn compare_with(
                 pull_request,
                 others,
                 run,
+                was_unrefreshed: !reviewed.is_refreshed,
                 difference_count: 0,
                 differences,
             }));
@@ -145,6 +147,7 @@ async fn compare_with(
         pull_request: last.link.clone(),
         others: others.iter().map(|record| record.link.number).collect(),
         run: plan.run,
+        was_unrefreshed: plans.iter().any(|plan| !plan.is_refreshed),
         difference_count,
         differences,
     }))
@@ -172,7 +175,12 @@ async fn reviewed_plans(
     };
     let reviewed = ids.iter().filter_map(|id| runs.get(id)).filter(was_reviewed).filter_map(|run| {
         let plan = run.plan.as_ref()?;
-        Some(Reviewed { run: run.id, json: plan.plan_json?, masked_json: plan.masked_plan_json })
+        Some(Reviewed {
+            run: run.id,
+            json: plan.plan_json?,
+            is_refreshed: run.options.plan.refresh,
+            masked_json: plan.masked_plan_json,
+        })
     });
     Ok(reviewed.collect())
 }

@@ -120,6 +120,9 @@ pub struct ReviewComparison {
     pub others: Vec<u64>,
     /// The speculative run of the last merged pull request.
     pub run: RunId,
+    /// Whether a reviewed plan skipped the refresh, so that changes made outside Terraform may explain a difference.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_unrefreshed: bool,
     /// How many addresses differ.
     pub difference_count: usize,
     /// The first few differences.

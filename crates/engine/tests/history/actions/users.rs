@@ -166,7 +166,13 @@ impl World {
             let (id, number, head) = (self.ids[&workspace], pull.number, pull.head());
             let planned = self.request(|engine| async move {
                 watcher::Watcher::new(&engine)
-                    .plan_pull_request(OWNER, id, number, Some(&head.hash()), approves)
+                    .plan_pull_request(
+                        OWNER,
+                        id,
+                        number,
+                        Some(&head.hash()),
+                        watcher::PlanRequest { approves, refreshes: false },
+                    )
                     .await
             });
             match planned {
