@@ -1,12 +1,13 @@
-"""Times a run with the AWS provider, installed from a local zip, against the same commands run by hand."""
+"""Compares runs with the AWS provider, installed from a local zip, with the same commands run by hand."""
 
 import argparse
-import json
 import os
 import shutil
+import threading
 import time
-from collections import Counter
-from contextlib import ExitStack, closing
+from collections.abc import Callable
+from contextlib import ExitStack, closing, suppress
+from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
@@ -14,105 +15,146 @@ from harness.aws import Moto
 from harness.daemon import Daemon
 from harness.registry import Package
 from harness.tools import PACKED, Engine, filesystem_mirror
+from harness.usage import CpuMeter, own_cpu_seconds, step_seconds
 from harness.util import write_files
 
-MAIN = """
-variable "name" {}
-variable "revision" {}
+# Without an `endpoints` block, which takes seconds to validate, and which real configurations rarely have.
+PARAMETER = """
+provider "aws" { skip_requesting_account_id = true }
 
 resource "aws_ssm_parameter" "revision" {
-  name  = var.name
+  name  = "NAME"
   type  = "String"
-  value = var.revision
+  value = "REVISION"
 }
 """
+LOCK_FILE = ".terraform.lock.hcl"
+SAMPLE_SECONDS = 0.1
+TARGETS = {"elapsed s": 0.35, "CPU s": 0.35, "peak MB": 0.5}
+
+
+@dataclass
+class Cost:
+    totals: dict[str, float]
+    # CPU seconds.
+    steps: dict[str, float]
+
+
+def anonymous_megabytes(excluded: set[int]) -> float:
+    """The sum over all other processes. Pages of the provider's file are shared, and so are left out."""
+    total = 0
+    for status in Path("/proc").glob("[0-9]*/status"):
+        with suppress(OSError, IndexError):
+            if int(status.parent.name) not in excluded:
+                total += int(status.read_text().split("RssAnon:")[1].split()[0])
+    return total / 1024
 
 
 class Benchmark:
-    """Each variant applies one change to its own parameter, and returns the seconds spent per step."""
+    """Each variant applies one change to its own parameter, and returns the CPU seconds per step."""
 
-    def __init__(self, directory, moto):
+    def __init__(self, directory: Path, moto: Moto) -> None:
         self.directory = directory
+        self.lock_file: dict[str, str] = {}
         self.terraform = Engine(directory / "terraform-home")
         self.terraform.env |= moto.env
+        self.meter = CpuMeter()
+        self.meter.excluded.add(moto.pid)
         self.daemon = Daemon(directory / "daemon")
-        self.files = {"main.tf": MAIN, "provider.tf": moto.provider()}
         for account in (self.terraform, self.daemon):
             account.terraformrc(filesystem_mirror(PACKED))
 
         # Every variant gets the lock file that this init writes.
-        warm = write_files(directory / "warm", self.files)
+        warm = write_files(directory / "warm", self.files("warm", 0))
         self.terraform(warm, "init")
-        self.files[".terraform.lock.hcl"] = (warm / ".terraform.lock.hcl").read_text()
-        self.daemon.workspace("bench", self.files, environment=moto.env)
+        self.lock_file = {LOCK_FILE: (warm / LOCK_FILE).read_text()}
+        self.source = self.daemon.workspace("bench", self.files("signalbox", 0), environment=moto.env)
         self.daemon.start()
 
-    def signalbox(self, revision):
-        start = time.perf_counter()
-        variables = ("--var=name=signalbox", f"--var=revision={revision}")
-        self.daemon.cli("run", "start", "bench", "--auto-apply", "--follow", *variables)
-        total = time.perf_counter() - start
+    def files(self, name: str, revision: int) -> dict[str, str]:
+        return self.lock_file | {
+            "main.tf": PARAMETER.replace("NAME", name).replace("REVISION", str(revision))
+        }
 
-        run = self.daemon.json("run", "show", "bench")
-        files = (self.daemon.data_dir / "runs" / run["id"]).glob("*/result.json")
-        steps = Counter()
-        for file in sorted(files, key=lambda file: file.stat().st_mtime_ns):
-            for step in json.loads(file.read_text())["steps"]:
-                steps[step["name"]] += step["duration_ms"] / 1000
-        return {**steps, "outside steps": total - steps.total(), "total": total}
+    def measure(self, variant: Callable[[int], dict[str, float]], revision: int) -> Cost:
+        # Do not charge one variant for writing another's provider to disk.
+        os.sync()
+        self.meter.lap()
+        # An idle daemon is no part of a run by hand.
+        excluded = self.meter.excluded | (set() if variant == self.signalbox else {self.daemon.pid})
+        samples, done = [0.0], threading.Event()
 
-    def fresh(self, revision):
-        checkout = write_files(self.directory / "fresh", self.files)
-        steps = self._by_hand(checkout, revision)
-        shutil.rmtree(checkout / ".terraform")
+        def sample() -> None:
+            while not done.wait(SAMPLE_SECONDS):
+                samples.append(anonymous_megabytes(excluded))
+
+        threading.Thread(target=sample, daemon=True).start()
+        cpu, start = own_cpu_seconds(), time.perf_counter()
+        steps = variant(revision)
+        elapsed = time.perf_counter() - start
+        done.set()
+        cpu = own_cpu_seconds() - cpu + self.meter.lap()
+        return Cost(dict(zip(TARGETS, (elapsed, cpu, max(samples)), strict=True)), steps)
+
+    def signalbox(self, revision: int) -> dict[str, float]:
+        write_files(self.source, self.files("signalbox", revision))
+        self.daemon.cli("run", "start", "bench", "--auto-apply", "--follow")
+        return step_seconds(self.daemon.data_dir, [self.daemon.json("run", "show", "bench")["id"]])
+
+    def fresh(self, revision: int) -> dict[str, float]:
+        steps = self._by_hand("fresh", revision)
+        shutil.rmtree(self.directory / "fresh/.terraform")
         return steps
 
-    def warm(self, revision):
-        return self._by_hand(self.directory / "warm", revision)
+    def warm(self, revision: int) -> dict[str, float]:
+        return self._by_hand("warm", revision)
 
-    def _by_hand(self, checkout, revision):
-        steps = {}
-        for command in (
-            ("init", "-input=false"),
-            ("plan", "-out=plan", f"-var=name={checkout.name}", f"-var=revision={revision}"),
-            ("show", "-json", "plan"),
-            ("apply", "plan"),
-        ):
-            start = time.perf_counter()
-            self.terraform(checkout, *command)
-            steps[command[0]] = time.perf_counter() - start
-        return steps | {"total": sum(steps.values())}
+    def _by_hand(self, name: str, revision: int) -> dict[str, float]:
+        checkout, steps = write_files(self.directory / name, self.files(name, revision)), {}
+        for command in ("init -input=false", "plan -out=plan", "show -json plan", "apply plan"):
+            before = own_cpu_seconds()
+            self.terraform(checkout, *command.split())
+            steps[f"terraform {command.split()[0]}"] = own_cpu_seconds() - before
+        return steps
 
 
-def measure(benchmark, moto, rounds):
-    samples = {"signalbox": [], "fresh": [], "warm": [], "cold cache": [benchmark.signalbox(0)]}
+def measure(benchmark: Benchmark, moto: Moto, rounds: int) -> dict[str, list[Cost]]:
     variants = [benchmark.signalbox, benchmark.fresh, benchmark.warm]
+    samples: dict[str, list[Cost]] = {variant.__name__: [] for variant in variants}
+    samples["cold cache"] = [benchmark.measure(benchmark.signalbox, 0)]
     for revision in range(1, rounds + 1):
         for variant in variants:
             name = variant.__name__
-            # Do not charge one variant for writing another's provider to disk.
-            os.sync()
-            samples[name].append(variant(revision))
+            samples[name].append(benchmark.measure(variant, revision))
             assert moto.client("ssm").get_parameter(Name=name)["Parameter"]["Value"] == str(revision)
-            print(f"round {revision}: {name} {samples[name][-1]['total']:.2f} s")
         variants.append(variants.pop(0))
     return samples
 
 
-def report(samples):
-    steps = dict.fromkeys(step for runs in samples.values() for run in runs for step in run)
-    print(f"\n{'median seconds':24}" + "".join(f"{name:>12}" for name in samples))
-    for step in sorted(steps, key=lambda step: step == "total"):
-        medians = [median(run.get(step, 0) for run in runs) for runs in samples.values()]
-        print(f"{step:24}" + "".join(f"{value:12.2f}" if value else f"{'-':>12}" for value in medians))
+def report(samples: dict[str, list[Cost]]) -> bool:
+    """Returns whether the targets are met."""
+    steps = dict.fromkeys(step for runs in samples.values() for run in runs for step in run.steps)
+    print(f"\n{'median':32}" + "".join(f"{name:>12}" for name in samples))
+    for row in (*steps, *TARGETS):
+        medians = [median((run.steps | run.totals).get(row, 0) for run in runs) for runs in samples.values()]
+        title = row if row in TARGETS else f"{row}, CPU s"
+        print(f"{title:32}" + "".join(f"{value:12.2f}" if value else f"{'-':>12}" for value in medians))
     print('\n"cold cache" is the first Signalbox run. It is not part of the ratios.')
+    is_met = True
     for name, description in (("fresh", "fresh checkout"), ("warm", "warm directory")):
-        pairs = zip(samples["signalbox"], samples[name], strict=True)
-        ratios = [ours["total"] / theirs["total"] for ours, theirs in pairs]
-        print(f"Signalbox / {description}: {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
+        for row, target in TARGETS.items():
+            pairs = zip(samples["signalbox"], samples[name], strict=True)
+            ratios = [ours.totals[row] / theirs.totals[row] for ours, theirs in pairs]
+            figure = f"{median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+            print(
+                f"Signalbox / {description}, {row}: {figure}"
+                + (f", target {target}" if name == "warm" else "")
+            )
+            is_met &= name != "warm" or median(ratios) <= target
+    return is_met
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="runs of each variant (default: 3)")
     rounds = parser.parse_args().rounds
@@ -126,7 +168,8 @@ def main():
         stack.callback(benchmark.daemon.stop)
         version = benchmark.terraform.json(directory, "version", "-json")["terraform_version"]
         print(f"terraform {version}, AWS provider {Package.installed('aws').version}, {os.cpu_count()} cores")
-        report(measure(benchmark, moto, rounds))
+        is_met = report(measure(benchmark, moto, rounds))
+    raise SystemExit(0 if is_met else 1)
 
 
 if __name__ == "__main__":

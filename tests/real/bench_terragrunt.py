@@ -1,7 +1,6 @@
 """One commit across Terragrunt units, beside `terragrunt run --all` with saved and JSON plans."""
 
 import argparse
-import resource
 import shutil
 import tempfile
 from collections.abc import Callable
@@ -16,7 +15,7 @@ from harness.daemon import Daemon
 from harness.forge_stubs import GitHub
 from harness.terragrunt import APP, repository, terragrunt
 from harness.tools import Engine
-from harness.usage import CpuMeter, step_seconds
+from harness.usage import CpuMeter, own_cpu_seconds, step_seconds
 from harness.util import execute, write_files
 from harness.workflow import watch
 
@@ -27,12 +26,6 @@ resource "aws_sns_topic" "events" {
 }
 """
 TARGETS = {"random": 1.3, "aws": 0.8}
-
-
-def own_cpu_seconds() -> float:
-    """The CPU time of the commands that this process has run."""
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
 
 
 def measure(count: int, rounds: int, states: Path, moto: Moto | None) -> bool:

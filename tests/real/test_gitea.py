@@ -211,6 +211,44 @@ def test_a_merge_while_the_daemon_is_down_is_applied_only_where_it_matches_the_r
     assert (unreviewed.show()["state"], unreviewed.show()["vcs"]["reviewed"]) == ("Needs Confirmation", None)
 
 
+def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, repository, scratch):
+    def files(size):
+        kept = f'resource "local_file" "kept" {{\nfilename = "{scratch}/kept"\ncontent = "text"\n}}\n'
+        return {"envs/prod/main.tf": root(size) + kept}
+
+    repository.clone.push(files("small"))
+    vcs = "push = true\nauto_apply_reviewed = true\npull_requests { refresh = false }"
+    watch(daemon, "prod", repository.url, vcs)
+    start(daemon, repository)
+    daemon.run("prod").expect("Needs Confirmation").confirm().expect("Applied")
+    (scratch / "kept").unlink()
+
+    head = repository.clone.push(files("large"), "topic")
+    number = repository.open("topic")
+    await_status(repository, head, "success", description="Planned 1 workspace; not refreshed")
+    await_status(repository, head, "success", "signalbox/prod", "1 to change, 0 to destroy; not refreshed")
+    await_comment(repository.comments, number, "not refreshed")
+    quick = run_of(daemon, "prod", head)
+    assert "without refresh" in quick.text()
+    assert "Not refreshed: 1 plan" in daemon.cli("change", "show", "latest").stdout
+    retried = daemon.json("run", "retry", quick.id)["id"]
+    await_comment(repository.comments, number, retried)
+    await_status(repository, head, "success", description="not refreshed")
+
+    daemon.cli("vcs", "plan", "prod", str(number), "--refresh")
+    await_status(repository, head, "success", "signalbox/prod", "1 to add, 1 to change")
+    assert "refreshed" not in repository.statuses(head)["signalbox/prod"][1]
+
+    head = repository.clone.push(files("huge"), "topic")
+    await_status(repository, head, "success", description="not refreshed")
+    merged = run_of(daemon, "prod", repository.merge(number, "squash"))
+    merged.waits_for("not-reviewed")
+    assert "local_file.kept: create was not reviewed" in merged.text()
+    assert "The reviewed plan was not refreshed" in merged.text()
+    await_comment(repository.comments, number, "which was not refreshed")
+    assert not (scratch / "kept").exists()
+
+
 def test_retries_and_overrides_update_a_pull_request(daemon, repository, tmp_path, scratch):
     weak = 'pull_requests { environment = { TF_VAR_role = "weak" } }'
     watch(daemon, "prod", repository.url, weak, environment={"TF_VAR_role": "full"})

@@ -39,6 +39,10 @@ class Moto:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", self._port)) == 0
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     def close(self):
         self._process.kill()
         self._process.wait()

@@ -2,6 +2,7 @@
 
 import json
 import os
+import resource
 import time
 from collections import Counter
 from collections.abc import Iterable
@@ -80,6 +81,12 @@ class CpuMeter:
         """Waits for background work to end, and returns the CPU seconds since the last lap."""
         before, self._last = self._last, _cpu_seconds_when_idle(self.excluded)
         return self._last - before
+
+
+def own_cpu_seconds() -> float:
+    """The CPU time of the commands that this process has run."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
 
 
 def step_seconds(data_dir: Path, runs: Iterable[str]) -> dict[str, float]:

@@ -1,0 +1,264 @@
+"""The schema cache never changes a result. The provider comes from a zip, and a local AWS does the work."""
+
+import json
+import os
+import shutil
+from contextlib import closing
+
+import pytest
+
+from harness import reference
+from harness.agent import Machine
+from harness.aws import STATE_BUCKET
+from harness.terragrunt import INCLUDE, repository
+from harness.tools import ENGINES, PACKED, filesystem_mirror
+from harness.util import execute, wait_for
+
+USED = "- Using the schema cache"
+FILLED = "- Reading the provider's schemas"
+BYPASSED = "Not using the schema cache"
+REPEATED = "Repeating the command without the schema cache"
+TESTED = ["terraform-1.11", "terraform-1.15", "tofu"]
+
+PROVIDERS = """
+terraform {
+  required_providers {
+    aws = { source = "hashicorp/aws" }
+  }
+}
+provider "aws" { skip_requesting_account_id = true }
+provider "aws" {
+  alias                      = "west"
+  region                     = "eu-west-1"
+  skip_requesting_account_id = true
+}
+"""
+PARAMETER = """
+resource "aws_ssm_parameter" "NAME" {
+  name  = "parameter"
+  type  = "String"
+  value = provider::aws::arn_parse("arn:aws:iam::123456789012:role/example").service
+}
+"""
+LOGS = 'resource "aws_cloudwatch_log_group" "this" {\nprovider = aws.west\nname = "logs"\n}\n'
+MODULE = 'module "child" { source = "./child" }\n'
+CHILD = 'data "aws_partition" "this" {}\n'
+IMPORT = 'import {\nto = aws_sns_topic.this\nid = "arn:aws:sns:us-east-1:123456789012:topic"\n}\n'
+TOPIC = 'resource "aws_sns_topic" "this" { name = "topic" }\n'
+MOVED = "moved {\nfrom = aws_ssm_parameter.old\nto = aws_ssm_parameter.new\n}\n"
+FIRST = PARAMETER.replace("NAME", "old") + LOGS + MODULE
+# The log group and the data source remain only in the state.
+SECOND = PARAMETER.replace("NAME", "new") + MOVED + IMPORT + TOPIC
+
+
+@pytest.fixture
+def daemon(daemon):
+    daemon.terraformrc(filesystem_mirror(PACKED))
+    return daemon
+
+
+def declare(daemon, moto, name, main, environment=None, **settings):
+    files = {"providers.tf": PROVIDERS, "main.tf": main, "child/main.tf": CHILD}
+    daemon.workspace(
+        name, files, environment=moto.env | {"NO_PROXY": "127.0.0.1"} | (environment or {}), **settings
+    )
+
+
+def comparable(plan):
+    """The engine lists relevant attributes in random order."""
+    attributes = sorted(plan.get("relevant_attributes", []), key=json.dumps)
+    return plan | {"timestamp": None, "relevant_attributes": attributes}
+
+
+def peak_memory(data_dir, run):
+    """The largest process of each engine command, in bytes. All schemas need more memory than some."""
+    files = (data_dir / "runs" / run.id).glob("*/result.json")
+    steps = [step for file in files for step in json.loads(file.read_text())["steps"]]
+    return {step["name"]: step["peak_memory_bytes"] for step in steps}
+
+
+def assert_served(run):
+    log = run.log()
+    assert USED in log, log
+    assert BYPASSED not in log, log
+    assert REPEATED not in log, log
+
+
+def set_cache(daemon, is_on):
+    daemon.server["schema_cache"] = is_on
+    daemon.reload()
+
+
+@pytest.mark.parametrize(
+    "engine_name",
+    [name if name == "terraform-1.11" else pytest.param(name, marks=pytest.mark.slow) for name in TESTED],
+)
+def test_plans_and_states_equal_those_without_the_cache(daemon, moto, engine_name):
+    daemon.start()
+    results = {}
+    for name in ("on", "off"):
+        moto.reset()
+        moto.client("sns").create_topic(Name="topic")
+        daemon.server["schema_cache"] = name == "on"
+        results[name] = []
+        for main in (FIRST, SECOND):
+            declare(daemon, moto, name, main, terraform=ENGINES[engine_name])
+            if main == FIRST:
+                daemon.reload()
+            run = daemon.apply(name)
+            state = json.loads(daemon.cli("state", "pull", name).stdout)
+            results[name] += [comparable(run.plan_json()), state | {"lineage": None, "serial": None}]
+            if name == "on":
+                assert_served(run)
+                assert (FILLED in run.log()) == (main == FIRST)
+            else:
+                assert "schema" not in run.log()
+        results[name, "memory"] = peak_memory(daemon.data_dir, run)
+
+    assert results["on"] == results["off"]
+    actions = {one["address"]: one["change"]["actions"] for one in results["on"][2]["resource_changes"]}
+    assert actions["aws_cloudwatch_log_group.this"] == ["delete"]
+    for step in ("terraform plan", "terraform show", "terraform apply"):
+        assert results["on", "memory"][step] < 0.8 * results["off", "memory"][step], step
+
+
+@pytest.mark.slow
+def test_doubts_are_left_to_the_provider(daemon, moto):
+    escaped = 'data "aws_p\\u0061rtition" "this" {}\n'
+    declare(daemon, moto, "app", TOPIC)
+    declare(daemon, moto, "unseen", escaped)
+    declare(daemon, moto, "invalid", TOPIC.replace("name =", "nam ="))
+    daemon.start()
+    waiting = daemon.run("app").expect("Needs Confirmation")
+
+    log = daemon.run("invalid").expect("Plan Errored").log()
+    assert "Unsupported argument" in log
+    assert REPEATED not in log
+    log = daemon.run("unseen").expect("No Changes").log()
+    assert REPEATED in log
+    assert "Error" not in log
+
+    # The waiting run has a hard link to this file.
+    (stored,) = daemon.data_dir.glob("providers/packages/*/schemas")
+    stored.chmod(0o644)
+    os.truncate(stored, stored.stat().st_size - 1)
+    assert f"{BYPASSED}: the schemas are damaged" in waiting.confirm().expect("Applied").log()
+    repaired = daemon.run("app").expect("No Changes")
+    assert FILLED in repaired.log()
+    assert_served(repaired)
+
+
+@pytest.mark.slow
+def test_a_waiting_plan_survives_a_lost_cache_and_the_setting(daemon, moto):
+    declare(daemon, moto, "lost", TOPIC)
+    declare(daemon, moto, "off", LOGS)
+    daemon.start()
+    lost, off = (daemon.run(name).expect("Needs Confirmation") for name in ("lost", "off"))
+    daemon.kill()
+    execute("chmod", "-R", "u+w", daemon.data_dir / "providers")
+    shutil.rmtree(daemon.data_dir / "providers")
+    daemon.start()
+    assert_served(lost.confirm().expect("Applied"))
+    set_cache(daemon, False)
+    off.confirm().expect("Applied")
+    assert moto.client("sns").list_topics()["Topics"]
+
+
+@pytest.mark.slow
+def test_another_agent_applies_with_any_setting(daemon, moto, tmp_path):
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        machine.terraformrc(filesystem_mirror(PACKED))
+        for name in ("on", "uncached", "off"):
+            declare(daemon, moto, name, TOPIC.replace('"topic"', f'"{name}"'), agent_pool="private")
+        daemon.start()
+        machine.replace("first")
+        on, uncached = (daemon.run(name).expect("Needs Confirmation") for name in ("on", "uncached"))
+        set_cache(daemon, False)
+        off = daemon.run("off").expect("Needs Confirmation")
+        set_cache(daemon, True)
+        machine.replace("second")
+        assert on.confirm().expect("Applied").log().count(USED) == 2
+        assert "the plan was created without it" in off.confirm().expect("Applied").log()
+        machine.replace("third", "--provider-cache-size", "0")
+        uncached.confirm().expect("Applied")
+    assert len(moto.client("sns").list_topics()["Topics"]) == 3
+
+
+@pytest.mark.slow
+def test_external_backends_units_and_hooks(daemon, moto):
+    declare(daemon, moto, "s3", moto.backend(bucket=STATE_BUCKET, key="s3") + LOGS)
+    backend = {"bucket": STATE_BUCKET, "key": "KEY", "region": "us-east-1", "use_path_style": True}
+    files = {"live/dns/terragrunt.hcl": INCLUDE, "live/dns/main.tf": PROVIDERS + TOPIC}
+    settings = {"working_directory": "live/dns", "terragrunt": True, "environment": moto.env}
+    unit = daemon.workspace("unit", repository("s3", backend) | files, **settings)
+    script = "terraform providers schema -json | grep -q aws_vpc_endpoint"
+    declare(
+        daemon, moto, "hook", CHILD, blocks=f'hook "all" {{\nwhen = "after_plan"\ncommand = "{script}"\n}}\n'
+    )
+    daemon.start()
+    for name in ("s3", "unit"):
+        assert_served(daemon.run(name).expect("Needs Confirmation").confirm().expect("Applied"))
+    declare(daemon, moto, "s3", moto.backend(bucket=STATE_BUCKET, key="s3"))
+    (unit / "live/dns/main.tf").write_text(PROVIDERS)
+    for name in ("s3", "unit"):
+        assert_served(daemon.apply(name))
+    assert not moto.client("sns").list_topics()["Topics"]
+    assert_served(daemon.run("hook").expect("No Changes"))
+
+
+@pytest.mark.slow
+def test_each_bypass_is_logged_once(daemon, moto):
+    own_files = 'output "files" { value = length(fileset(path.module, "*")) > 0 }\n'
+    declare(daemon, moto, "engine", CHILD, terraform=ENGINES["terraform-1.5"])
+    declare(daemon, moto, "lock", CHILD + own_files)
+    declare(daemon, moto, "logging", CHILD, {"TF_LOG": "error"})
+    declare(daemon, moto, "typo", TOPIC.replace("aws_sns_topic", "aws_sns_topik"))
+    daemon.start()
+    for name, reason in (("engine", "not tested"), ("lock", "own lock file"), ("logging", "TF_LOG is set")):
+        run = daemon.run(name, "--plan-only")
+        assert run.finished()["error"] is None
+        assert (run.log().count(BYPASSED), run.log().count(reason)) == (1, 1), run.log()
+    log = daemon.run("typo").expect("Plan Errored").log()
+    assert (log.count("Invalid resource type"), log.count("Did you mean")) == (1, 1), log
+
+
+@pytest.mark.slow
+def test_cancel_reaches_the_engine(daemon, moto, scratch):
+    blocking = f'data "external" "wait" {{ program = ["sh", "-c", "touch {scratch}/started; sleep 600"] }}\n'
+    declare(daemon, moto, "app", moto.backend(bucket=STATE_BUCKET, key="app") + CHILD + blocking)
+    daemon.start()
+    run = daemon.run("app")
+    run.wait_until("the plan", (scratch / "started").exists)
+    log = run.act("cancel").expect("Canceled").log()
+    assert "Interrupt received" in log
+    assert REPEATED not in log
+    assert not moto.client("s3").list_objects_v2(Bucket=STATE_BUCKET, Prefix="app.tflock")["KeyCount"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine_name", ["terraform-1.11", "tofu"])
+def test_every_edit_of_the_reference_configuration(daemon, moto, engine_name):
+    environment = moto.env | {"NO_PROXY": "127.0.0.1"}
+    settings = {"environment": environment, "terraform": ENGINES[engine_name], "parallelism": 30}
+    source = daemon.workspace("dev", reference.files(moto, "dev"), **settings)
+    reference.prepare(moto, "dev")
+    daemon.start()
+    assert_served(daemon.apply("dev"))
+
+    def plan(is_on, options):
+        set_cache(daemon, is_on)
+        run = daemon.run("dev", "--plan-only", *(f"-{option}" for option in options))
+        assert wait_for("the plan", run.settled)["error"] is None, run.log()
+        if is_on:
+            assert_served(run)
+        return comparable(run.plan_json())
+
+    for name, edit in reference.EDITS.items():
+        if (edit.tofu_only and engine_name != "tofu") or "dev" not in edit.environments:
+            continue
+        shutil.rmtree(source)
+        reference.write(source, moto, "dev", name)
+        edit.prepare(moto, "dev")
+        assert plan(False, edit.plan_options) == plan(True, edit.plan_options), name
+        edit.restore(moto, "dev")
+        print(f"{name}: equal")
