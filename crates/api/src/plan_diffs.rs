@@ -41,11 +41,14 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
         Some(diff) => diff,
         None => compare(api, run, digest).await?,
     };
-    // Paths in a warning contain the run's ID, which would make it differ between workspaces.
-    let log = String::from_utf8_lossy(&log_tail(api, run).await?).replace(&run.id.to_string(), "RUN");
-    diff.warnings.extend(Warning::in_log(&log));
-    api.diffs().insert(run.id, &diff);
-    Ok(Some(diff))
+    let (api, id, log) = (api.clone(), run.id, log_tail(api, run).await?);
+    let with_warnings = async_util::spawn_blocking(move || {
+        // Paths in a warning contain the run's ID, which would make it differ between workspaces.
+        diff.warnings.extend(Warning::in_log(&String::from_utf8_lossy(&log).replace(&id.to_string(), "RUN")));
+        api.diffs().insert(id, &diff);
+        diff
+    });
+    with_warnings.await.map(Some).map_err(|error| broken(id, &error))
 }
 
 /// The diff from the end of the plan, if it has a usable one.
