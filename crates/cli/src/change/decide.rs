@@ -14,8 +14,6 @@ use crate::output::Output;
 use crate::review::View;
 use crate::terminal;
 
-pub(super) const CANCEL_HINT: &str = "stop a run in progress with `signalbox run cancel RUN`";
-
 /// A larger selection shows its progress.
 const MAX_SILENT: usize = 100;
 
@@ -88,10 +86,19 @@ pub(super) fn runs_to_discard<'c>(
             runs.iter().map(|run| format!("; {} of {} is {}", run.id, run.workspace, run.state_label()));
         return Err(Failure::refused(
             format!("there is no run that you can discard{}", named.collect::<String>()),
-            CANCEL_HINT,
+            remedy_for_undiscarded(change, &runs),
         ));
     }
     Ok(runs)
+}
+
+/// What to do about runs that could not be discarded.
+pub(super) fn remedy_for_undiscarded(change: &ChangeReview, runs: &[&ChangeRun]) -> String {
+    let is_cancelable = |state| lifecycle::wire::actions(state, false).is_cancelable;
+    match runs.iter().any(|run| run.state.known().is_none_or(is_cancelable)) {
+        true => "stop a run in progress with `signalbox run cancel RUN`".to_owned(),
+        false => format!("see its runs with: signalbox change show {}", terminal::line(&change.summary.id)),
+    }
 }
 
 pub(super) fn matches(run: &ChangeRun, patterns: &[String]) -> bool {

@@ -79,8 +79,11 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 return Ok(Exit::Success);
             }
             if !context.output.json {
-                let left = text::count(selected.len() - discarded.len(), "run");
-                context.output.note(&format!("{left} could not be discarded; {}", decide::CANCEL_HINT));
+                let left = Vec::from_iter(selected.into_iter().filter(|run| !discarded.contains(&run.id)));
+                let remedy = decide::remedy_for_undiscarded(&change, &left);
+                context
+                    .output
+                    .note(&format!("{} could not be discarded; {remedy}", text::count(left.len(), "run")));
             }
             Ok(Exit::Errored)
         }
