@@ -224,13 +224,16 @@ def test_each_bypass_is_logged_once(daemon, moto):
 
 @pytest.mark.slow
 def test_cancel_reaches_the_engine(daemon, moto, scratch):
-    blocking = f'data "external" "wait" {{ program = ["sh", "-c", "touch {scratch}/started; sleep 600"] }}\n'
+    os.mkfifo(scratch / "pipe")
+    blocking = f'data "local_file" "wait" {{ filename = "{scratch}/pipe" }}\n'
     declare(daemon, moto, "app", moto.backend(bucket=STATE_BUCKET, key="app") + CHILD + blocking)
     daemon.start()
     run = daemon.run("app")
-    run.wait_until("the plan", (scratch / "started").exists)
-    log = run.act("cancel").expect("Canceled").log()
-    assert "Interrupt received" in log
+    run.wait_until("the plan", lambda: "data.local_file.wait: Reading" in run.log())
+    with (scratch / "pipe").open("w"):
+        run.act("cancel")
+        wait_for("the interrupt", lambda: "Interrupt received" in run.log())
+    log = run.expect("Canceled").log()
     assert REPEATED not in log
     assert not moto.client("s3").list_objects_v2(Bucket=STATE_BUCKET, Prefix="app.tflock")["KeyCount"]
 

@@ -114,7 +114,8 @@ impl Wrapper {
         let selection = match self.used_types(&mut relay).await.and_then(|used| self.select(&used)) {
             Ok(selection) => selection,
             Err(reason) => {
-                if !relay.was_interrupted() {
+                // The plan before `show` has had the same reason.
+                if !relay.was_interrupted() && !matches!(self.purpose, Purpose::Show) {
                     log_bypass(&reason);
                 }
                 return relay.run(command()).await;
