@@ -65,9 +65,13 @@ def declare(daemon, moto, name, main, environment=None, **settings):
 
 
 def comparable(plan):
-    """The engine lists relevant attributes in random order."""
-    attributes = sorted(plan.get("relevant_attributes", []), key=json.dumps)
-    return plan | {"timestamp": None, "relevant_attributes": attributes}
+    """The engine lists these in random order, with or without the cache."""
+
+    def in_order(fields):
+        lists = [name for name in ("references", "relevant_attributes") if name in fields]
+        return fields | {name: sorted(fields[name], key=json.dumps) for name in lists}
+
+    return json.loads(json.dumps(plan), object_hook=in_order) | {"timestamp": None}
 
 
 def peak_memory(data_dir, run):
