@@ -230,7 +230,7 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     await_comment(repository.comments, number, "not refreshed")
     quick = run_of(daemon, "prod", head)
     assert "without refresh" in quick.text()
-    assert "Not refreshed: 1 plan" in daemon.cli("change", "show", "latest").stdout
+    assert "Not refreshed" in daemon.cli("change", "show", "latest").stdout
     retried = daemon.json("run", "retry", quick.id)["id"]
     await_comment(repository.comments, number, retried)
     await_status(repository, head, "success", description="not refreshed")
@@ -244,7 +244,7 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     merged = run_of(daemon, "prod", repository.merge(number, "squash"))
     merged.waits_for("not-reviewed")
     assert "local_file.kept: create was not reviewed" in merged.text()
-    assert "The reviewed plan was not refreshed" in merged.text()
+    assert "possibly because that was not refreshed" in merged.text()
     await_comment(repository.comments, number, "which was not refreshed")
     assert not (scratch / "kept").exists()
 

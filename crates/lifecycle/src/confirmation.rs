@@ -41,8 +41,12 @@ pub enum Reason {
     VariablesChanged(Vec<String>),
     /// With the rejected run.
     RejectedPlan(RunId),
-    /// With the pull request's number.
-    DiffersFromReview(u64),
+    DiffersFromReview {
+        /// The pull request's number.
+        number: u64,
+        /// Whether its plan skipped the refresh.
+        was_unrefreshed: bool,
+    },
 }
 
 /// Which kinds of auto-apply a reason prevents.
@@ -133,7 +137,7 @@ impl Reason {
             Self::Lapsed(..) => ReasonKind::Lapsed,
             Self::VariablesChanged(_) => ReasonKind::VariablesChanged,
             Self::RejectedPlan(_) => ReasonKind::RejectedPlan,
-            Self::DiffersFromReview(_) => ReasonKind::DiffersFromReview,
+            Self::DiffersFromReview { .. } => ReasonKind::DiffersFromReview,
         }
     }
 
@@ -205,8 +209,9 @@ impl fmt::Display for Reason {
                 return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
             }
             Self::RejectedPlan(run) => return write!(f, "the plan repeats a change that a user rejected in {run}"),
-            Self::DiffersFromReview(number) => {
-                return write!(f, "it differs from the plan of pull request #{number}");
+            Self::DiffersFromReview { number, was_unrefreshed } => {
+                let cause = if *was_unrefreshed { ", possibly because that was not refreshed" } else { "" };
+                return write!(f, "it differs from the plan of pull request #{number}{cause}");
             }
         })
     }

@@ -32,6 +32,12 @@ impl Warning {
         Self { summary: summary.trim().to_owned(), detail, places }
     }
 
+    /// The warning for a plan that skipped the refresh.
+    #[must_use]
+    pub fn not_refreshed() -> Self {
+        Self::new("Not refreshed: changes made outside Terraform are not shown", "", Vec::new())
+    }
+
     /// Whether the detail is shown only on request. That of a failed check is what tells it from others.
     #[must_use]
     pub fn is_folded(&self) -> bool {

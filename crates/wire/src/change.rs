@@ -103,17 +103,6 @@ pub struct ChangeReview {
 }
 
 impl ChangeReview {
-    /// Says how many plans skipped the refresh, if any did.
-    pub fn refresh_notice(&self) -> Option<String> {
-        let count = self.runs.iter().filter(|run| run.is_unrefreshed).count();
-        (count > 0).then(|| {
-            format!(
-                "Not refreshed: {}. Changes made outside Terraform are not shown.",
-                text::count(count, "plan")
-            )
-        })
-    }
-
     /// The workspace of each run.
     pub fn workspaces(&self) -> Vec<&str> {
         self.runs.iter().map(|run| run.workspace.as_str()).collect()
@@ -176,9 +165,6 @@ pub struct ChangeRun {
     pub level: usize,
     /// Whether the plan destroys or forgets a resource.
     pub destructive: bool,
-    /// Whether the plan skipped the refresh.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_unrefreshed: bool,
     /// Further reasons why the plan must be selected explicitly.
     pub warnings: Vec<String>,
     /// What keeps the run's next stage from starting, phrased to follow "waiting for".

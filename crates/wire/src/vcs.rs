@@ -75,22 +75,10 @@ pub struct ReviewedPlan {
     pub other_pull_requests: Vec<u64>,
     /// Whether both plans make identical changes.
     pub matches: bool,
-    /// Whether a reviewed plan skipped the refresh, so that changes made outside Terraform may explain a difference.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_unrefreshed: bool,
     /// How many addresses differ.
     pub difference_count: usize,
     /// The first 50 differences.
     pub differences: Vec<Difference>,
-}
-
-impl ReviewedPlan {
-    /// A possible cause of the differences.
-    pub fn hint(&self) -> Option<&'static str> {
-        (self.was_unrefreshed && !self.matches).then_some(
-            "The reviewed plan was not refreshed, so changes made outside Terraform may be the cause.",
-        )
-    }
 }
 
 /// Why a workspace did or did not run.

@@ -22,7 +22,6 @@ pub(crate) fn of_run(run: &Run) -> Option<Box<RunCommit>> {
             run: reviewed.run.to_string(),
             other_pull_requests: reviewed.others.clone(),
             matches: reviewed.matches(),
-            was_unrefreshed: reviewed.was_unrefreshed,
             difference_count: reviewed.difference_count,
             differences: reviewed.differences.clone(),
         }),

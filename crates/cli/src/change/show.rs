@@ -89,8 +89,8 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     let mut lines = vec![
         paint.with(paint::HEADING, &line(&summary.title)),
         line(&format!("{}, {}: {}", summary.id, summary.origin(), tally(summary))),
+        String::new(),
     ];
-    lines.extend(change.refresh_notice().into_iter().chain([String::new()]));
     lines.extend(
         change.edits.iter().flat_map(|edits| review::edits(edits, &change.workspaces(), view, paint)),
     );

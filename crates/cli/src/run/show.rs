@@ -326,12 +326,8 @@ fn reviewed(plan: &wire::ReviewedPlan) -> String {
         .checked_sub(plan.differences.len())
         .filter(|more| *more > 0)
         .map(|more| format!("and {more} more"));
-    let lines: Vec<String> = std::iter::once(head)
-        .chain(differences)
-        .chain(more)
-        .chain(plan.hint().map(str::to_owned))
-        .map(|line| terminal::line(&line))
-        .collect();
+    let lines: Vec<String> =
+        std::iter::once(head).chain(differences).chain(more).map(|line| terminal::line(&line)).collect();
     lines.join(&format!("\n{:14}", ""))
 }
 

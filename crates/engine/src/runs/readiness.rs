@@ -407,10 +407,11 @@ impl Context {
             basis: plan.basis.as_deref().cloned(),
             destroys_any: plan.destructions > 0,
             destroys_all: plan.destroys_all,
-            review: plan
-                .reviewed
-                .as_ref()
-                .map(|one| Review { number: one.pull_request.number, matches: one.matches() }),
+            review: plan.reviewed.as_ref().map(|one| Review {
+                number: one.pull_request.number,
+                matches: one.matches(),
+                was_unrefreshed: one.was_unrefreshed,
+            }),
             creator_may_apply: may_apply(&run.created_by),
             former_approvers: plan
                 .approvals

@@ -24,9 +24,10 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         (!plan.changed_variables.is_empty())
             .then(|| Reason::VariablesChanged(plan.changed_variables.clone())),
     );
-    all.extend(
-        plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview(review.number)),
-    );
+    all.extend(plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview {
+        number: review.number,
+        was_unrefreshed: review.was_unrefreshed,
+    }));
     let controls = with_warnings(&run.controls, &all);
     let unmet = controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved);
     all.splice(after_authorization..after_authorization, unmet);

@@ -211,6 +211,8 @@ pub struct Review {
     pub number: u64,
     /// Whether both plans do the same.
     pub matches: bool,
+    /// Whether the pull request's plan skipped the refresh.
+    pub was_unrefreshed: bool,
 }
 
 /// What users decided about an upload.

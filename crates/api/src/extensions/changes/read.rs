@@ -238,7 +238,6 @@ fn row(
         depends_on,
         level,
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
-        is_unrefreshed: run.plan.is_some() && !run.options.plan.refresh,
         warnings,
         waits_for: readiness.obstacles(),
         wait_reasons: wait_reasons(run, &workspace.name, readiness),

@@ -190,7 +190,9 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             workspace.tracking.revision =
                 Some(Revision { sha: "2".into(), previous: None, arrival: Arrival::Push });
         }
-        ReasonKind::DiffersFromReview => plan.review = Some(Review { number: 7, matches: false }),
+        ReasonKind::DiffersFromReview => {
+            plan.review = Some(Review { number: 7, matches: false, was_unrefreshed: false })
+        }
     }
     APPLYING
 }

@@ -63,11 +63,15 @@ fn matching_review_replaces_only_auto_apply_setting() {
         (workspace.settings.auto_apply.user_runs, workspace.settings.requires_review) = (user_runs, true);
         workspace.is_restored = restored;
         let plan = run.plan.as_mut().unwrap();
-        (plan.review, plan.destroys_all) = (Some(Review { number: 7, matches }), destroys_all);
+        (plan.review, plan.destroys_all) =
+            (Some(Review { number: 7, matches, was_unrefreshed: false }), destroys_all);
         readiness::of(&workspace, &run).confirmations
     };
     assert_eq!(check(false, true, false, false), []);
-    assert_eq!(check(true, false, false, false), [Reason::NotReviewed, Reason::DiffersFromReview(7)]);
+    assert_eq!(
+        check(true, false, false, false),
+        [Reason::NotReviewed, Reason::DiffersFromReview { number: 7, was_unrefreshed: false }]
+    );
     assert_eq!(check(false, true, true, false), [Reason::Destroys]);
     assert_eq!(check(false, true, true, true), [Reason::Restored, Reason::Destroys]);
 }
