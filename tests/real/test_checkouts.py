@@ -134,18 +134,18 @@ def test_directory_is_encrypted_backed_up_and_restored(daemon: Daemon, scratch: 
     assert seen_by_apply(scratch / "app") == FILES
 
 
-def test_runs_that_wait_for_a_slot_hold_no_checkout(daemon: Daemon, clone: Clone, scratch: Path) -> None:
+def test_only_the_next_run_for_a_slot_holds_a_checkout(daemon: Daemon, clone: Clone, scratch: Path) -> None:
     daemon.server |= {"max_concurrent_runs": 1, "max_concurrent_fetches": 1}
     gate = hook("before_plan", f"touch {scratch}/started; until [ -e {scratch}/go ]; do sleep 0.05; done")
     declare(daemon, "first", clone, scratch, gate)
-    names = ["second", "third"]
+    names = ["second", "third", "fourth"]
     for name in names:
         declare(daemon, name, clone, scratch)
     daemon.start()
     runs = [daemon.run("first", "--auto-apply").wait_until("its hook", (scratch / "started").exists)]
     runs += [daemon.run(name, "--auto-apply") for name in names]
     wait_for("the fetches", lambda: all("Taken: " in run.log() for run in runs))
-    wait_for("one complete directory", lambda: len(list(daemon.data_dir.glob("work/*/main/data"))) == 1)
+    wait_for("two complete directories", lambda: len(list(daemon.data_dir.glob("work/*/main/data"))) == 2)
     (scratch / "go").touch()
     for name, run in zip(["first", *names], runs, strict=True):
         run.expect("Applied")

@@ -120,6 +120,13 @@ pub struct SlotUsage {
     pub ahead: usize,
 }
 
+impl SlotUsage {
+    /// Whether the run will still wait after every slot has been granted once more.
+    pub const fn is_long_wait(&self) -> bool {
+        self.waits && self.ahead >= self.limit
+    }
+}
+
 /// The daemon's in-memory slot allocator. After a restart, running executions must be registered first.
 #[derive(Debug, Clone)]
 pub struct Slots(BTreeMap<Pool, PoolState>);
@@ -135,15 +142,15 @@ impl Slots {
     /// A run keeps its slot or queue position while it still demands the same pool.
     pub fn set(&mut self, workspace: WorkspaceId, demands: &[Demand]) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
-        let mut backlog = HashMap::new();
+        let mut backlog = Backlog::default();
         for (pool, line) in &mut self.0 {
             if *pool == Pool::Fetch {
-                line.paused_from = std::mem::take(&mut backlog);
+                line.backlog = std::mem::take(&mut backlog);
             }
             let own: Vec<Demand> = demands.iter().filter(|demand| demand.pool == *pool).copied().collect();
             granted.extend(line.set(workspace, &own));
             if *pool == Pool::Terraform {
-                backlog = line.backlog();
+                backlog = Backlog { limit: line.limit, waiting: line.turns.first_waiting(line.limit) };
             }
         }
         granted
@@ -213,6 +220,23 @@ impl Slots {
     }
 }
 
+/// The runs that wait for [`Pool::Terraform`]. Without it, a wide push would check out every run long before its plan.
+#[derive(Debug, Clone, Default)]
+struct Backlog {
+    /// That pool's size.
+    limit: usize,
+    waiting: HashMap<Lane, Vec<Urgency>>,
+}
+
+impl Backlog {
+    /// Whether an automatic run must not fetch yet, because its lane's waiting and `fetching` runs suffice to refill the pool.
+    /// Fetches alone never pause another, since they may hang.
+    fn pauses(&self, lane: Lane, urgency: Urgency, fetching: usize) -> bool {
+        let ahead = self.waiting.get(&lane).map_or(0, |waiting| waiting.partition_point(|it| *it <= urgency));
+        urgency >= Urgency::AutomaticPlan && ahead > 0 && ahead + fetching >= self.limit
+    }
+}
+
 /// One pool's slots and wait queue.
 #[derive(Debug, Clone, Default)]
 struct PoolState {
@@ -225,9 +249,8 @@ struct PoolState {
     runs: HashMap<RunId, (WorkspaceId, Demand)>,
     workspaces: HashMap<WorkspaceId, Vec<RunId>>,
     arrivals: i64,
-    /// A lane's runs of this urgency or a lower one get no slot. Otherwise a wide push would check out every run long before
-    /// its plan.
-    paused_from: HashMap<Lane, Urgency>,
+    /// Empty, except in [`Pool::Fetch`].
+    backlog: Backlog,
 }
 
 impl PoolState {
@@ -274,13 +297,8 @@ impl PoolState {
         self.grant()
     }
 
-    /// For each lane, the urgency from which its automatic runs have at least `limit` others queued ahead of them.
-    fn backlog(&self) -> HashMap<Lane, Urgency> {
-        self.turns.beyond(self.limit).map(|(lane, from)| (lane, Urgency::AutomaticPlan.max(from))).collect()
-    }
-
     fn is_open(&self, lane: Lane, urgency: Urgency) -> bool {
-        self.paused_from.get(&lane).is_none_or(|from| urgency < *from)
+        !self.backlog.pauses(lane, urgency, self.turns.held_by(lane))
     }
 
     fn is_paused(&self, run: RunId) -> bool {
@@ -382,7 +400,7 @@ mod tests {
                 &[Demand { lane: Lane::default(), run: run(number), pool, urgency, executing: false }],
             )
         };
-        for number in 1..=3 {
+        for number in 1..=2 {
             demand(number, Pool::Terraform, Urgency::AutomaticPlan);
         }
         assert!(demand(4, Pool::Fetch, Urgency::AutomaticPlan).is_empty());
@@ -390,6 +408,27 @@ mod tests {
         assert_eq!(slots.usage_for(run(4)).pool, Pool::Terraform);
         assert!(slots.set(id(5), &[]).is_empty());
         assert_eq!(slots.set(id(1), &[]), [id(2), id(4)].into());
+    }
+
+    #[test]
+    fn wide_change_fetches_one_run_ahead_for_each_slot() {
+        let mut slots = Slots::new(SlotLimits::all(4));
+        let set = |slots: &mut Slots, number, pool: Option<Pool>| {
+            let (lane, urgency) = (Lane::default(), Urgency::AutomaticPlan);
+            let demand = pool.map(|pool| Demand { run: run(number), pool, lane, urgency, executing: false });
+            slots.set(workspace_id(number), demand.as_slice());
+        };
+        (0..30).for_each(|number| set(&mut slots, number, Some(Pool::Fetch)));
+        let mut fetched = 0;
+        for planned in 0..30 {
+            while slots.has(run(fetched), Pool::Fetch) {
+                set(&mut slots, fetched, Some(Pool::Terraform));
+                assert!(!slots.usage_for(run(fetched)).is_long_wait());
+                fetched += 1;
+            }
+            assert_eq!(fetched, (planned + 8).min(30));
+            set(&mut slots, planned, None);
+        }
     }
 
     #[test]

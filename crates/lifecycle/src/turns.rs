@@ -167,9 +167,15 @@ impl Turns {
         Some(turns + of_others.sum::<usize>())
     }
 
-    /// For each lane in which more than `count` runs wait, the urgency of the first one beyond them.
-    pub fn beyond(&self, count: usize) -> impl Iterator<Item = (Lane, Urgency)> {
-        self.lanes.iter().filter_map(move |(lane, queue)| Some((*lane, queue.waiting.keys().nth(count)?.0)))
+    /// For each lane, the urgencies of its first `count` waiting runs.
+    pub fn first_waiting(&self, count: usize) -> HashMap<Lane, Vec<Urgency>> {
+        let first = |queue: &Queue| queue.waiting.keys().take(count).map(|(urgency, _)| *urgency).collect();
+        self.lanes.iter().map(|(lane, queue)| (*lane, first(queue))).collect()
+    }
+
+    /// The number of slots that a lane holds.
+    pub fn held_by(&self, lane: Lane) -> usize {
+        self.lanes.get(&lane).map_or(0, |queue| queue.held)
     }
 
     /// The number of waiting runs.

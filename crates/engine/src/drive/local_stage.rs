@@ -22,17 +22,17 @@ pub(super) struct LocalStage<'a> {
 }
 
 impl LocalStage<'_> {
-    /// Waits to be woken. If no slot is free, the run gives up its checkout first.
+    /// Waits to be woken. The run gives up its checkout, unless it gets one of the next slots.
     async fn wait_for_slot(&self, pool: Pool) {
         let (run_dir, mut slots) = (self.context.runner.run_dir(self.run.id), self.context.slots.subscribe());
         if run_dir.revision().exists() && !self.run.facts.on_agent {
-            let is_queued = |slots: &Slots| {
+            let is_long = |slots: &Slots| {
                 let usage = slots.usage_for(self.run.id);
-                usage.pool == pool && usage.waits
+                usage.pool == pool && usage.is_long_wait()
             };
             tokio::select! {
                 biased;
-                () = async { drop(slots.wait_for(is_queued).await) } => {}
+                () = async { drop(slots.wait_for(is_long).await) } => {}
                 () = self.wake.notified() => return,
             }
             checkouts::park(&run_dir).await;
