@@ -13,7 +13,7 @@ const DATA_EXTENSIONS: [&str; 10] =
     ["", "json", "tf", "tftpl", "tfvars", "tmpl", "tpl", "txt", "yaml", "yml"];
 
 /// A commit's files, by symlink-free path. Content that was not loaded evaluates as unknown.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Listing {
     files: BTreeMap<String, Option<Arc<str>>>,
     submodules: HashSet<String>,
@@ -72,6 +72,16 @@ impl Listing {
 
     pub(crate) fn add_file(&mut self, path: &str, text: Option<Arc<str>>) {
         self.files.insert(path.to_owned(), text);
+    }
+
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.files.contains_key(path) || self.submodules.contains(path)
+    }
+
+    /// The path must not be a unit's file.
+    pub(crate) fn remove(&mut self, path: &str) {
+        self.files.remove(path);
+        self.submodules.remove(path);
     }
 
     pub(crate) fn paths_below<'l>(&'l self, prefix: &str) -> impl Iterator<Item = &'l str> {

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use module_reader::{MODULE_DIRECTORY, PathKind, PathUse, is_configuration_file};
 use terragrunt::{Entry, Files, Overrides, Stack, Unit};
 
-use crate::listing::{Listing, text_of};
+use crate::listing::{Listing, is_unit_file, text_of};
 use crate::module_calls::ModuleCalls;
 use crate::relative_path::RelativePath;
 
@@ -26,7 +26,7 @@ pub struct Tree {
 }
 
 /// A directory with configuration files.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 struct Module {
     /// Includes links with the name of a configuration file.
     files: Vec<String>,
@@ -35,7 +35,7 @@ struct Module {
 }
 
 /// The paths that a module reads, excluding those that are already triggers.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Reads {
     pub(crate) paths: BTreeSet<Read>,
     /// A file whose paths are too complex to follow.
@@ -44,7 +44,7 @@ pub(crate) struct Reads {
     pub(crate) open_ended: BTreeSet<String>,
 }
 
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Read {
     pub(crate) path: RelativePath,
     pub(crate) may_be_directory: bool,
@@ -80,6 +80,38 @@ pub(crate) struct Resolved {
 }
 
 impl Tree {
+    /// A copy without the `removed` paths, to which the `added` ones can then be added. A changed file is among both. `None`
+    /// if an added path would exist twice, or if there are Terragrunt units, whose texts are selected from the whole commit.
+    pub fn before_adding(&self, removed: &HashSet<&str>, added: &[&str]) -> Option<Self> {
+        let has = |path| self.calls.contains_key(path) || self.is_link(path) || self.listing.has(path);
+        let is_obstacle = |path| is_unit_file(path) || has(path) && !removed.contains(path);
+        if self.listing.has_units() || added.iter().copied().any(is_obstacle) {
+            return None;
+        }
+        let mut tree = Self {
+            calls: self.calls.clone(),
+            modules: self.modules.clone(),
+            links: self.links.clone(),
+            listing: self.listing.clone(),
+            stacks: Mutex::default(),
+        };
+        for path in removed {
+            tree.calls.remove(*path);
+            tree.links.remove(*path);
+            tree.listing.remove(path);
+        }
+        // A module's linked file can change without any change in the module's directory.
+        let stale = removed.iter().copied().chain(self.links.keys().map(String::as_str));
+        for directory in HashSet::<&str>::from_iter(stale.map(parent)) {
+            let files = tree.modules.remove(directory).unwrap_or_default().files;
+            files
+                .iter()
+                .filter(|file| !removed.contains(file.as_str()))
+                .for_each(|file| tree.add_to_module(file));
+        }
+        Some(tree)
+    }
+
     /// Adds a configuration file.
     pub fn add_file(&mut self, path: String, calls: ModuleCalls) {
         self.add_to_module(&path);
@@ -177,7 +209,8 @@ impl Tree {
 
     fn add_to_module(&mut self, path: &str) {
         let module = self.modules.entry(parent(path).to_owned()).or_default();
-        module.files.push(path.to_owned());
+        // Sorted, so that no result depends on the order in which files were read.
+        module.files.insert(module.files.partition_point(|file| file.as_str() < path), path.to_owned());
         module.reads.take();
     }
 

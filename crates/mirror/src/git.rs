@@ -1,6 +1,5 @@
 //! Runs git in a mirror.
 
-use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,15 +7,15 @@ use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use change_impact::ModuleCalls;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
+use crate::cache::Cache;
 use crate::module_files::Unpublishable;
 
-const MAX_OUTPUT: u64 = 128 << 20;
+pub(crate) const MAX_OUTPUT: u64 = 128 << 20;
 pub(crate) const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(600);
 /// Git's prefix for the lines that a server sends.
 const FROM_SERVER: &str = "remote:";
@@ -82,10 +81,8 @@ pub struct Mirror {
     pub(crate) is_damaged: AtomicBool,
     /// Held while objects or refs are written.
     pub(crate) writing: Mutex<()>,
-    /// The module calls of recently read files, by object name and whether the file is JSON.
-    pub(crate) calls: Mutex<HashMap<([u8; 40], bool), ModuleCalls>>,
-    /// The texts of the other files that were last read, by object name.
-    pub(crate) texts: Mutex<HashMap<String, Option<std::sync::Arc<str>>>>,
+    /// Held while a commit is parsed, so that concurrent callers share the result.
+    pub(crate) cache: Mutex<Cache>,
 }
 
 impl Mirror {
@@ -96,8 +93,7 @@ impl Mirror {
             search_path,
             is_damaged: AtomicBool::new(false),
             writing: Mutex::default(),
-            calls: Mutex::default(),
-            texts: Mutex::default(),
+            cache: Mutex::default(),
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use change_impact::{FileChange, FileVersion};
 
 use crate::git::{Error, Mirror};
+use crate::trees::{Entry, differences};
 
 /// How many commits [`Mirror::log`] returns at most.
 pub const MAX_LOGGED: usize = 2000;
@@ -83,20 +84,7 @@ impl Mirror {
         let options =
             ["diff-tree", "-r", "-z", "--no-abbrev", "--find-renames", "-l5000", "--diff-filter=ADR"];
         let listed = self.text(&[&options[..], &[from, to, "--"]].concat()).await?;
-        let (mut fields, mut changes) = (listed.split_terminator('\0'), Vec::new());
-        // Each entry is `:MODE MODE OBJECT OBJECT STATUS`, followed by one path for each side that exists.
-        while let Some([_, _, old, new, status]) =
-            fields.next().and_then(|about| <[&str; 5]>::try_from(Vec::from_iter(about.split(' '))).ok())
-        {
-            let mut side = |object: &str, absent| {
-                (status != absent)
-                    .then(|| fields.next())
-                    .flatten()
-                    .map(|path| FileVersion { path: path.to_owned(), object: object.to_owned() })
-            };
-            changes.push(FileChange { old: side(old, "A"), new: side(new, "D") });
-        }
-        Ok(changes)
+        Ok(file_changes(&listed, |_| true))
     }
 
     /// The directories whose contents differ between two commits.
@@ -104,19 +92,7 @@ impl Mirror {
         let listed = self
             .text(&["diff-tree", "-r", "-t", "-z", "--no-abbrev", "--no-renames", from, to, "--"])
             .await?;
-        let (mut fields, mut changes) = (listed.split_terminator('\0'), Vec::new());
-        while let Some((about, path)) = fields.next().zip(fields.next()) {
-            let [old_mode, new_mode, old, new, _] = about.split(' ').collect::<Vec<_>>()[..] else {
-                continue;
-            };
-            let side = |mode: &str, object: &str| {
-                mode.ends_with("040000")
-                    .then(|| FileVersion { path: path.to_owned(), object: object.to_owned() })
-            };
-            let change = FileChange { old: side(old_mode, old), new: side(new_mode, new) };
-            changes.extend((change.old.is_some() || change.new.is_some()).then_some(change));
-        }
-        Ok(changes)
+        Ok(file_changes(&listed, |entry| entry.mode == "040000"))
     }
 
     /// The newest common ancestor, if git finds one.
@@ -138,4 +114,14 @@ impl Mirror {
         let listed = self.text(&["rev-list", "--max-count=10000", &format!("{from}..{to}"), "--"]).await?;
         Ok(listed.lines().map(str::to_owned).collect())
     }
+}
+
+/// The differences in which at least one side counts.
+fn file_changes(listed: &str, counts: fn(&Entry<'_>) -> bool) -> Vec<FileChange> {
+    let version =
+        |entry: Entry<'_>| FileVersion { path: entry.path.to_owned(), object: entry.object.to_owned() };
+    differences(listed)
+        .map(|sides| sides.map(|side| side.filter(counts).map(version)))
+        .filter_map(|[old, new]| (old.is_some() || new.is_some()).then_some(FileChange { old, new }))
+        .collect()
 }

@@ -4,10 +4,11 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
-use change_impact::{Changes, Root, Triggers};
-use mirror::{Access, Error, Mirror};
+use change_impact::{Changes, Root, Tree, Triggers};
+use mirror::{Access, Error, Mirror, Wanted};
 
 fn sh(directory: &Path, script: &str) -> String {
     let mut command = Command::new("sh");
@@ -102,6 +103,70 @@ async fn refs_changes_and_module_calls_are_read() {
     assert!(mirror.changed_paths(&first, &second).await.is_err());
     mirror.fetch(&access, false).await.unwrap();
     assert_eq!(mirror.changed_paths(&first, &second).await.unwrap(), paths);
+}
+
+/// What the watcher can learn from a tree.
+fn described(tree: &Tree) -> String {
+    let triggers = ["app", "lib", "unit"].map(|directory| {
+        let root = Root { directory: directory.to_owned(), ..Root::default() };
+        Vec::from_iter(Triggers::of(&root, tree).describe())
+    });
+    let (submodules, remote) = (Vec::from_iter(tree.submodules()), Vec::from_iter(tree.remote_sources()));
+    format!("{triggers:?} {:?} {submodules:?} {remote:?}", tree.files_below(""))
+}
+
+#[tokio::test]
+async fn tree_does_not_depend_on_the_commit_read_before() {
+    let directory = tempfile::tempdir().unwrap();
+    let commits = sh(
+        directory.path(),
+        r#"git init -q -b main work; cd work; mkdir app lib shared unit
+        record() { git commit -qm Change; git rev-parse HEAD; }
+        commit() { git add -A; record; }
+        reads() { echo "locals { a = file(\"../$1\") }"; }
+        echo 'module "m" { source = "../lib" }' > app/main.tf; reads one > lib/main.tf; reads two > shared/a.tf
+        ln -s ../shared/a.tf app/linked.tf; commit
+        twice=$( (git ls-tree HEAD; git ls-tree HEAD lib) | git mktree)
+        git branch twice "$(git commit-tree -m Twice "$twice")"; git rev-parse twice
+        reads three > shared/a.tf; commit
+        rm app/linked.tf; reads four > app/linked.tf; git mv lib/main.tf lib/new.tf; commit
+        rm -r lib; ln -s shared lib; echo 'module "r" { source = "a/b/c" }' > shared/r.tf; commit
+        git rm -q lib; git update-index --add --cacheinfo "160000,$(git rev-parse HEAD),lib"; record
+        echo 'terraform { source = "../app" }' > unit/terragrunt.hcl; commit"#,
+    );
+    let open = || mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    let (mirror, access) = open();
+    mirror.fetch(&access, false).await.unwrap();
+    for wanted in [None, Some((|_| true) as Wanted)] {
+        for commit in commits.lines() {
+            let expected = described(&open().0.tree(commit, wanted).await.unwrap());
+            for before in commits.lines() {
+                // This also computes what the tree derives lazily.
+                described(&mirror.tree(before, wanted).await.unwrap());
+                let tree = mirror.tree(commit, wanted).await.unwrap();
+                assert_eq!(described(&tree), expected, "{before}..{commit} of\n{commits}");
+                assert!(Arc::ptr_eq(&tree, &mirror.tree(commit, wanted).await.unwrap()));
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn next_commit_is_read_without_its_unchanged_directories() {
+    let directory = tempfile::tempdir().unwrap();
+    let hashes = sh(
+        directory.path(),
+        r"git init -q -b main work; cd work; mkdir old new
+        for name in old new; do touch $name/$name.tf; git add -A; git commit -qm Add; done
+        git rev-parse HEAD~ HEAD HEAD:old",
+    );
+    let [first, second, unchanged] = Vec::from_iter(hashes.lines()).try_into().unwrap();
+    let (mirror, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    mirror.fetch(&access, false).await.unwrap();
+    mirror.tree(first, None).await.unwrap();
+    std::fs::remove_file(mirror.path().join("objects").join(&unchanged[..2]).join(&unchanged[2..])).unwrap();
+    let tree = mirror.tree(second, None).await.unwrap();
+    assert!(["old/old.tf", "new/new.tf"].iter().all(|path| tree.configuration_file(path).is_some()));
 }
 
 #[tokio::test]

@@ -36,7 +36,7 @@ impl Trees {
             return Ok(tree.clone());
         }
         let wanted = is_full.then_some(discovery::reads_text_of as mirror::Wanted);
-        let tree = Arc::new(repository.live.mirror.tree(commit, wanted).await?);
+        let tree = repository.live.mirror.tree(commit, wanted).await?;
         self.trees.insert(commit.to_owned(), (tree.clone(), is_full));
         Ok(tree)
     }

@@ -78,7 +78,7 @@ pub trait Git: Send + Sync {
     /// See [`Mirror::log`].
     async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error>;
     /// See [`Mirror::tree`].
-    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error>;
+    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error>;
     /// See [`Mirror::moved_files`].
     async fn moved_files(
         &self,
@@ -156,7 +156,7 @@ impl Git for Mirror {
         Self::log(self, from, to).await
     }
 
-    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
+    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error> {
         Self::tree(self, commit, wanted).await
     }
 

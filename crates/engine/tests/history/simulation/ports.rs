@@ -139,14 +139,14 @@ impl Git for Shared {
     }
 
     /// No configuration refers to another directory.
-    async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Tree, mirror::Error> {
+    async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error> {
         const TEXT: &[u8] = b"resource \"t\" \"a\" {}";
         let (outside, mut tree) = (self.lock(), Tree::default());
         for path in outside.repository.directories(Commit::parse(commit)).into_iter().map(discovered_file) {
             tree.add_text(&path, TEXT);
             tree.add_file(path.clone(), ModuleCalls::read(&path, TEXT));
         }
-        Ok(tree)
+        Ok(tree.into())
     }
 
     async fn changed_directories(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
