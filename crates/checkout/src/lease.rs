@@ -15,7 +15,7 @@ use crate::editor::Editor;
 use crate::entry::{Entries, Node, split};
 use crate::error::{At as _, Error};
 use crate::moves::{move_in, move_out};
-use crate::part::Part;
+use crate::part::{Part, fingerprint};
 use crate::pool::{Pool, PoolName};
 use crate::revision::{Revision, groups};
 use crate::scan::{is_intact, is_supported, open_directory, scan};
@@ -60,6 +60,12 @@ impl Lease {
     /// The directory in which a fetch may cache data for the next one.
     pub fn objects(&self) -> PathBuf {
         self.home.join(OBJECTS)
+    }
+
+    /// The entries of the borrowed checkout, if they have this [`fingerprint`] and are intact.
+    pub fn holds(&self, expected: &str) -> Option<Entries> {
+        let entries = self.entries().ok()??;
+        (fingerprint(&entries) == expected && is_intact(&self.work, &entries).ok()?).then_some(entries)
     }
 
     /// Begins to write a configuration, over the borrowed checkout if that is intact. Follow it with [`Self::track`].

@@ -33,7 +33,7 @@ pub use editor::Editor;
 pub use entry::{Checksum, Entries, Entry, Node, checksum};
 pub use error::Error;
 pub use lease::{Filling, Lease};
-pub use part::Part;
+pub use part::{Part, fingerprint};
 pub use pool::{Pool, PoolName};
 pub use revision::{Revision, is_large};
 pub use state::Replaced;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::entry::{Node, checksum};
+use crate::entry::{Entries, Node, checksum};
 use crate::state::encode_node;
 
 /// A `.tar.gz` with consecutive entries of a configuration.
@@ -14,6 +14,11 @@ pub struct Part {
     pub key: String,
     /// The SHA-256 of the archive, in hexadecimal.
     pub digest: String,
+}
+
+/// The checksum of all paths, modes and contents, in hexadecimal.
+pub fn fingerprint(entries: &Entries) -> String {
+    key(false, entries.iter().map(|(path, entry)| (path.as_path(), &entry.node)))
 }
 
 pub(crate) fn key<'a>(is_private: bool, nodes: impl Iterator<Item = (&'a Path, &'a Node)>) -> String {

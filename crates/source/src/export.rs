@@ -79,15 +79,7 @@ fn attribute_files(fetched: &FetchedCommit) -> impl Iterator<Item = git::TreeEnt
 
 /// Identifies everything besides a file's object that decides its content. `None` if a filter program may.
 fn conversions(fetched: &FetchedCommit) -> Option<Checksum> {
-    let config = fetched.repository.output(&["config", "--list", "-z"]).ok()?;
-    let mut inputs = Vec::new();
-    for setting in config.split(|byte| *byte == 0) {
-        if setting.starts_with(b"filter.") && !setting.starts_with(b"filter.lfs.") {
-            return None;
-        }
-        let converts = ["core.autocrlf", "core.eol", "core.attributesfile", "attr."];
-        inputs.extend(converts.iter().any(|key| setting.starts_with(key.as_bytes())).then_some(setting));
-    }
+    let mut inputs = Vec::from_iter(fetched.conversion_settings.as_ref()?.iter().map(Vec::as_slice));
     for listed in attribute_files(fetched) {
         inputs.extend([name(listed.path), listed.object.as_bytes()]);
     }

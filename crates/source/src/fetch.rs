@@ -15,6 +15,7 @@ use crate::display::{display_path, log_line, without_credentials};
 use crate::error::Error;
 use crate::evidence::FoundState;
 use crate::export::export;
+use crate::exported;
 use crate::git::{GitSource, Storage};
 use crate::module_calls::may_download_modules;
 use crate::module_files::{Dialect, terraform_files};
@@ -146,15 +147,8 @@ fn fetch_source(
     log: &mut dyn Write,
 ) -> Result<FetchedSource, Error> {
     let mut left = Vec::new();
-    let (mut commit, mut git_ref) = (None, None);
-    let (limits, scratch) = (request.limits, &*request.scratch);
+    let limits = request.limits;
     let at = if root.as_os_str().is_empty() { String::new() } else { format!(", in {}", display_path(root)) };
-    let new_tree = || match lease {
-        Some(lease) => Ok(Tree::new(lease.edit()?, limits)),
-        None => {
-            reset_work_dir(&request.work).map(|work| Tree::new(Editor::new(work, Entries::default()), limits))
-        }
-    };
     if request.source.is_recorded() {
         log_line(log, &format!("Configuration: as it was recorded for this run{at}"));
     }
@@ -167,7 +161,7 @@ fn fetch_source(
             let inside = |file: &PathBuf| file.strip_prefix(&here).ok().map(Path::to_owned);
             let excluded = request.leave_out.iter().filter_map(inside).collect();
             let selection = Selection { root: root.to_owned(), ignore, excluded, ..Selection::default() };
-            let mut tree = new_tree()?;
+            let mut tree = new_tree(request, lease)?;
             directory::copy(&source, &selection, &mut tree, &mut left)?;
             placeholders::withhold_empty_submodules(&mut tree)?;
             tree.withhold_escaping_links()?;
@@ -178,33 +172,14 @@ fn fetch_source(
                 log,
                 &format!("Configuration: {} at {}{at}", without_credentials(url), escaped(reference)),
             );
-            let source = GitSource::new(url, reference)?;
-            let (mirrored, cache) = (request.invocation.mirrored.as_ref(), lease.map(Lease::objects));
-            let storage = Storage { scratch, mirror: mirrored.map(|it| &*it.path), cache: cache.as_deref() };
-            let fetched = source.fetch(storage, limits, log)?;
-            git_ref =
-                mirrored.map(|mirrored| mirrored.git_ref.clone()).or_else(|| source.resolved_ref(&fetched));
-            let subject = escaped(fetched.commit.subject().unwrap_or_default());
-            log_line(log, &format!("Commit: {} {subject}", fetched.commit.sha));
-            let ignore = source.ignore_rules(&fetched)?;
-            let selection = Selection { root: root.to_owned(), ignore, ..Selection::default() };
-            let (mut tree, top) = (new_tree()?, Path::new(""));
-            let mut taking =
-                UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
-            export(&source, &fetched, top, &mut taking, scratch, log)?;
-            let is_off = request.invocation.skip_submodules;
-            Submodules { scratch, context: taking, log, count: 0, is_off }
-                .fetch(&source, &fetched, top, 1)?;
-            commit = Some(fetched.commit);
-            tree.withhold_escaping_links()?;
-            placeholders::finish(tree, log)?
+            return fetch_commit(request, lease, &GitSource::new(url, reference)?, root, log);
         }
         Source::Archive { path } => {
             let file = directory::open_named(path, "upload the configuration again")?;
             // `.terraformignore` was already applied when the archive was packed.
             let selection =
                 Selection { root: root.to_owned(), installed_modules: true, ..Selection::default() };
-            let mut tree = new_tree()?;
+            let mut tree = new_tree(request, lease)?;
             let mut taking =
                 UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
             unpack::archive(path, file, &mut taking)?;
@@ -217,7 +192,57 @@ fn fetch_source(
             FetchedTree::of(request.work.clone(), entries.ok_or_else(missing)?)
         }
     };
-    Ok(FetchedSource { taken, commit, git_ref, excluded_states: left })
+    Ok(FetchedSource { taken, commit: None, git_ref: None, excluded_states: left })
+}
+
+fn fetch_commit(
+    request: &FetchRequest,
+    lease: Option<&Lease>,
+    source: &GitSource<'_>,
+    root: &Path,
+    log: &mut dyn Write,
+) -> Result<FetchedSource, Error> {
+    let (limits, scratch, mut left) = (request.limits, &*request.scratch, Vec::new());
+    let (mirrored, cache) = (request.invocation.mirrored.as_ref(), lease.map(Lease::objects));
+    let git_ref = mirrored.map(|mirrored| mirrored.git_ref.clone());
+    let describe =
+        |commit: &Commit| format!("Commit: {} {}", commit.sha, escaped(commit.subject().unwrap_or_default()));
+    let settings = || source.temporary(scratch).ok()?.conversion_settings();
+    // Without a mirror, the remote must check the run's credentials.
+    if let Some(lease) = lease.filter(|_| mirrored.is_some())
+        && let Some((commit, entries)) = exported::recall(lease, source.reference, limits, settings)
+    {
+        log_line(log, &describe(&commit));
+        let taken = FetchedTree::of(request.work.clone(), entries);
+        return Ok(FetchedSource { taken, commit: Some(commit), git_ref, excluded_states: left });
+    }
+    let storage = Storage { scratch, mirror: mirrored.map(|it| &*it.path), cache: cache.as_deref() };
+    let fetched = source.fetch(storage, limits, log)?;
+    let git_ref = git_ref.or_else(|| source.resolved_ref(&fetched));
+    log_line(log, &describe(&fetched.commit));
+    let ignore = source.ignore_rules(&fetched)?;
+    let selection = Selection { root: root.to_owned(), ignore, ..Selection::default() };
+    let (mut tree, top) = (new_tree(request, lease)?, Path::new(""));
+    let mut taking =
+        UnpackContext { limits, selection: &selection, tree: &mut tree, excluded_states: &mut left };
+    export(source, &fetched, top, &mut taking, scratch, log)?;
+    let is_off = request.invocation.skip_submodules;
+    Submodules { scratch, context: taking, log, count: 0, is_off }.fetch(source, &fetched, top, 1)?;
+    tree.withhold_escaping_links()?;
+    let taken = placeholders::finish(tree, log)?;
+    if let Some(lease) = lease.filter(|_| fetched.is_mirrored) {
+        exported::remember(lease, &fetched, limits, &taken.entries);
+    }
+    Ok(FetchedSource { taken, commit: Some(fetched.commit), git_ref, excluded_states: left })
+}
+
+/// Begins to write the work directory, over a borrowed checkout if there is one.
+fn new_tree(request: &FetchRequest, lease: Option<&Lease>) -> Result<Tree, Error> {
+    let editor = match lease {
+        Some(lease) => lease.edit()?,
+        None => Editor::new(reset_work_dir(&request.work)?, Entries::default()),
+    };
+    Ok(Tree::new(editor, request.limits))
 }
 
 /// Normalizes the working directory, and rejects absolute paths and `..`. The result is empty for the source root.

@@ -37,7 +37,7 @@ pub(crate) struct Storage<'a> {
 #[derive(Debug)]
 pub(crate) struct GitSource<'a> {
     pub(crate) remote: Remote,
-    reference: &'a str,
+    pub(crate) reference: &'a str,
 }
 
 /// A fetched commit.
@@ -46,8 +46,10 @@ pub(crate) struct FetchedCommit {
     pub(crate) repository: Repository,
     pub(crate) commit: Commit,
     pub(crate) listing: Listing,
+    /// See [`Repository::conversion_settings`].
+    pub(crate) conversion_settings: Option<Vec<Vec<u8>>>,
     /// Whether it came from a mirror, so that the remote has not checked any credentials.
-    is_mirrored: bool,
+    pub(crate) is_mirrored: bool,
 }
 
 impl<'a> GitSource<'a> {
@@ -77,10 +79,8 @@ impl<'a> GitSource<'a> {
         log: &mut dyn Write,
     ) -> Result<FetchedCommit, Error> {
         let mirrored = match storage.mirror {
-            Some(mirror) => {
-                Some(Repository::temporary(storage.scratch, &self.remote, ObjectFormat::of(self.reference))?)
-                    .filter(|repository| repository.borrow(mirror, self.reference))
-            }
+            Some(mirror) => Some(self.temporary(storage.scratch)?)
+                .filter(|repository| repository.borrow(mirror, self.reference)),
             None => None,
         };
         let is_mirrored = mirrored.is_some();
@@ -93,7 +93,13 @@ impl<'a> GitSource<'a> {
             repository.commit(revision).map_err(|failure| failure.into_error(&self.describe("read")))?;
         let listing = Listing::read(&repository, &commit.sha, limits, &self.describe("read"))?;
         repository.set_last(Some(&commit.sha));
-        Ok(FetchedCommit { repository, commit, listing, is_mirrored })
+        let conversion_settings = repository.conversion_settings();
+        Ok(FetchedCommit { repository, commit, listing, conversion_settings, is_mirrored })
+    }
+
+    /// An empty repository that is deleted on drop.
+    pub(crate) fn temporary(&self, scratch: &Path) -> Result<Repository, Error> {
+        Repository::temporary(scratch, &self.remote, ObjectFormat::of(self.reference))
     }
 
     /// Returns a repository with the commit, and the revision that names it there.

@@ -25,6 +25,7 @@ mod error;
 mod evidence;
 mod existing_state;
 mod export;
+mod exported;
 mod fetch;
 mod git;
 mod gzip;

@@ -152,6 +152,21 @@ impl Repository {
         Ok(Commit { sha, message: message.map(|text| text.chars().take(MESSAGE_LIMIT).collect()), author })
     }
 
+    /// The settings that change the content of exported files. `None` if a filter program may.
+    pub(crate) fn conversion_settings(&self) -> Option<Vec<Vec<u8>>> {
+        let mut found = Vec::new();
+        for setting in self.output(&["config", "--list", "-z"]).ok()?.split(|byte| *byte == 0) {
+            if setting.starts_with(b"filter.") && !setting.starts_with(b"filter.lfs.") {
+                return None;
+            }
+            let converts = ["core.autocrlf", "core.eol", "core.attributesfile", "attr."];
+            found.extend(
+                converts.iter().any(|key| setting.starts_with(key.as_bytes())).then(|| setting.to_vec()),
+            );
+        }
+        Some(found)
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.directory
     }

@@ -72,7 +72,8 @@ fn is_state(name: &OsStr) -> bool {
     rest.is_empty() || rest == b".d" || rest.starts_with(b".") && rest.ends_with(b".backup")
 }
 
-fn is_run_artifact(name: &OsStr) -> bool {
+/// Whether an entry of this name is excluded from the working directory.
+pub(crate) fn is_run_artifact(name: &OsStr) -> bool {
     is_state(name) || name == ".terraform.tfstate.lock.info" || name == "crash.log"
 }
 

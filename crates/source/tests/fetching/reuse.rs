@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use checkout::{Lease, Merger, Part, Pool, PoolName, Revision};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use source::{FetchRequest, Reuse, Source};
+use source::{FetchRequest, GitRef, Mirrored, Reuse, Source};
 
 use crate::common::{Fixture, Found, MAIN, fetch_ok, found};
 use crate::git::{commit, git, local};
@@ -49,6 +49,14 @@ impl Machine {
 
     fn fetch(&mut self) -> Run {
         self.fetch_with(|request| request)
+    }
+
+    /// Fetches as a run of a watched repository does.
+    fn fetch_mirrored(&mut self, sha: &str, root: &str) -> Run {
+        let FetchRequest { source, working_directory, mut invocation, .. } = local(&self.place, sha, root);
+        let path = self.place.source().join(".git");
+        invocation.mirrored = Some(Mirrored { path, git_ref: GitRef::Branch("main".to_owned()) });
+        self.fetch_with(|request| FetchRequest { source, working_directory, invocation, ..request })
     }
 
     fn fetch_with(&mut self, change: impl FnOnce(FetchRequest) -> FetchRequest) -> Run {
@@ -268,6 +276,45 @@ fn small_commit_writes_one_file_and_one_part() {
     machine.park(&second);
     assert_eq!(machine.fill(&first).unwrap(), 1);
     assert_eq!(fs::read_to_string(first.work.join("many/0/2.txt")).unwrap(), "2");
+}
+
+#[test]
+fn second_run_of_a_commit_reads_no_git_object() {
+    let mut machine = Machine::new();
+    machine.place.write("other/main.tf", MAIN);
+    let sha = commit(&machine.place, "Wide");
+    let (first, fresh) = (machine.fetch_mirrored(&sha, "root"), machine.fresh());
+    fs::write(first.work.join("root/written"), "").unwrap();
+    machine.park(&first);
+    fs::remove_dir_all(machine.place.source()).unwrap();
+
+    let second = machine.fetch_mirrored(&sha, "other");
+    assert_eq!((found(&second.work), &second.revision), (fresh, &first.revision));
+    assert!(second.log.contains(&format!("Commit: {sha} Wide")), "{}", second.log);
+}
+
+#[test]
+fn checkout_that_differs_from_its_commit_is_exported_again() {
+    let mut machine = Machine::new();
+    for case in ["edited by the run", "edited while idle", "another commit", "another root's artifact"] {
+        machine.place.write("other/main.tf", MAIN);
+        if case == "another root's artifact" {
+            machine.place.write("root/crash.log", "");
+        }
+        let mut sha = commit(&machine.place, case);
+        let first = machine.fetch_mirrored(&sha, "root");
+        if case == "edited by the run" {
+            Edit::Overwrite("a/b".into()).apply(&first.work);
+        }
+        machine.park(&first);
+        if case == "edited while idle" {
+            Edit::Overwrite("a/b".into()).apply(&machine.idle()[0].join("tree"));
+        } else if case == "another commit" {
+            machine.place.write("a/b", "new");
+            sha = commit(&machine.place, "Next");
+        }
+        assert_eq!(found(&machine.fetch_mirrored(&sha, "other").work), machine.fresh(), "{case}");
+    }
 }
 
 #[test]
