@@ -200,13 +200,17 @@ impl Slots {
             Some((pool, line)) => line.usage_for(run, *pool),
             None => SlotUsage { pool: Pool::Terraform, held: 0, limit: 0, waits: false, ahead: 0 },
         };
-        // A paused fetch is also behind the backlog that pauses it.
-        if let Some(ahead) =
-            self.0.get(&Pool::Fetch).filter(|_| needed.is_none()).and_then(|line| line.turns.ahead_of(run))
-        {
-            usage.ahead = ahead + usage.limit;
+        if needed.is_none() {
+            usage.ahead = self.ahead_of_paused(run).unwrap_or(0);
         }
         usage
+    }
+
+    /// A paused fetch is also behind the runs of its lane that fetch, and those that have fetched.
+    fn ahead_of_paused(&self, run: RunId) -> Option<usize> {
+        let (fetches, plans) = (self.0.get(&Pool::Fetch)?, self.0.get(&Pool::Terraform)?);
+        let lane = fetches.runs.get(&run)?.1.lane;
+        Some(plans.turns.ahead_of_arrival(lane, fetches.turns.ahead_of(run)? + fetches.turns.held_by(lane)))
     }
 
     /// How many slots are taken.
@@ -429,6 +433,24 @@ mod tests {
             assert_eq!(fetched, (planned + 8).min(30));
             set(&mut slots, planned, None);
         }
+    }
+
+    #[test]
+    fn paused_fetches_have_the_last_places() {
+        let mut slots = Slots::new(SlotLimits::all(1));
+        let (wide, other) = (Lane::default(), Lane::of(None, "ada", Priority::Automatic));
+        let (plan, fetch) = ((Pool::Terraform, wide), (Pool::Fetch, wide));
+        for (number, (pool, lane)) in
+            (0..).zip([plan, (Pool::Terraform, other), plan, plan, plan, fetch, fetch])
+        {
+            let demand =
+                Demand { run: run(number), pool, lane, urgency: Urgency::AutomaticPlan, executing: false };
+            slots.set(workspace_id(number), &[demand]);
+        }
+        assert_eq!(
+            Vec::from_iter((1..7).map(|number| slots.usage_for(run(number)).ahead)),
+            [0, 1, 2, 3, 4, 5]
+        );
     }
 
     #[test]

@@ -167,6 +167,12 @@ impl Turns {
         Some(turns + of_others.sum::<usize>())
     }
 
+    /// The same for a run that will join a lane after `earlier` further runs.
+    pub fn ahead_of_arrival(&self, lane: Lane, earlier: usize) -> usize {
+        let turns = earlier + self.lanes.get(&lane).map_or(0, |own| own.waiting.len());
+        earlier + self.lanes.values().map(|queue| queue.waiting.len().min(turns + 1)).sum::<usize>()
+    }
+
     /// For each lane, the urgencies of its first `count` waiting runs.
     pub fn first_waiting(&self, count: usize) -> HashMap<Lane, Vec<Urgency>> {
         let first = |queue: &Queue| queue.waiting.keys().take(count).map(|(urgency, _)| *urgency).collect();
