@@ -292,9 +292,12 @@ impl World {
     }
 
     fn run_until(&mut self, is_done: impl Fn() -> bool) {
-        let began = Instant::now();
+        let (mut last_turn, mut busy) = (Instant::now(), Duration::ZERO);
         while !is_done() {
-            assert!(began.elapsed() < Duration::from_secs(120), "a task never waits");
+            // A long turn means that the machine has starved or suspended this process.
+            busy +=
+                std::mem::replace(&mut last_turn, Instant::now()).elapsed().min(Duration::from_millis(10));
+            assert!(busy < Duration::from_secs(120), "a task never waits");
             let processes = self.hosts.iter().map(|host| host.process.as_ref());
             let Some(host) = processes.clone().position(|process| process.is_some_and(Process::has_work))
             else {
