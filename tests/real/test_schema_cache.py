@@ -19,6 +19,8 @@ FILLED = "- Reading the provider's schemas"
 BYPASSED = "Not using the schema cache"
 REPEATED = "Repeating the command without the schema cache"
 TESTED = ["terraform-1.11", "terraform-1.15", "tofu"]
+# The engine lists these in random order, with or without the cache.
+UNORDERED = ("references", "relevant_attributes", "sensitive_attributes")
 
 PROVIDERS = """
 terraform {
@@ -64,14 +66,15 @@ def declare(daemon, moto, name, main, environment=None, **settings):
     )
 
 
-def comparable(plan):
-    """The engine lists these in random order, with or without the cache."""
+def comparable(document):
+    """A plan or a state, without what differs between any two runs."""
 
     def in_order(fields):
-        lists = [name for name in ("references", "relevant_attributes") if name in fields]
+        lists = [name for name in UNORDERED if name in fields]
         return fields | {name: sorted(fields[name], key=json.dumps) for name in lists}
 
-    return json.loads(json.dumps(plan), object_hook=in_order) | {"timestamp": None}
+    unique = dict.fromkeys(("timestamp", "lineage", "serial"))
+    return json.loads(json.dumps(document), object_hook=in_order) | unique
 
 
 def peak_memory(data_dir, run):
@@ -111,7 +114,7 @@ def test_plans_and_states_equal_those_without_the_cache(daemon, moto, engine_nam
                 daemon.reload()
             run = daemon.apply(name)
             state = json.loads(daemon.cli("state", "pull", name).stdout)
-            results[name] += [comparable(run.plan_json()), state | {"lineage": None, "serial": None}]
+            results[name] += [comparable(run.plan_json()), comparable(state)]
             if name == "on":
                 assert_served(run)
                 assert (FILLED in run.log()) == (main == FIRST)
