@@ -59,8 +59,12 @@ impl Mirror {
         let listed = String::from_utf8(run(command, &[], LOCAL_TIME_LIMIT).await.ok()?).ok()?;
         let removed = differences(&listed).filter_map(|[old, _]| Some(old?.path)).collect();
         let added = Vec::from_iter(differences(&listed).filter_map(|[_, new]| new));
+        // A tree omits most plain files, so it cannot tell whether a link or a submodule repeats the path of one.
+        if !has_unique_paths(&added) || added.iter().any(|entry| [LINK, SUBMODULE].contains(&entry.mode)) {
+            return None;
+        }
         let paths = Vec::from_iter(added.iter().map(|entry| entry.path));
-        let mut tree = last.tree.before_adding(&removed, &paths).filter(|_| has_unique_paths(&added))?;
+        let mut tree = last.tree.before_adding(&removed, &paths)?;
         let files = self.add_entries(&mut tree, &added, wanted, known).await.ok()?;
         let bytes = last.bytes + listed.len() + files.text_bytes();
         (bytes as u64 <= MAX_OUTPUT).then(|| LastTree {
