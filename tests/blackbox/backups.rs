@@ -84,7 +84,7 @@ async fn warns_about_plaintext_until_rotation() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.auto_applies("net", "Applied").await;
     world.stop_daemon();
-    let setting = format!("server {{\n  encryption_key = {:?}\n", seal::Key::generate().unwrap());
+    let setting = format!("server {{\n  encryption_key = {:?}\n", encryption::Key::generate().unwrap());
     let config = fs::read_to_string(world.config_file()).unwrap().replacen("server {\n", &setting, 1);
     fs::write(world.config_file(), config).unwrap();
     for (name, warns) in [("before.tar.gz", true), ("after.tar.gz", false)] {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use client::Stage;
-use seal::Key;
+use encryption::Key;
 
 use crate::support::{Setup, World, auto_apply, wait_for};
 

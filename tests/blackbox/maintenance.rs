@@ -22,7 +22,7 @@ pub fn run_with_config_ok(world: &World, arguments: &[&str]) -> String {
 
 #[tokio::test]
 async fn live_backup_restores_without_reapplying() {
-    let key = seal::Key::generate().unwrap();
+    let key = encryption::Key::generate().unwrap();
     for setting in ["".to_owned(), format!("encryption_key = {key:?}")] {
         let setup = Setup::new().server(&setting);
         let gate = setup.gate("apply");

@@ -1,6 +1,6 @@
 //! Git modules from the shared cache.
 
-#[path = "../../crates/modules/tests/installing/server.rs"]
+#[path = "../../crates/module-cache/tests/installing/server.rs"]
 mod server;
 
 use client::Stage;

@@ -328,7 +328,7 @@ async fn secrets_do_not_leak_without_encryption() {
 
 #[tokio::test]
 async fn secrets_do_not_leak_with_encryption() {
-    let key = seal::Key::generate().unwrap();
+    let key = encryption::Key::generate().unwrap();
     let setting = format!("encryption_key = {key:?}");
     Box::pin(assert_no_leaks(&setting)).await;
 }
@@ -397,7 +397,7 @@ async fn backup_with_api_secrets(server: &str) -> String {
 #[tokio::test]
 async fn encryption_protects_api_secrets_in_backup() {
     assert!(backup_with_api_secrets("").await.contains("planted-ssh"));
-    let setting = format!("encryption_key = {:?}", seal::Key::generate().unwrap());
+    let setting = format!("encryption_key = {:?}", encryption::Key::generate().unwrap());
     let backup = backup_with_api_secrets(&setting).await;
     assert!(backup.contains("SQLite format") && !backup.contains("planted-"));
 }

@@ -3,7 +3,7 @@
 use engine::Refusal;
 use lifecycle::id::OrganizationId;
 use store::{Digest, OAuthClient, Object};
-use vcs::{ForgeKind, Secret, Site};
+use vcs_types::{ForgeKind, Secret, Site};
 
 use crate::Admin;
 

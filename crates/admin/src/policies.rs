@@ -66,7 +66,8 @@ impl Admin {
         self.authorize_in_organization(by, version.organization, OrganizationPermissionSet::MANAGE_POLICIES)?;
         let limits = self.port().configuration_limits();
         let examined = async_util::spawn_blocking(move || {
-            let found = source::validate_archive(archive.reader(), limits).map_err(|error| error.to_string());
+            let found =
+                source_fetch::validate_archive(archive.reader(), limits).map_err(|error| error.to_string());
             (archive, found)
         });
         let (archive, examined) = examined.await.map_err(|error| Refusal::Conflict(error.to_string()))?;

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use module_reader::{ModuleSource, is_configuration_file};
 use terragrunt::{Overrides, ReadKind, Source, Subject, Unit};
-use vcs::{PathPatterns, is_exclusion};
+use vcs_types::{PathPatterns, is_exclusion};
 
 use crate::listing::is_unit_file;
 use crate::relative_path::{RelativePath, Wildcard};

@@ -180,7 +180,7 @@ async fn push(name: &str, file: &Path, force: bool, context: &Context) -> Result
             "raise max_state_size in the server block of the config file",
         ));
     }
-    if let Some(origin) = source::terraform_workspace_of(file)
+    if let Some(origin) = source_fetch::terraform_workspace_of(file)
         && workspace.commands.terraform_workspace.as_deref() != Some(origin)
     {
         let origin = terminal::line(origin);

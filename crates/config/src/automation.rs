@@ -1,7 +1,7 @@
 //! The settings that start runs without a user: pushes, pull requests, schedules and drift detection.
 
 use indexmap::IndexMap;
-use vcs::{PathPatterns, TagFilter};
+use vcs_types::{PathPatterns, TagFilter};
 
 use crate::schedule::Schedule;
 use crate::sensitive::Sensitive;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use vcs::{PathPatterns, Tip};
+use vcs_types::{PathPatterns, Tip};
 use versions::Engine;
 
 const MAX_NAME: usize = 90;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use indexmap::IndexMap;
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 
 use crate::context::Wanted;
 use crate::discover::{Discovered, Presence, Root, RootId};

@@ -5,11 +5,11 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use encryption::Keyring;
 use indexmap::IndexMap;
 use lifecycle::hook::Hook;
 use lifecycle::retention::Retention;
 use lifecycle::{AccessLevel, CommandOptions};
-use seal::Keyring;
 use url::Url;
 use versions::{Constraint, Engine, EngineSettings, Version};
 
@@ -44,7 +44,7 @@ pub struct Config {
     /// Agent pools by name.
     pub agent_pools: IndexMap<String, AgentPoolConfig>,
     /// The top-level `vcs` blocks by name.
-    pub connections: IndexMap<String, vcs::Connection>,
+    pub connections: IndexMap<String, vcs_types::Connection>,
     /// Policy sets by name.
     pub policy_sets: IndexMap<String, PolicySetConfig>,
     /// Approval rules by name.
@@ -94,7 +94,7 @@ pub struct Discovery {
     /// Whether only pull requests have its directory.
     pub is_proposed: bool,
     /// See [`Discovered::before`](crate::Discovered::before).
-    pub before: Option<vcs::Tip>,
+    pub before: Option<vcs_types::Tip>,
 }
 
 /// The `server` block.

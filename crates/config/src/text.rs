@@ -200,7 +200,7 @@ impl FromText for Days {
 }
 
 /// Parses an encryption key. Callers must mark the attribute as secret, so that diagnostics never quote it.
-impl FromText for seal::Key {
+impl FromText for encryption::Key {
     fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
         Self::parse(text).map_err(|_| {
             ValueError::new(

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use config::{RootId, Selector};
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 use versions::Engine;
 
 use crate::names::name_of;

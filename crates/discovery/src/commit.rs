@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use config::{Known, Root, RootId, Scan};
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 
 use crate::atlantis::InvalidAtlantis;
 use crate::blocks::id_of;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use lifecycle::CommandOptions;
 use lifecycle::option_kinds::check_terraform_workspace;
-use source::{DetectedStorage, Survey, terraform_workspace_of};
+use source_fetch::{DetectedStorage, Survey, terraform_workspace_of};
 
 use crate::notes::{Notes, remark};
 use crate::paths::{environment_of, normal};

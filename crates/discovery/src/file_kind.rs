@@ -54,7 +54,7 @@ impl FileKind {
             "tm" => Some(Self::Terramate),
             "tfbackend" => Some(Self::Backend),
             "hcl" | "conf" | "config" | "backend" if is_backend() => Some(Self::Backend),
-            "tfvars" if is_hinted && !source::is_loaded_automatically(name) && is_backend() => {
+            "tfvars" if is_hinted && !source_fetch::is_loaded_automatically(name) && is_backend() => {
                 Some(Self::Backend)
             }
             "tfvars" => Some(Self::Variables),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use vcs::{ForgeKind, Hosted, Site};
+use vcs_types::{ForgeKind, Hosted, Site};
 
 /// A repository with a remote called `origin`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use module_reader::Backend;
-use source::Survey;
+use source_fetch::Survey;
 
 use crate::module::Modules;
 use crate::notes::{Notes, remark};

@@ -34,7 +34,7 @@ impl Module {
     fn read(tree: &Tree, directory: &Path, files: &[&Path]) -> Self {
         let mut module = Self::default();
         let names = files.iter().filter_map(|file| Some(file.file_name()?.to_owned()));
-        for name in source::in_merge_order(names.collect(), source::Dialect::OpenTofu) {
+        for name in source_fetch::in_merge_order(names.collect(), source_fetch::Dialect::OpenTofu) {
             let file = directory.join(name);
             match tree.storage.module_file(&tree.base.join(&file)) {
                 Ok(parsed) => module.add(tree, directory, parsed),

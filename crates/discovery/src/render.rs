@@ -6,7 +6,7 @@ use std::path::Path;
 use hcl_reader::{is_identifier, literal_of, quoted};
 use lifecycle::option_kinds::duration_text;
 use serde_json::Value;
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 use versions::Engine;
 
 use crate::paths::{is_among, relative, words};

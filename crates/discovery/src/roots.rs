@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use source::Survey;
+use source_fetch::Survey;
 
 use crate::atmos::Atmos;
 use crate::file_kind::FileKind;

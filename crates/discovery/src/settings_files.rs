@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use lifecycle::option_kinds::check_file;
-use source::Survey;
+use source_fetch::Survey;
 
 use crate::environments::{Files, RootFiles};
 use crate::file_kind::FileKind;
@@ -62,7 +62,7 @@ impl<'a> SettingsFiles<'a> {
         let mut files = Self { tree, inside: BTreeMap::new(), outside: BTreeMap::new() };
         for (path, &kind) in tree.files.iter().filter(|(_, kind)| kind.is_settings()) {
             match parent(path).ancestors().find(is_owner) {
-                Some(owner) if source::is_loaded_automatically(&relative(owner, path)) => {}
+                Some(owner) if source_fetch::is_loaded_automatically(&relative(owner, path)) => {}
                 Some(owner) if roots.contains_key(owner) => {
                     files.inside.entry(owner).or_default().push((path, kind))
                 }

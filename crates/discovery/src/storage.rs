@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use change_impact::ModuleCalls;
 use module_reader::{Backend, ModuleFile};
-use source::{DetectedStorage, Dialect, Survey};
+use source_fetch::{DetectedStorage, Dialect, Survey};
 use terragrunt::{Entry, Files as _};
 
 /// Larger files are not read.
@@ -87,7 +87,7 @@ impl Storage {
 
     /// Finds the states of the module in a directory. In a commit, only the usual names count.
     pub(crate) fn survey(&self, directory: &Path, backend: Option<&Backend>) -> Option<Survey> {
-        let Self::Commit(tree) = self else { return source::survey(directory, Dialect::OpenTofu) };
+        let Self::Commit(tree) = self else { return source_fetch::survey(directory, Dialect::OpenTofu) };
         let is_external = |backend: &&Backend| match backend.kind.as_str() {
             "local" => backend.text("path").is_some_and(|path| path.starts_with('/')),
             _ => !backend.is_cloud(),

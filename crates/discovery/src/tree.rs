@@ -198,7 +198,7 @@ impl Tree {
     /// The variable files that Terraform loads automatically, in its order.
     pub(crate) fn automatic_files(&self, directory: &Path) -> Vec<String> {
         let names = self.directly_in(directory, FileKind::Variables).map(|path| file_name(path).to_owned());
-        let mut names: Vec<_> = names.filter(|name| source::is_loaded_automatically(name)).collect();
+        let mut names: Vec<_> = names.filter(|name| source_fetch::is_loaded_automatically(name)).collect();
         names.sort_by_key(|name| name.contains(".auto."));
         names
     }

@@ -134,7 +134,7 @@ impl Units {
                         is_first.then(|| terragrunt::state_inputs(&files, &in_repository(directory)));
                     report_state(directory, &inputs.unwrap_or_default(), notes);
                     let texts = unit.includes.iter().chain([&unit.file]).filter_map(|file| files.read(file));
-                    if Vec::from_iter(texts).iter().any(|text| source::uses_repository_name(text)) {
+                    if Vec::from_iter(texts).iter().any(|text| source_fetch::uses_repository_name(text)) {
                         let text = "its runs fail, because `basename(get_repo_root())` differs in them; write the name instead";
                         notes.untranslated(directory, text);
                     }

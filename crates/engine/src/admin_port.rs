@@ -43,7 +43,7 @@ impl<'a> AdminPort<'a> {
     }
 
     /// The size limits for uploaded archives.
-    pub fn configuration_limits(self) -> source::Limits {
+    pub fn configuration_limits(self) -> source_fetch::Limits {
         self.0.configuration_limits()
     }
 

@@ -273,9 +273,12 @@ impl Context {
     }
 
     /// How large a configuration may be.
-    pub(crate) fn configuration_limits(&self) -> source::Limits {
+    pub(crate) fn configuration_limits(&self) -> source_fetch::Limits {
         let server = &self.config().server;
-        source::Limits { max_bytes: server.max_configuration_size, max_files: server.max_configuration_files }
+        source_fetch::Limits {
+            max_bytes: server.max_configuration_size,
+            max_files: server.max_configuration_files,
+        }
     }
 
     /// Returns the user's current permissions in the workspace.

@@ -24,7 +24,7 @@ pub(crate) struct RecentParts(Mutex<HashMap<String, PartsByKey>>);
 type PartsByKey = HashMap<String, (Part, Timestamp)>;
 
 impl RecentParts {
-    pub(crate) fn of(&self, source: &source::Source, now: Timestamp) -> Vec<Part> {
+    pub(crate) fn of(&self, source: &source_fetch::Source, now: Timestamp) -> Vec<Part> {
         let mut sources = self.lock();
         let Some(parts) = sources.get_mut(&location(source)) else { return Vec::new() };
         parts.retain(|_, (_, at)| now.duration_since(*at).abs() < RECENT);
@@ -36,7 +36,7 @@ impl RecentParts {
         &self,
         blobs: &BlobStore,
         run_dir: &RunDir,
-        source: &source::Source,
+        source: &source_fetch::Source,
         revision: Revision,
         now: Timestamp,
     ) -> Result<Vec<Digest>, StageError> {
@@ -64,11 +64,13 @@ impl RecentParts {
     }
 }
 
-fn location(source: &source::Source) -> String {
+fn location(source: &source_fetch::Source) -> String {
     match source {
-        source::Source::Directory { path } | source::Source::Archive { path } => path.display().to_string(),
-        source::Source::Git { url, .. } => source::without_credentials(url),
-        source::Source::Revision => String::new(),
+        source_fetch::Source::Directory { path } | source_fetch::Source::Archive { path } => {
+            path.display().to_string()
+        }
+        source_fetch::Source::Git { url, .. } => source_fetch::without_credentials(url),
+        source_fetch::Source::Revision => String::new(),
     }
 }
 

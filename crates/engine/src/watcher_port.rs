@@ -7,7 +7,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use authz::Authorizer;
-use automation::discovery::Proposal;
 use config::{Config, Derived};
 use futures::future::BoxFuture;
 use jiff::Timestamp;
@@ -19,6 +18,7 @@ use ractor::ActorCell;
 use review::Review;
 use runner::HostEnvironment;
 use store::{Delivery, Digest, JournalEntry, Notification, Object, Run, Settings, Store, Waiver, Workspace};
+use watcher_rules::discovery::Proposal;
 use webhooks::DeliveryResult;
 
 use crate::context::Context;
@@ -213,8 +213,8 @@ impl WatcherPort {
     pub fn controls_after_merge<'a>(
         &'a self,
         runs: &'a [RunId],
-        roots: &'a automation::discovery::Proposals,
-    ) -> Reply<'a, HashMap<RunId, automation::Forecast>> {
+        roots: &'a watcher_rules::discovery::Proposals,
+    ) -> Reply<'a, HashMap<RunId, watcher_rules::Forecast>> {
         Box::pin(self.context.controls_after_merge(runs, roots))
     }
 

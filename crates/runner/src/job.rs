@@ -10,10 +10,10 @@ use cli_config::{normalize_host, token_variable_host};
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{CommandOptions, StageError};
-pub use modules::LoginScope;
+pub use module_cache::LoginScope;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use source::{DetectedStorage, Invocation, Limits};
+use source_fetch::{DetectedStorage, Invocation, Limits};
 use url::Url;
 use versions::EngineSettings;
 
@@ -321,7 +321,7 @@ pub struct Access {
     pub ssh_private_key: Option<String>,
 }
 
-/// How a configuration is put into the working directory. See [`source::FetchRequest`].
+/// How a configuration is put into the working directory. See [`source_fetch::FetchRequest`].
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Checkout {
     /// The configuration's source.
@@ -364,7 +364,7 @@ pub enum CheckoutSource {
     /// The workspace's directory or repository, which only the daemon fetches. The fetched files are also archived.
     Workspace {
         /// Where the files are.
-        source: source::Source,
+        source: source_fetch::Source,
         /// The checkouts that the fetch may update.
         pool: PoolName,
         /// The parts that need not be archived again.

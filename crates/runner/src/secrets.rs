@@ -6,7 +6,7 @@ use std::os::unix::fs::DirEntryExt as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lifecycle::RunVariable;
-use source::FetchReport;
+use source_fetch::FetchReport;
 
 use crate::mask::Mask;
 use crate::run_dir::RunDir;

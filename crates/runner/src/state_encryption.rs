@@ -12,7 +12,7 @@ use hcl_reader::Body;
 use hcl_reader::json::Node;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use source::Dialect;
+use source_fetch::Dialect;
 
 use crate::state_files::local_states;
 
@@ -37,7 +37,7 @@ struct Methods {
 pub fn run_check() -> ExitCode {
     let root = Path::new(".");
     let mut methods = Methods::default();
-    for name in source::terraform_files(root, Dialect::OpenTofu).unwrap_or_default() {
+    for name in source_fetch::terraform_files(root, Dialect::OpenTofu).unwrap_or_default() {
         let bytes =
             File::open(&name).ok().and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES).ok());
         methods.add_file(&String::from_utf8_lossy(&bytes.unwrap_or_default()));

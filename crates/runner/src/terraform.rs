@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use config::Config;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use source::Dialect;
+use source_fetch::Dialect;
 use tokio::io::AsyncReadExt as _;
 use toolchain::{Installed, Toolchain};
 use versions::{Constraint, Engine, EngineSettings, Version};

@@ -50,7 +50,7 @@ pub(crate) fn in_configuration(root: &Path, data_dir: &Path) -> Result<Types, Er
     match fs::read(root.join(data_dir).join("modules/modules.json")) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         read => {
-            let manifest: modules::Manifest = serde_json::from_slice(&read?).map_err(Error::other)?;
+            let manifest: module_cache::Manifest = serde_json::from_slice(&read?).map_err(Error::other)?;
             directories.extend(manifest.modules.into_iter().map(|record| record.dir));
         }
     }

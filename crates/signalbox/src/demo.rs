@@ -13,9 +13,9 @@ use cli::output::Output;
 use cli::{change, paint};
 use client::{Client, Decision, NewRun, RunExtras, RunVariable};
 use config::{Config, Host, SystemHost, TokenDigest};
-use page::Site;
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
+use web_ui::Site;
 
 use crate::commands::args::admin::DemoArgs;
 use crate::commands::{terraform, token};

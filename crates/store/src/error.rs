@@ -106,7 +106,7 @@ pub enum Error {
         /// A file, or the data directory.
         path: PathBuf,
         /// The missing key's ID.
-        key: seal::KeyId,
+        key: encryption::KeyId,
     },
     /// The store was closed, or the write was aborted.
     #[error("the store is closed")]
@@ -222,11 +222,11 @@ impl Error {
         Self::DataDir { path: path.to_owned(), reason: reason.into() }
     }
 
-    pub(crate) fn sealed(path: &Path, error: seal::OpenError) -> Self {
+    pub(crate) fn sealed(path: &Path, error: encryption::OpenError) -> Self {
         match error {
-            seal::OpenError::UnknownKey(key) => Self::NoKey { path: path.to_owned(), key },
-            seal::OpenError::Damaged => Self::BlobDamaged { path: path.to_owned() },
-            seal::OpenError::Io(error) => Self::blob(path, &error),
+            encryption::OpenError::UnknownKey(key) => Self::NoKey { path: path.to_owned(), key },
+            encryption::OpenError::Damaged => Self::BlobDamaged { path: path.to_owned() },
+            encryption::OpenError::Io(error) => Self::blob(path, &error),
         }
     }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
 
 use async_util::blocking;
-use seal::Keyring;
+use encryption::Keyring;
 use serde::{Deserialize, Serialize};
 use sqlx::SqliteConnection;
 

@@ -11,8 +11,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use async_util::blocking;
+use encryption::Keyring;
 use flate2::read::GzDecoder;
-use seal::Keyring;
 
 use crate::Error;
 use crate::backup::{FORMAT, MANIFEST, Manifest};

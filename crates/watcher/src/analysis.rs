@@ -1,7 +1,7 @@
 //! Determines which workspaces a pull request's merge would affect.
 
-use automation::discovery::Proposal;
-use automation::{Analysis, Impact, Merge, Observed, PullRequest};
+use watcher_rules::discovery::Proposal;
+use watcher_rules::{Analysis, Impact, Merge, Observed, PullRequest};
 
 use crate::discover;
 use crate::kept_plans::{has_same_conditions, holds_for_any_commit, previous_head};

@@ -7,10 +7,10 @@ use std::time::Duration;
 use config::{Config, PolicySource};
 use engine::HostEnvironment;
 use engine::repositories::{Error, ForgeApi, Link, Remote};
-use forge::{Forge, Permissions};
+use forge_client::{Forge, Permissions};
 use futures::StreamExt as _;
+use git_mirror::Mirror;
 use jiff::Timestamp;
-use mirror::Mirror;
 
 /// The result of contacting one repository.
 #[derive(Debug)]
@@ -72,7 +72,7 @@ pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<
 }
 
 /// A repository that gets no statuses needs no access to the API, so only the token's expiry counts there.
-async fn permissions(usage: &Usage<'_>, forge: Option<&Forge>) -> Result<Permissions, forge::Error> {
+async fn permissions(usage: &Usage<'_>, forge: Option<&Forge>) -> Result<Permissions, forge_client::Error> {
     let Some(forge) = forge else { return Ok(Permissions::default()) };
     let found = forge.permissions(&usage.branches).await;
     if usage.reports {

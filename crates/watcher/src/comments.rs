@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io::Read as _;
 
-use automation::comment::{Comment, Details, Line, Row};
-use automation::statuses::Pages;
-use automation::{Entry, Provisional, PullRequest};
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use policy::PolicyReport;
 use review::{PlanDiff, Review};
 use store::Run;
+use watcher_rules::comment::{Comment, Details, Line, Row};
+use watcher_rules::statuses::Pages;
+use watcher_rules::{Entry, Provisional, PullRequest};
 
 use engine::WatcherPort;
 use engine::repositories::Repository;
@@ -160,7 +160,7 @@ impl Comments {
 /// Where the run failed, and the names of its failed policies. Messages are left out, because they can quote values.
 async fn failures(context: &WatcherPort, run: &Run) -> Result<Vec<Line>, store::Error> {
     let line = |action, address| Line::new('!', action, address);
-    let location = run.error.as_deref().and_then(automation::failure::location);
+    let location = run.error.as_deref().and_then(watcher_rules::failure::location);
     let mut lines: Vec<Line> = location.map(|location| line("error", location)).into_iter().collect();
     let Some(check) = &run.policy else { return Ok(lines) };
     let report: PolicyReport =

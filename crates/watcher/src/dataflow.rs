@@ -1,11 +1,11 @@
 //! Collects what a pull request's plans read from other workspaces, and which runs its merge triggers.
 
-use automation::dataflow::{self, Dataflow};
-use automation::{PullRequest, Start};
 use engine::WatcherPort;
 use engine::repositories::Registry;
 use lifecycle::{Stage, State};
 use store::{Operation, PageRequest, Run, RunFilter};
+use watcher_rules::dataflow::{self, Dataflow};
+use watcher_rules::{PullRequest, Start};
 
 /// Describes a finished plan.
 pub(crate) async fn of(context: &WatcherPort, run: &Run) -> Result<Dataflow, store::Error> {

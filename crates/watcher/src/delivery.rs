@@ -5,14 +5,14 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
-use automation::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
-use automation::statuses::{Naming, Pages, unresolved, wanted};
-use automation::{Hold, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::Tracked as _;
 use tokio::time::Instant;
-use vcs::StatusState;
+use vcs_types::StatusState;
+use watcher_rules::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
+use watcher_rules::statuses::{Naming, Pages, unresolved, wanted};
+use watcher_rules::{Hold, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 
 use crate::comments::{Comments, shown};
 use crate::head_pipelines::HeadPipelines;
@@ -105,7 +105,7 @@ impl Reporter {
     }
 
     /// Why some reports have not been accepted.
-    pub(crate) fn error(&self) -> Option<&forge::Error> {
+    pub(crate) fn error(&self) -> Option<&forge_client::Error> {
         self.pipelines.error().or(self.retries.error())
     }
 
@@ -212,7 +212,7 @@ impl Reporter {
                 self.failures_in_a_row = 0;
                 Ok(())
             }
-            Err(Error::Forge(error)) if !matches!(error, forge::Error::RateLimited(_)) => {
+            Err(Error::Forge(error)) if !matches!(error, forge_client::Error::RateLimited(_)) => {
                 self.retries.failed(report, &error, Instant::now().into_std());
                 self.failures_in_a_row = if error.is_permanent() { 0 } else { self.failures_in_a_row + 1 };
                 if self.failures_in_a_row < MAX_FAILURES { Ok(()) } else { Err(error.into()) }

@@ -1,11 +1,11 @@
 //! Why a workspace did or did not run.
 
-use automation::{Cursor, Entry};
 use change_impact::Triggers;
 use jiff::Timestamp;
 use lifecycle::id::RunId;
 use store::{PullRequestLink, Workspace};
-use vcs::{Outcome, StatusState};
+use vcs_types::{Outcome, StatusState};
+use watcher_rules::{Cursor, Entry};
 
 use crate::Watcher;
 use crate::pull_requests::PullRequests;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_util::Backoff;
-use automation::outbox::retry_pause;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
+use watcher_rules::outbox::retry_pause;
 
 use crate::delivery::{Reporter, Settled};
 use crate::interruptions::{self, Obstacles, Tracker};
@@ -236,7 +236,9 @@ async fn report_loop(context: &WatcherPort, key: &str, live: &Live, mut latest: 
 /// Backs off, but not beyond the end of a rate limit.
 fn outage_pause(context: &WatcherPort, error: &Error, outages: u32) -> Duration {
     let remaining = match error {
-        Error::Forge(forge::Error::RateLimited(until)) => until.duration_since(context.now()).try_into().ok(),
+        Error::Forge(forge_client::Error::RateLimited(until)) => {
+            until.duration_since(context.now()).try_into().ok()
+        }
         _ => None,
     };
     remaining.unwrap_or(Duration::MAX).clamp(retry_pause(1), retry_pause(outages))

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use automation::PullRequest;
-use automation::outbox::retry_pause;
-use forge::RecentPipelines;
+use forge_client::RecentPipelines;
 use store::Digest;
 use tokio::time::Instant;
-use vcs::Pipeline;
+use vcs_types::Pipeline;
+use watcher_rules::PullRequest;
+use watcher_rules::outbox::retry_pause;
 
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
@@ -38,7 +38,7 @@ struct Lookup {
     listing: u64,
     digest: Option<Digest>,
     due: Option<Instant>,
-    failure: Option<(u32, forge::Error)>,
+    failure: Option<(u32, forge_client::Error)>,
 }
 
 impl HeadPipelines {
@@ -117,7 +117,7 @@ impl HeadPipelines {
         self.lookups.values().map(|lookup| (lookup.head.as_str(), lookup.pipeline.as_ref()))
     }
 
-    pub(crate) fn error(&self) -> Option<&forge::Error> {
+    pub(crate) fn error(&self) -> Option<&forge_client::Error> {
         let failed =
             self.lookups.iter().filter_map(|(number, lookup)| Some((number, &lookup.failure.as_ref()?.1)));
         failed.min_by_key(|(number, _)| *number).map(|(_, error)| error)
@@ -143,7 +143,7 @@ impl Lookup {
         self.pipeline.as_ref().and_then(|pipeline| pipeline.id).is_none_or(|id| id < self.expected)
     }
 
-    fn record(&mut self, found: Result<Option<Pipeline>, forge::Error>, now: Instant) {
+    fn record(&mut self, found: Result<Option<Pipeline>, forge_client::Error>, now: Instant) {
         let failures = self.failure.take().map_or(1, |(count, _)| count + 1);
         let is_early = now < self.grace_until;
         self.due = match found {

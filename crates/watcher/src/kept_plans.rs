@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::SystemTime;
 
-use automation::discovery::Proposal;
-use automation::{Entry, PreviousHead, PullRequest};
 use config::PolicySource;
 use engine::WatcherPort;
 use engine::repositories::{Repository, Watch};
 use lifecycle::State;
 use store::{Settings, Workspace};
+use watcher_rules::discovery::Proposal;
+use watcher_rules::{Entry, PreviousHead, PullRequest};
 
 /// The length of git's shortest usual abbreviation of a hash.
 const SHORT_HASH: usize = 7;

@@ -10,7 +10,7 @@
 //!  journal ──> follow_up ──> triggered runs, notifications
 //! ```
 //!
-//! * The `automation` crate decides. This crate collects the facts, and carries out the decisions.
+//! * The `watcher-rules` crate decides. This crate collects the facts, and carries out the decisions.
 //! * Runs follow from refs and stored records, never from events. A webhook only makes the next fetch happen sooner.
 //! * A record is written in the same transaction as its run, or before it with the run's ID. So a crash neither loses nor repeats one.
 //! * What a forge should show is derived from the records, and sent until the forge has accepted it.
@@ -51,7 +51,6 @@ mod unapplied;
 use engine::{Engine, StartError, WatcherPort};
 use ractor::Actor as _;
 
-pub use automation::PlanRequest;
 pub use check::{ConnectionCheck, check_repositories};
 pub use discover::BlockStatus;
 pub use explain::{Explanation, PullRequestStatus};
@@ -59,6 +58,7 @@ pub use modules::RegistryModule;
 pub use records::Assessment;
 pub use requests::Synced;
 pub use unapplied::Unapplied;
+pub use watcher_rules::PlanRequest;
 
 use crate::supervisor::Supervisor;
 

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use authz::{ActingRun, Principal};
-use automation::Provenance;
-use automation::releases::Release;
 use config::ModuleConfig;
 use futures::future::BoxFuture;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{ModuleVersionId, OrganizationId};
+use watcher_rules::Provenance;
+use watcher_rules::releases::Release;
 
 use crate::Watcher;
 use crate::publishing;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use automation::Dependencies;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use lifecycle::id::WorkspaceId;
+use watcher_rules::Dependencies;
 
 /// Runs that are queued concurrently share disk syncs.
 pub(crate) const QUEUED_AT_ONCE: usize = 16;

@@ -3,10 +3,10 @@
 use std::collections::{HashMap, hash_map};
 use std::hash::BuildHasher as _;
 
-use automation::{PullRequest, SettingsStamp};
 use engine::{PolicyVersions, Refusal};
 use lifecycle::id::WorkspaceId;
 use store::{Digest, unless_lost};
+use watcher_rules::{PullRequest, SettingsStamp};
 
 use crate::kept_plans::KEY;
 use crate::pull_requests::PullRequests;

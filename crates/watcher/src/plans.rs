@@ -1,14 +1,14 @@
 //! Queues and cancels the runs that a pull request's record calls for.
 
 use authz::Principal;
-use automation::discovery::Proposal;
-use automation::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 use futures::StreamExt as _;
 use lifecycle::access::DAEMON;
 use lifecycle::id::WorkspaceId;
 use lifecycle::{PlanOptions, Priority, RunCause};
 use store::{Cause, PlannedMerge, Run, RunOptions};
-use vcs::{GitName, Tip};
+use vcs_types::{GitName, Tip};
+use watcher_rules::discovery::Proposal;
+use watcher_rules::{Entry, Followed, Hold, Merge, Progress, PullRequest};
 
 use crate::kept_plans::conditions;
 use crate::order::QUEUED_AT_ONCE;

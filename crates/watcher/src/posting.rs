@@ -1,11 +1,11 @@
 //! Writes one status or comment. Its record is marked unconfirmed first, so that a lost response is never forgotten.
 
 use authz::new_token;
-use automation::comment::marker;
-use automation::outbox::{Change, Kind};
-use automation::{PostedComment, PostedStatus, PullRequest};
 use store::{Digest, Tracked as _};
-use vcs::Pipeline;
+use vcs_types::Pipeline;
+use watcher_rules::comment::marker;
+use watcher_rules::outbox::{Change, Kind};
+use watcher_rules::{PostedComment, PostedStatus, PullRequest};
 
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
@@ -25,12 +25,14 @@ pub(crate) async fn post_status(of: &PullRequests<'_>, change: &Change<'_>) -> R
         let own = || Pipeline { fork: None, id: None, commit: commit.clone(), reference: reference.clone() };
         pipeline.get_or_insert_with(own).id.get_or_insert(id);
     }
-    let request = forge::Status { commit, reference, pipeline: pipeline.as_ref(), context, outcome, url };
+    let request =
+        forge_client::Status { commit, reference, pipeline: pipeline.as_ref(), context, outcome, url };
     let is_obsolete = change.kind == Kind::Obsolete;
     let mut posted = of.forge.set_status(request).await;
     // Its pipeline has been deleted.
     if job_of.is_some() && !is_obsolete && posted.as_ref().is_err_and(|error| error.has_status(404)) {
-        posted = of.forge.set_status(forge::Status { pipeline: status.pipeline.as_ref(), ..request }).await;
+        posted =
+            of.forge.set_status(forge_client::Status { pipeline: status.pipeline.as_ref(), ..request }).await;
     }
     let job_of = match posted {
         // The commit or the pipeline is gone.
@@ -77,7 +79,7 @@ async fn put_comment(
     comment: &PostedComment,
     may_exist: bool,
     body: &str,
-) -> Result<u64, forge::Error> {
+) -> Result<u64, forge_client::Error> {
     let number = comment.number;
     if let Some(id) = comment.id {
         match forge.edit_comment(number, id, body).await {

@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
-use automation::releases::{self, Release};
 use config::ModuleConfig;
 use store::{ModuleVersion, Object};
+use watcher_rules::releases::{self, Release};
 
 use engine::WatcherPort;
 use engine::repositories::Error;
@@ -43,7 +43,7 @@ pub(crate) async fn publish(
     }
     let _guard = live.packing.lock().await;
     let packed = live.mirror.package(&release.commit, &module.path, &module.exclude).await;
-    if let Err(mirror::Error::Unpublishable(why)) = &packed {
+    if let Err(git_mirror::Error::Unpublishable(why)) = &packed {
         let key = package_key(module, release);
         live.unpublishable.send_modify(|known| drop(known.insert(key, why.to_string())));
     }
@@ -76,7 +76,7 @@ pub(crate) async fn publish_all(
                     break;
                 }
                 match publish(context, &repository.live, module, &release).await {
-                    Err(Error::Git(mirror::Error::Unpublishable(why))) => {
+                    Err(Error::Git(git_mirror::Error::Unpublishable(why))) => {
                         release.problem = Some(why.to_string())
                     }
                     published => result = result.and(published.map(drop)),

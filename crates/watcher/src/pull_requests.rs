@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
-use automation::{Closed, Listed, Merge, PullRequest, stacks};
-use forge::PullRequestState;
+use forge_client::PullRequestState;
 use jiff::SignedDuration;
 use store::{PullRequestLink, Tracked as _};
-use vcs::Refs;
+use vcs_types::Refs;
+use watcher_rules::{Closed, Listed, Merge, PullRequest, stacks};
 
 use crate::pushes::one_line;
 use crate::trees::tip_of;
@@ -65,7 +65,7 @@ impl<'a> PullRequests<'a> {
         let followed = self.followed_branches(&*self.refs()?);
         self.link.check_reach().await?;
         let (open, mut result) = (self.forge.open_pull_requests().await?, Ok(()));
-        let stacked = |one: &forge::PullRequest| forge::PullRequest {
+        let stacked = |one: &forge_client::PullRequest| forge_client::PullRequest {
             base: stacks::destination(one, &open, |branch| followed.contains(branch)).to_owned(),
             ..one.clone()
         };
@@ -107,7 +107,7 @@ impl<'a> PullRequests<'a> {
     async fn look_up(
         &self,
         old: &PullRequest,
-        stacked: impl Fn(&forge::PullRequest) -> forge::PullRequest,
+        stacked: impl Fn(&forge_client::PullRequest) -> forge_client::PullRequest,
     ) -> Result<(), Error> {
         let found = self.forge.pull_request(old.link.number).await?;
         let (merged_as, merged_at, head_was_planned) = match found {
@@ -115,8 +115,11 @@ impl<'a> PullRequests<'a> {
             Some(open) if open.state == PullRequestState::Open => {
                 return self.update(&stacked(&open), Some(old), false).await;
             }
-            Some(forge::PullRequest {
-                state: PullRequestState::Merged { commit, at }, head, base, ..
+            Some(forge_client::PullRequest {
+                state: PullRequestState::Merged { commit, at },
+                head,
+                base,
+                ..
             }) => {
                 let is_same = head == old.head && base == old.base;
                 (Some(commit.unwrap_or(head)), at, is_same)
@@ -130,7 +133,7 @@ impl<'a> PullRequests<'a> {
 
     async fn update(
         &self,
-        listed: &forge::PullRequest,
+        listed: &forge_client::PullRequest,
         old: Option<&PullRequest>,
         is_first: bool,
     ) -> Result<(), Error> {
@@ -204,6 +207,6 @@ impl<'a> PullRequests<'a> {
 
 /// Whether the head is a branch tip, which proves push access. Equal repository IDs do not: Gitea lets readers push to
 /// `refs/for/`.
-fn is_branch_tip(listed: &forge::PullRequest, refs: &Refs) -> bool {
+fn is_branch_tip(listed: &forge_client::PullRequest, refs: &Refs) -> bool {
     listed.same_repository && refs.branches.get(&listed.head_branch) == Some(&listed.head)
 }

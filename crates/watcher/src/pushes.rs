@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use automation::{Cursor, Impact, Push};
 use lifecycle::id::RunId;
 use lifecycle::queue::is_applying;
 use lifecycle::{Consent, RunCause, State};
 use store::{Cause, Operation, PageRequest, Run, RunFilter, RunOptions, Tracked as _};
-use vcs::{Movement, Position, Refs, Tip};
+use vcs_types::{Movement, Position, Refs, Tip};
+use watcher_rules::{Cursor, Impact, Push};
 
 use crate::discover;
 use crate::interruptions::{Obstacles, UNDISCOVERED};
@@ -200,7 +200,7 @@ impl Observer<'_> {
                     Some(rewinds) => rewinds,
                     None => self.was_current(watch, old, &tip.sha).await?,
                 };
-            if rewinds || vcs::is_lower_version(tip.name.as_str(), newer.name.as_str()) {
+            if rewinds || vcs_types::is_lower_version(tip.name.as_str(), newer.name.as_str()) {
                 return Ok(Some(newer.clone()));
             }
         }
@@ -220,7 +220,7 @@ impl Observer<'_> {
     }
 
     /// `None` if the mirror has lost `from`.
-    async fn rewinds(&mut self, from: &str, to: &str) -> Result<Option<bool>, mirror::Error> {
+    async fn rewinds(&mut self, from: &str, to: &str) -> Result<Option<bool>, git_mirror::Error> {
         let (mirror, pair) = (&self.repository.live.mirror, (from.to_owned(), to.to_owned()));
         if let Some(known) = self.rewinds.get(&pair) {
             return Ok(*known);

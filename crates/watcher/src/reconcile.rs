@@ -2,16 +2,16 @@
 
 use std::collections::{HashMap, HashSet};
 
-use automation::{
-    Dependencies, Failure, Followed, LastRead, Merge, Observed, PlanningWorkspace, Progress, PullRequest,
-    Pushed, Retried,
-};
 use engine::repositories::Error;
 use engine::repositories::Ranges;
 use jiff::SignedDuration;
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Digest, Run, Tracked as _, Waiver};
-use vcs::{Refs, StatusState};
+use vcs_types::{Refs, StatusState};
+use watcher_rules::{
+    Dependencies, Failure, Followed, LastRead, Merge, Observed, PlanningWorkspace, Progress, PullRequest,
+    Pushed, Retried,
+};
 
 use crate::plan_settings::PlanSettings;
 use crate::pull_requests::PullRequests;

@@ -1,12 +1,12 @@
 //! Stored records for interruptions, schedules and drift detection.
 
-use automation::{Cursor, discovery};
 use engine::repositories::Flow;
 use jiff::Timestamp;
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use review::Findings;
 use serde::{Deserialize, Serialize};
 use store::Tracked;
+use watcher_rules::{Cursor, discovery};
 
 use engine::repositories::{Interruption, Registry};
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use authz::Principal;
-use automation::{Entry, Hold, Merge, PlanRequest, Progress, PullRequest};
 use lifecycle::access::{Action, OrganizationPermissionSet};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Tracked as _, Workspace};
-use vcs::Connection;
-use vcs::webhook::Hint;
+use vcs_types::Connection;
+use vcs_types::webhook::Hint;
+use watcher_rules::{Entry, Hold, Merge, PlanRequest, Progress, PullRequest};
 
 use crate::Watcher;
 use crate::drift;

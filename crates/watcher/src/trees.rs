@@ -6,7 +6,7 @@ use std::sync::Arc;
 use change_impact::Tree;
 use config::{DiscoverBlock, Known, Scan, Source};
 use engine::repositories::{Error, Repository};
-use vcs::{Position, Refs, Tip};
+use vcs_types::{Position, Refs, Tip};
 
 #[derive(Default)]
 pub(crate) struct Trees {
@@ -22,7 +22,7 @@ impl Trees {
         &mut self,
         repository: &Repository,
         commit: &str,
-    ) -> Result<Arc<Tree>, mirror::Error> {
+    ) -> Result<Arc<Tree>, git_mirror::Error> {
         self.read(repository, commit, false).await
     }
 
@@ -31,11 +31,11 @@ impl Trees {
         repository: &Repository,
         commit: &str,
         is_full: bool,
-    ) -> Result<Arc<Tree>, mirror::Error> {
+    ) -> Result<Arc<Tree>, git_mirror::Error> {
         if let Some((tree, _)) = self.trees.get(commit).filter(|(_, has_all)| *has_all || !is_full) {
             return Ok(tree.clone());
         }
-        let wanted = is_full.then_some(discovery::reads_text_of as mirror::Wanted);
+        let wanted = is_full.then_some(discovery::reads_text_of as git_mirror::Wanted);
         let tree = repository.live.mirror.tree(commit, wanted).await?;
         self.trees.insert(commit.to_owned(), (tree.clone(), is_full));
         Ok(tree)
@@ -54,7 +54,7 @@ impl Trees {
             return Ok(Ok(scan.clone()));
         }
         let tree = match self.read(repository, commit, true).await {
-            Err(error @ mirror::Error::TooLarge) => return Ok(Err(error.to_string())),
+            Err(error @ git_mirror::Error::TooLarge) => return Ok(Err(error.to_string())),
             tree => tree?,
         };
         let branch = branch.to_owned();
@@ -74,5 +74,5 @@ impl Trees {
 pub(crate) fn tip_of(block: &DiscoverBlock, refs: &Refs) -> Option<(Tip, String)> {
     let Some(Source::Git(git)) = &block.template.source else { return None };
     let tags = block.template.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
-    Some((Position::at(refs, &git.reference, tags).tip?, source::without_credentials(&git.url)))
+    Some((Position::at(refs, &git.reference, tags).tip?, source_fetch::without_credentials(&git.url)))
 }

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use automation::Impact;
 use change_impact::{Changes, Triggers};
 use terragrunt::Overrides;
+use watcher_rules::Impact;
 
 use crate::trees::Trees;
 use engine::repositories::{Repository, Watch};
@@ -31,13 +31,13 @@ impl<'r> Diffs<'r> {
         watch: &Watch,
         commit: &str,
         command: &str,
-    ) -> Result<bool, mirror::Error> {
+    ) -> Result<bool, git_mirror::Error> {
         let (Some(overrides_features), Some(root)) = (watch.overrides_features, &watch.root) else {
             return Ok(false);
         };
         let overrides = if overrides_features { Overrides::Possible } else { Overrides::Environment };
         let unit = match self.trees.of(self.repository, commit).await {
-            Err(mirror::Error::TooLarge) => None,
+            Err(git_mirror::Error::TooLarge) => None,
             tree => tree?.unit(&root.directory, overrides),
         };
         Ok(unit.is_some_and(|unit| {
@@ -50,7 +50,7 @@ impl<'r> Diffs<'r> {
         watch: &Watch,
         from: Option<&str>,
         to: &str,
-    ) -> Result<Impact, mirror::Error> {
+    ) -> Result<Impact, git_mirror::Error> {
         let Some(root) = &watch.root else {
             return Ok(Impact::Affected(
                 "every change counts, because file triggers are disabled".to_owned(),
@@ -62,7 +62,7 @@ impl<'r> Diffs<'r> {
         let range = (from.to_owned(), to.to_owned());
         if !self.changes.contains_key(&range) {
             let changes = match self.read(from, to).await {
-                Err(mirror::Error::TooLarge) => None,
+                Err(git_mirror::Error::TooLarge) => None,
                 read => read?,
             };
             self.changes.insert(range.clone(), changes);
@@ -80,7 +80,7 @@ impl<'r> Diffs<'r> {
         })
     }
 
-    async fn read(&mut self, from: &str, to: &str) -> Result<Option<Changes>, mirror::Error> {
+    async fn read(&mut self, from: &str, to: &str) -> Result<Option<Changes>, git_mirror::Error> {
         let mirror = &self.repository.live.mirror;
         if !mirror.has_commit(from).await? {
             return Ok(None);

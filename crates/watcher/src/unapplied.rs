@@ -31,7 +31,7 @@ impl Watcher {
         let (mirror, baseline) =
             (&repository.live.mirror, self.context.store().baseline(run.workspace).await?);
         let unreadable =
-            |error: mirror::Error| Refusal::Conflict(format!("cannot list the commits: {error}"));
+            |error: git_mirror::Error| Refusal::Conflict(format!("cannot list the commits: {error}"));
         let previous = run.revision().and_then(|revision| revision.previous.as_deref());
         let mut since = None;
         for known in

@@ -180,7 +180,7 @@ async fn encrypted_saved_plan_applies_after_restart() {
     if !test_host::has_namespaces() {
         return;
     }
-    let key = seal::Key::generate().unwrap();
+    let key = encryption::Key::generate().unwrap();
     let main_tf = "resource \"terraform_data\" \"thing\" { input = abspath(path.module) }";
     let setup = with_workspace(main_tf).server(&format!("encryption_key = {key:?}"));
     let mut world = setup

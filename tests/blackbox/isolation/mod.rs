@@ -76,7 +76,7 @@ async fn try_to_escape(setup: Setup, daemon: Daemon) -> Outcome {
     std::fs::create_dir(&gates).unwrap();
     let (gate, ready) = (Gate::new(&gates, "other"), Gate::new(&gates, "attacker"));
     for (name, content) in
-        [("encryption.key", seal::Key::generate().unwrap()), ("secret.txt", SECRET.to_owned())]
+        [("encryption.key", encryption::Key::generate().unwrap()), ("secret.txt", SECRET.to_owned())]
     {
         let path = setup.path().join(name);
         std::fs::write(&path, content).unwrap();

@@ -64,7 +64,7 @@ async fn overhead_with(resources: usize, rows: &mut Rows) -> anyhow::Result<()> 
     let source = source(dir.path(), resources)?;
     let shell_dir = dir.path().join("shell");
     let mut through = Vec::new();
-    let key = seal::Key::generate()?;
+    let key = encryption::Key::generate()?;
     let encrypted = format!("encryption_key = {key:?}");
     for settings in ["isolation = \"on\"", "isolation = \"off\"", &encrypted] {
         let workspace =

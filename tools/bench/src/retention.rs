@@ -38,7 +38,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let before = used(&data)?;
     let backup = dir.path().join("backup.tar.gz");
     let (scratch, restored) = (tempfile::tempdir()?, tempfile::tempdir()?);
-    let keys = seal::Keyring::default();
+    let keys = encryption::Keyring::default();
     let started = Instant::now();
     let backed_up = store::back_up(
         &store::Storage::local(&data, &keys),

@@ -6,7 +6,7 @@ use engine::PublicSettings;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunId;
 use lifecycle::option_kinds::{self, Kind as _};
-use source::without_credentials;
+use source_fetch::without_credentials;
 use store::{ExecutionMode, Origin, Run, Source, StateStorage, Workspace};
 use wire::{
     ConfigurationVersionAttributes, Identifier, OrganizationAttributes, ProjectAttributes, Relationship,

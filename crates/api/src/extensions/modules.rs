@@ -1,7 +1,7 @@
 //! The state of the module registry, and the daemon's other hostnames.
 
-use automation::releases::Release;
 use lifecycle::id::OrganizationId;
+use watcher_rules::releases::Release;
 use wire::{ModuleVersion, RegistryModule};
 
 use crate::jsonapi::Result;

@@ -171,7 +171,7 @@ async fn content(
     let digest = version.digest().ok_or_else(missing)?;
     let archive = engine::configuration_archive(api.store(), digest).await?;
     let inspect = move || {
-        let found = source::find_own_data(archive.reader());
+        let found = source_fetch::find_own_data(archive.reader());
         found.map(|found| (found, archive))
     };
     match async_util::spawn_blocking(inspect).await.map_err(std::io::Error::other)?? {

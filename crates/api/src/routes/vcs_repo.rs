@@ -76,7 +76,7 @@ impl RepositoryPatch {
         let client = self.clients.iter().find(|client| Some(client.id) == id).ok_or_else(unknown)?;
         let identifier =
             wanted.identifier.or(old.as_ref().map(|old| old.identifier.clone())).unwrap_or_default();
-        vcs::check_identifier(&identifier)
+        vcs_types::check_identifier(&identifier)
             .map_err(|why| invalid("/data/attributes/vcs-repo/identifier", why))?;
         let repository = VcsRepo {
             client: client.id,
@@ -88,7 +88,7 @@ impl RepositoryPatch {
                 .unwrap_or(false),
             tags_regex: given(wanted.tags_regex.apply(old.and_then(|old| old.tags_regex))),
         };
-        match source::reference_error(&repository.reference()) {
+        match source_fetch::reference_error(&repository.reference()) {
             Some(why) => Err(invalid("/data/attributes/vcs-repo/branch", why)),
             None => Ok((repository, &client.data)),
         }

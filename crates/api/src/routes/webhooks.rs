@@ -3,7 +3,7 @@
 use std::io::{self, Read as _};
 use std::time::Duration;
 
-use vcs::webhook::{MAX_BYTES, Signature, hint};
+use vcs_types::webhook::{MAX_BYTES, Signature, hint};
 
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::{Accepted, AuthorizedRequest, OnConnection, Operation, Signed, Upload, post};

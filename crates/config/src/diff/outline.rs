@@ -8,7 +8,7 @@ use lifecycle::CommandOptions;
 use lifecycle::controls::Freeze;
 use lifecycle::integration::{Destination, TaskTerms};
 use serde::de::DeserializeOwned;
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 
 use super::{Settings, Snapshot};
 use crate::controls::{ApprovalConfig, ChangeFilter, FreezeConfig};

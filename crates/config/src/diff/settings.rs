@@ -13,7 +13,7 @@ use lifecycle::retention::Retention;
 use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-use vcs::{Connection, Credentials, Secret, Site, TagFilter};
+use vcs_types::{Connection, Credentials, Secret, Site, TagFilter};
 
 use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, VcsConfig};
 use crate::controls::{ApprovalConfig, FreezeConfig};

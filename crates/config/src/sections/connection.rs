@@ -6,7 +6,7 @@ use std::time::Duration;
 use hcl_reader::Block;
 use indexmap::IndexMap;
 use url::Url;
-use vcs::{App, Connection, Credentials, ForgeKind, Secret, Site};
+use vcs_types::{App, Connection, Credentials, ForgeKind, Secret, Site};
 
 use super::settings::hide_unless_host_call;
 use super::team::unknown;
@@ -187,7 +187,7 @@ struct Identifier(String);
 
 impl FromText for Identifier {
     fn from_text(text: &str, _: &Path) -> Result<Self, ValueError> {
-        vcs::check_identifier(text)
+        vcs_types::check_identifier(text)
             .map_err(|what| ValueError::new(what, "write the path of the repository on its forge"))?;
         Ok(Self(text.to_owned()))
     }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use hcl_functions::{Node, Value};
 use hcl_reader::Block;
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 
 use super::labels::{only_label, register_name};
 use crate::context::{Context, Issue, Names, Scope, Span};

@@ -20,7 +20,7 @@ pub(super) fn signing_key(
     name: &str,
     context: &mut Context<'_>,
 ) -> Option<Sensitive<String>> {
-    fields.optional::<vcs::Secret>(name, context).map(|key| Sensitive::new(key.expose().to_owned()))
+    fields.optional::<vcs_types::Secret>(name, context).map(|key| Sensitive::new(key.expose().to_owned()))
 }
 
 struct Endpoint(String);

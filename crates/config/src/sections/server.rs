@@ -4,9 +4,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
+use encryption::{Key, Keyring};
 use hcl_reader::Block;
 use lifecycle::retention::Retention;
-use seal::{Key, Keyring};
 
 use super::cluster::cluster;
 use super::connection::poll_interval;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ::vcs::{PathPatterns, TagFilter};
+use vcs_types::{PathPatterns, TagFilter};
 
 use super::connection::{Connections, forge_link, only_match};
 use super::discover::is_commit;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use lifecycle::option_kinds::check_terraform_workspace;
-use vcs::PathPatterns;
+use vcs_types::PathPatterns;
 use versions::Constraint;
 
 use super::arguments::{DIRECTORY, PLAN_FILE, Settings};

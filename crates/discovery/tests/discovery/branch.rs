@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use automation::discovery::{Comparison, Existing, Facts};
 use change_impact::{FileChange, FileVersion, ModuleCalls, Moves, Tree, is_configuration_file};
 use config::{Config, Discovered, Presence, Scan, SystemHost};
-use vcs::{GitName, Tip};
+use vcs_types::{GitName, Tip};
+use watcher_rules::discovery::{Comparison, Existing, Facts};
 
 pub(crate) type Files = BTreeMap<String, String>;
 

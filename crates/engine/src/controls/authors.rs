@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use config::Source;
+use git_mirror::LoggedCommit;
 use lifecycle::State;
 use lifecycle::access::DAEMON;
 use lifecycle::approvals::{Authors, Contributions};
 use lifecycle::id::ConfigurationVersionId;
-use mirror::LoggedCommit;
 use store::{PageRequest, Run, RunFilter};
 
 use super::contributors;
@@ -171,11 +171,11 @@ async fn add_deletion(context: &Context, run: &Run, all: &mut Vec<Authors>) -> R
         .refs()
         .ok_or_else(|| Error::Other("the repository has not been fetched".to_owned()))?;
     let tags = block.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
-    let mut commits = match vcs::Position::at(&refs, &git.reference, tags).tip {
+    let mut commits = match vcs_types::Position::at(&refs, &git.reference, tags).tip {
         Some(tip) => repository.live.mirror.log(Some(&before.sha), &tip.sha).await?,
         None => Vec::new(),
     };
-    let is_cut_off = commits.len() == mirror::MAX_LOGGED;
+    let is_cut_off = commits.len() == git_mirror::MAX_LOGGED;
     commits.retain(|one| changes(one, &block.working_directory));
     all.extend(commits.is_empty().then(|| Authors::unknown("no commit of the branch deleted its root")));
     add_authors(context, repository, &commits, is_cut_off, all).await.map(|()| true)

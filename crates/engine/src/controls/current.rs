@@ -4,8 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::PoisonError;
 
 use authz::{Authorizer, Principal};
-use automation::Forecast;
-use automation::discovery::Proposals;
 use config::{ApprovalConfig, ChangeAction, ChangeFilter, Config};
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::approvals::{Authors, Requirement};
@@ -13,6 +11,8 @@ use lifecycle::controls::{Controls, Freeze};
 use lifecycle::id::{OrganizationId, RunId};
 use review::Review;
 use store::{PlanSummary, Run, Workspace};
+use watcher_rules::Forecast;
+use watcher_rules::discovery::Proposals;
 
 use crate::Engine;
 use crate::context::Context;

@@ -4,7 +4,7 @@ use change_impact::Root;
 use config::PullRequestConfig;
 use serde_json::Value;
 use store::{Settings, VcsRepo, Workspace};
-use vcs::{PathPatterns, TagFilter};
+use vcs_types::{PathPatterns, TagFilter};
 
 use super::watched::{OnPush, Watch};
 use crate::Refusal;

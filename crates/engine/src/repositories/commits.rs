@@ -1,14 +1,14 @@
 //! The records that tie a run to a commit of a repository.
 
-use automation::{Followed, Pushed};
 use lifecycle::id::RunId;
 use store::{Cause, PinnedCommit, Tracked as _, TrackedWrite};
-use vcs::Tip;
+use vcs_types::Tip;
+use watcher_rules::{Followed, Pushed};
 
 use super::watched::{Repository, Watch};
 
 impl Repository {
-    /// What a workspace follows; see [`Cursor::target`](automation::Cursor::target).
+    /// What a workspace follows; see [`Cursor::target`](watcher_rules::Cursor::target).
     pub fn target(&self, watch: &Watch) -> String {
         format!(
             "{} {} {}",

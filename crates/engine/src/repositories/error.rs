@@ -9,9 +9,9 @@ pub enum Error {
     #[error(transparent)]
     Store(#[from] store::Error),
     #[error(transparent)]
-    Git(#[from] mirror::Error),
+    Git(#[from] git_mirror::Error),
     #[error(transparent)]
-    Forge(#[from] forge::Error),
+    Forge(#[from] forge_client::Error),
     #[error("the data directory has less free space than min_free_space")]
     LowSpace,
     #[error("{0}")]

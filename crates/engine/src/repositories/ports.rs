@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use change_impact::Tree;
-use forge::{Forge, PullRequest, Status};
-use mirror::{Access, Mirror};
-use vcs::{Connection, Pipeline, Refs, Secret};
+use forge_client::{Forge, PullRequest, Status};
+use git_mirror::{Access, Mirror};
+use vcs_types::{Connection, Pipeline, Refs, Secret};
 use webhooks::EgressPolicy;
 
 /// Creates the clients of a watched repository.
@@ -48,91 +48,99 @@ impl Connector for NetworkConnector {
 #[async_trait]
 pub trait Git: Send + Sync {
     /// See [`Mirror::fetch`].
-    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error>;
+    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, git_mirror::Error>;
     /// See [`Mirror::fetch_commits`].
-    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), mirror::Error>;
+    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), git_mirror::Error>;
     /// See [`Mirror::compact`].
-    async fn compact(&self) -> Result<(), mirror::Error>;
+    async fn compact(&self) -> Result<(), git_mirror::Error>;
     /// See [`Mirror::has_commit`].
-    async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error>;
+    async fn has_commit(&self, commit: &str) -> Result<bool, git_mirror::Error>;
     /// See [`Mirror::has_submodules`].
-    async fn has_submodules(&self, _revision: &str) -> Result<bool, mirror::Error> {
+    async fn has_submodules(&self, _revision: &str) -> Result<bool, git_mirror::Error> {
         Ok(false)
     }
     /// See [`Mirror::tree_id`].
-    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, mirror::Error> {
+    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, git_mirror::Error> {
         Ok(format!("{commit}:{directory}"))
     }
     /// See [`Mirror::subject`].
-    async fn subject(&self, commit: &str) -> Result<String, mirror::Error>;
+    async fn subject(&self, commit: &str) -> Result<String, git_mirror::Error>;
     /// See [`Mirror::changed_paths`].
-    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error>;
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error>;
     /// See [`Mirror::merge_base`].
     async fn merge_base(&self, one: &str, other: &str) -> Option<String>;
     /// See [`Mirror::merge`].
-    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error>;
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, git_mirror::Error>;
     /// See [`Mirror::distance`].
-    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error>;
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, git_mirror::Error>;
     /// See [`Mirror::commits`].
-    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error>;
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, git_mirror::Error>;
     /// See [`Mirror::log`].
-    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error>;
+    async fn log(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::LoggedCommit>, git_mirror::Error>;
     /// See [`Mirror::tree`].
-    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error>;
+    async fn tree(
+        &self,
+        commit: &str,
+        wanted: Option<git_mirror::Wanted>,
+    ) -> Result<Arc<Tree>, git_mirror::Error>;
     /// See [`Mirror::moved_files`].
     async fn moved_files(
         &self,
         from: &str,
         to: &str,
-    ) -> Result<Vec<change_impact::FileChange>, mirror::Error>;
+    ) -> Result<Vec<change_impact::FileChange>, git_mirror::Error>;
     /// See [`Mirror::changed_directories`].
     async fn changed_directories(
         &self,
         from: &str,
         to: &str,
-    ) -> Result<Vec<change_impact::FileChange>, mirror::Error>;
+    ) -> Result<Vec<change_impact::FileChange>, git_mirror::Error>;
     /// See [`Mirror::package`].
     async fn package(
         &self,
         commit: &str,
         directory: &str,
         exclude: &[String],
-    ) -> Result<Vec<u8>, mirror::Error>;
+    ) -> Result<Vec<u8>, git_mirror::Error>;
     /// See [`Mirror::export`].
-    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error>;
+    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, git_mirror::Error>;
 }
 
 #[async_trait]
 impl Git for Mirror {
-    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error> {
+    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, git_mirror::Error> {
         Self::fetch(self, access, with_default_branch).await
     }
 
-    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), mirror::Error> {
+    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), git_mirror::Error> {
         Self::fetch_commits(self, access, reference).await
     }
 
-    async fn compact(&self) -> Result<(), mirror::Error> {
+    async fn compact(&self) -> Result<(), git_mirror::Error> {
         Self::compact(self).await
     }
 
-    async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error> {
+    async fn has_commit(&self, commit: &str) -> Result<bool, git_mirror::Error> {
         Self::has_commit(self, commit).await
     }
 
-    async fn has_submodules(&self, revision: &str) -> Result<bool, mirror::Error> {
+    async fn has_submodules(&self, revision: &str) -> Result<bool, git_mirror::Error> {
         Self::has_submodules(self, revision).await
     }
 
-    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, mirror::Error> {
+    async fn tree_id(&self, commit: &str, directory: &str) -> Result<String, git_mirror::Error> {
         Self::tree_id(self, commit, directory).await
     }
 
-    async fn subject(&self, commit: &str) -> Result<String, mirror::Error> {
+    async fn subject(&self, commit: &str) -> Result<String, git_mirror::Error> {
         Self::subject(self, commit).await
     }
 
-    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error> {
         Self::changed_paths(self, from, to).await
     }
 
@@ -140,23 +148,31 @@ impl Git for Mirror {
         Self::merge_base(self, one, other).await
     }
 
-    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error> {
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, git_mirror::Error> {
         Self::merge(self, base, head).await
     }
 
-    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error> {
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, git_mirror::Error> {
         Self::distance(self, from, to).await
     }
 
-    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error> {
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, git_mirror::Error> {
         Self::commits(self, from, to).await
     }
 
-    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
+    async fn log(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::LoggedCommit>, git_mirror::Error> {
         Self::log(self, from, to).await
     }
 
-    async fn tree(&self, commit: &str, wanted: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error> {
+    async fn tree(
+        &self,
+        commit: &str,
+        wanted: Option<git_mirror::Wanted>,
+    ) -> Result<Arc<Tree>, git_mirror::Error> {
         Self::tree(self, commit, wanted).await
     }
 
@@ -164,7 +180,7 @@ impl Git for Mirror {
         &self,
         from: &str,
         to: &str,
-    ) -> Result<Vec<change_impact::FileChange>, mirror::Error> {
+    ) -> Result<Vec<change_impact::FileChange>, git_mirror::Error> {
         Self::moved_files(self, from, to).await
     }
 
@@ -172,7 +188,7 @@ impl Git for Mirror {
         &self,
         from: &str,
         to: &str,
-    ) -> Result<Vec<change_impact::FileChange>, mirror::Error> {
+    ) -> Result<Vec<change_impact::FileChange>, git_mirror::Error> {
         Self::changed_directories(self, from, to).await
     }
 
@@ -181,11 +197,11 @@ impl Git for Mirror {
         commit: &str,
         directory: &str,
         exclude: &[String],
-    ) -> Result<Vec<u8>, mirror::Error> {
+    ) -> Result<Vec<u8>, git_mirror::Error> {
         Self::package(self, commit, directory, exclude).await
     }
 
-    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
+    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, git_mirror::Error> {
         Self::export(self, commit, directory).await
     }
 }
@@ -194,9 +210,9 @@ impl Git for Mirror {
 #[async_trait]
 pub trait ForgeApi: Send + Sync {
     /// See [`Forge::git_login`].
-    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error>;
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge_client::Error>;
     /// See [`Forge::submodule_login`].
-    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge_client::Error> {
         self.git_login().await
     }
     /// See [`Forge::write_delay`].
@@ -209,40 +225,43 @@ pub trait ForgeApi: Send + Sync {
         _number: u64,
         _head: &str,
         _known: Option<&Pipeline>,
-    ) -> Result<Option<Pipeline>, forge::Error> {
+    ) -> Result<Option<Pipeline>, forge_client::Error> {
         Ok(None)
     }
     /// See [`Forge::recent_pipelines`].
-    async fn recent_pipelines(&self) -> Result<forge::RecentPipelines, forge::Error> {
-        Ok(forge::RecentPipelines::default())
+    async fn recent_pipelines(&self) -> Result<forge_client::RecentPipelines, forge_client::Error> {
+        Ok(forge_client::RecentPipelines::default())
     }
     /// See [`Forge::forget_git_login`].
     async fn forget_git_login(&self);
     /// See [`Forge::open_pull_requests`].
-    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge::Error>;
+    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge_client::Error>;
     /// See [`Forge::pull_request`].
-    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge::Error>;
+    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge_client::Error>;
     /// See [`Forge::contributors`].
-    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error>;
+    async fn contributors(
+        &self,
+        commit: &str,
+    ) -> Result<Option<forge_client::Contributors>, forge_client::Error>;
     /// See [`Forge::account_id`].
-    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error>;
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error>;
     /// See [`Forge::set_status`].
-    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge::Error>;
+    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge_client::Error>;
     /// See [`Forge::find_comment`].
-    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error>;
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge_client::Error>;
     /// See [`Forge::create_comment`].
-    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error>;
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge_client::Error>;
     /// See [`Forge::edit_comment`].
-    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error>;
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge_client::Error>;
 }
 
 #[async_trait]
 impl ForgeApi for Forge {
-    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge_client::Error> {
         Self::git_login(self).await
     }
 
-    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge_client::Error> {
         Self::submodule_login(self).await
     }
 
@@ -255,19 +274,22 @@ impl ForgeApi for Forge {
         number: u64,
         head: &str,
         known: Option<&Pipeline>,
-    ) -> Result<Option<Pipeline>, forge::Error> {
+    ) -> Result<Option<Pipeline>, forge_client::Error> {
         Self::head_pipeline(self, number, head, known).await
     }
 
-    async fn recent_pipelines(&self) -> Result<forge::RecentPipelines, forge::Error> {
+    async fn recent_pipelines(&self) -> Result<forge_client::RecentPipelines, forge_client::Error> {
         Self::recent_pipelines(self).await
     }
 
-    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
+    async fn contributors(
+        &self,
+        commit: &str,
+    ) -> Result<Option<forge_client::Contributors>, forge_client::Error> {
         Self::contributors(self, commit).await
     }
 
-    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error> {
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {
         Self::account_id(self, login).await
     }
 
@@ -275,27 +297,27 @@ impl ForgeApi for Forge {
         Self::forget_git_login(self).await
     }
 
-    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge::Error> {
+    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge_client::Error> {
         Self::open_pull_requests(self).await
     }
 
-    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge::Error> {
+    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge_client::Error> {
         Self::pull_request(self, number).await
     }
 
-    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge::Error> {
+    async fn set_status(&self, status: Status<'_>) -> Result<Option<u64>, forge_client::Error> {
         Self::set_status(self, status).await
     }
 
-    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error> {
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge_client::Error> {
         Self::find_comment(self, number, marker).await
     }
 
-    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error> {
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge_client::Error> {
         Self::create_comment(self, number, body).await
     }
 
-    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error> {
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge_client::Error> {
         Self::edit_comment(self, number, id, body).await
     }
 }

@@ -4,14 +4,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use automation::Dependencies;
 use change_impact::Root;
 use config::schedule::Schedule;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::{OAuthClientId, WorkspaceId};
 use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, StoredRelations, Workspace};
-use vcs::{Connection, Credentials, Secret, Site};
+use vcs_types::{Connection, Credentials, Secret, Site};
+use watcher_rules::Dependencies;
 
 use super::api_settings;
 use super::remote::{Link, Remote, Tenant, mirror_path};
@@ -133,7 +133,7 @@ impl Builder<'_> {
             let watch = Watch {
                 workspace: id,
                 name: workspace.name.clone(),
-                url: source::without_credentials(&git.url),
+                url: source_fetch::without_credentials(&git.url),
                 reference: git.reference.clone(),
                 tags: vcs.tags.clone(),
                 push: if vcs.push && !is_proposed { OnPush::Always } else { OnPush::Never },

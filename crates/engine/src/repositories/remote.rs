@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::{Config, GitSource, WorkspaceConfig};
-use forge::Forge;
-use mirror::Access;
+use forge_client::Forge;
+use git_mirror::Access;
 use runner::HostEnvironment;
 use store::{Digest, ForgeLinks};
 use url::Url;
-use vcs::Connection;
+use vcs_types::Connection;
 use webhooks::EgressPolicy;
 
 use super::error::Error;
@@ -123,7 +123,7 @@ impl Remote {
                 let scope = tenant.as_ref().map_or("", |_| &connection.name);
                 format!("{scope} {} {}", connection.site.url, identifier.to_lowercase())
             }
-            None => source::without_credentials(&self.url),
+            None => source_fetch::without_credentials(&self.url),
         };
         text::hex(&Digest::of(identity.as_bytes()).as_bytes()[..16])
     }
@@ -132,7 +132,7 @@ impl Remote {
     pub fn name(&self) -> String {
         self.link
             .as_ref()
-            .map_or_else(|| source::without_credentials(&self.url), |link| link.identifier.clone())
+            .map_or_else(|| source_fetch::without_credentials(&self.url), |link| link.identifier.clone())
     }
 
     /// The time between two fetches that no webhook requests.
@@ -176,8 +176,9 @@ impl Remote {
     ) -> Result<Access, Error> {
         let environment = host.for_git(&self.environment);
         let url = self.with_token(&self.url, forge, false).await?;
-        let (url, login) = source::git_access(&url, environment.get("GIT_CONFIG_COUNT").map(String::as_str))
-            .map_err(|why| Error::Other(format!("invalid repository URL: {why}")))?;
+        let (url, login) =
+            source_fetch::git_access(&url, environment.get("GIT_CONFIG_COUNT").map(String::as_str))
+                .map_err(|why| Error::Other(format!("invalid repository URL: {why}")))?;
         let environment =
             environment.into_iter().map(|(name, value)| (name, OsString::from(value))).chain(login).collect();
         let follow_redirects = self.link.as_ref().is_none_or(|link| link.tenant.is_none());

@@ -7,7 +7,7 @@ use config::PullRequestConfig;
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
 use store::PinnedCommit;
-use vcs::Credentials;
+use vcs_types::Credentials;
 
 use super::error::Error;
 use super::ports::{ForgeApi, Git};

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use automation::{Dependencies, LastRead};
 use change_impact::Root;
 use config::{
     Config, DiscoverBlock, Discovery, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig,
@@ -15,7 +14,8 @@ use lifecycle::id::{ChangeId, WorkspaceId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
 use tokio::time::Instant;
-use vcs::{Connection, Refs, TagFilter};
+use vcs_types::{Connection, Refs, TagFilter};
+use watcher_rules::{Dependencies, LastRead};
 
 use super::ports::{ForgeApi, Git};
 use super::remote::Remote;
@@ -141,9 +141,9 @@ impl Repository {
         root: Option<&change_impact::Root>,
         since: Option<&str>,
         commit: &str,
-    ) -> Result<(Vec<mirror::LoggedCommit>, bool), mirror::Error> {
+    ) -> Result<(Vec<git_mirror::LoggedCommit>, bool), git_mirror::Error> {
         let mut log = self.live.mirror.log(since, commit).await?;
-        let is_cut_off = log.len() == mirror::MAX_LOGGED;
+        let is_cut_off = log.len() == git_mirror::MAX_LOGGED;
         if let Some(root) = root {
             let tree = self.live.mirror.tree(commit, None).await?;
             let triggers = change_impact::Triggers::of(root, &tree);
@@ -231,7 +231,7 @@ pub struct Searched {
     /// The roots of the commit, or why they are unknown.
     pub scan: Option<Result<Arc<config::Scan>, String>>,
     /// The roots that got no workspace.
-    pub conflicts: Vec<automation::discovery::Note>,
+    pub conflicts: Vec<watcher_rules::discovery::Note>,
 }
 
 /// Whether pushes start runs.

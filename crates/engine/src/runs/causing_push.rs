@@ -1,8 +1,8 @@
 //! Reports a triggered or repeated run on the push that led to it.
 
-use automation::{Cursor, Followed, Pushed};
 use lifecycle::id::RunId;
 use store::{Operation, PageRequest, Run, RunFilter, RunOptions, Tracked as _, TrackedWrite, Workspace};
+use watcher_rules::{Cursor, Followed, Pushed};
 
 use crate::context::Context;
 
@@ -29,7 +29,7 @@ pub(super) async fn report(
     let pushed = Pushed {
         workspace: workspace.id,
         name: workspace.name.clone(),
-        tip: vcs::Tip { name: commit.reference.clone(), sha: revision.sha.clone() },
+        tip: vcs_types::Tip { name: commit.reference.clone(), sha: revision.sha.clone() },
         previous: revision.previous.clone(),
         at: context.now(),
         followed: Followed::queued(run),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use runner::RunDir;
 use serde_json::Value;
 use store::{Extent, PlanSummary, Run, Settings, Workspace};
-use vcs::Refs;
+use vcs_types::Refs;
 
 use super::compared_variables::Compared;
 use crate::context::Context;

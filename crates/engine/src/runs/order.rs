@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 
 use authz::Principal;
-use automation::{Cursor, Dependencies};
 use lifecycle::access::Action;
 use lifecycle::doubts::{Code, Doubts};
 use lifecycle::id::{RunId, WorkspaceId};
@@ -11,6 +10,7 @@ use lifecycle::readiness::{Relations, Tracking};
 use lifecycle::rollout::{self, Blocker, OrderedRun};
 use lifecycle::{State, inputs};
 use store::{PlanSummary, Run, Visibility, Waiver};
+use watcher_rules::{Cursor, Dependencies};
 
 use crate::Engine;
 use crate::context::Context;

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use authz::Principal;
-use automation::discovery::Proposal;
-use automation::{Cursor, Provenance, PullRequest, Retried};
 use config::PullRequestConfig;
 use lifecycle::PlanOptions;
 use lifecycle::access::Action;
@@ -12,7 +10,9 @@ use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::revision::Arrival;
 use lifecycle::rollout::Rollout;
 use store::{Cause, PinnedCommit, PullRequestLink, Run, Settings, Source, Tracked as _, Workspace};
-use vcs::{Movement, Position};
+use vcs_types::{Movement, Position};
+use watcher_rules::discovery::Proposal;
+use watcher_rules::{Cursor, Provenance, PullRequest, Retried};
 
 use crate::context::Context;
 use crate::repositories::{Repository, Watch};

@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, HashMap};
 
 use authz::Principal;
-use automation::Cursor;
 use futures::future::BoxFuture;
 use lifecycle::access::Action;
 use lifecycle::approvals::Confirmation;
@@ -17,6 +16,7 @@ use lifecycle::readiness::{
 };
 use lifecycle::{Consent, State, gate};
 use store::{ConfigurationVersion, Origin, PlanSummary, Run, Verdict, Waiver, Workspace};
+use watcher_rules::Cursor;
 
 use super::order::{Planned, is_held};
 use crate::Engine;

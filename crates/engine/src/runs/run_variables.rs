@@ -4,7 +4,7 @@
 //! neither sensitive nor ephemeral, those go into a blob for display. The database has only their names.
 
 use lifecycle::RunVariable;
-use source::FetchReport;
+use source_fetch::FetchReport;
 use store::{Digest, Run, RunOptions, Settings};
 
 use crate::context::Context;

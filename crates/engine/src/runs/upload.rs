@@ -128,11 +128,11 @@ impl Engine {
     }
 
     /// Validates an archive, and returns it.
-    async fn validate_archive(&self, archive: Blob) -> Result<Result<Blob, source::Error>, Refusal> {
+    async fn validate_archive(&self, archive: Blob) -> Result<Result<Blob, source_fetch::Error>, Refusal> {
         let limits = self.context.configuration_limits();
         let examine = move || {
             let packed = BufReader::with_capacity(64 * 1024, archive.reader());
-            source::validate_archive(packed, limits).map(|()| archive)
+            source_fetch::validate_archive(packed, limits).map(|()| archive)
         };
         let examined = async_util::spawn_blocking(examine).await;
         examined.map_err(|error| {

@@ -1,11 +1,11 @@
 //! Decisions that lift a requirement for one run. Each is stored as a comment, so it appears in the run's timeline.
 
 use authz::Principal;
-use automation::{PullRequest, Retried};
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use lifecycle::{Stage, State};
 use store::{Comment, NoteKind, Object, ObjectFilter, Run, Waiver, Workspace};
+use watcher_rules::{PullRequest, Retried};
 
 use crate::context::Context;
 use crate::runs::request::check_text;

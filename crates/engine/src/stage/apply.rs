@@ -5,7 +5,7 @@ use lifecycle::baseline::ApplyEffect;
 use lifecycle::{ApplyOutcome, Event, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
-use source::{DetectedStorage, FetchReport};
+use source_fetch::{DetectedStorage, FetchReport};
 use store::{FAILED_HOOK, Lock, Run, RunUpdate};
 
 use super::conclusion::{Conclusion, detailed_reason};

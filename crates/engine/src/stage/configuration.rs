@@ -8,12 +8,12 @@ use runner::checkouts::Base;
 use runner::job::{Checkout, CheckoutSource};
 use runner::run_files::{open_optional, read_json, write_private};
 use runner::steps::FETCH;
-use source::{DetectedStorage, FetchReport, FetchRequest, GitRef, Invocation, Mirrored};
+use source_fetch::{DetectedStorage, FetchReport, FetchRequest, GitRef, Invocation, Mirrored};
 use store::{
     Commit, ConfigurationPurpose, ConfigurationResult, NewConfigurationVersion, Run, Settings, Source,
     StateStorage, Workspace,
 };
-use vcs::GitName;
+use vcs_types::GitName;
 
 use super::checkouts::pool;
 use crate::context::Context;
@@ -103,7 +103,7 @@ async fn source(
         });
     }
     let source = match &settings.source {
-        Some(Source::Directory { path }) => source::Source::Directory { path: path.clone() },
+        Some(Source::Directory { path }) => source_fetch::Source::Directory { path: path.clone() },
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
             let reference = match pinned {
@@ -111,7 +111,7 @@ async fn source(
                 None => reference.clone(),
             };
             let url = clone_url(context, run.workspace, url, &reference, pinned.map(Box::as_ref)).await?;
-            source::Source::Git { url, reference }
+            source_fetch::Source::Git { url, reference }
         }
         None => {
             let why = "the workspace has no source: queue the run with a configuration version";
@@ -173,17 +173,17 @@ pub(super) async fn store_configuration(
     Ok(Some(id))
 }
 
-fn record_commit(commit: &source::Commit, run: &Run, request: Option<&FetchRequest>) -> Commit {
+fn record_commit(commit: &source_fetch::Commit, run: &Run, request: Option<&FetchRequest>) -> Commit {
     let (url, reference) = match (&run.options.commit, request.map(|request| &request.source)) {
         (Some(pinned), _) => (pinned.url.clone(), pinned.reference.as_str().to_owned()),
-        (None, Some(source::Source::Git { url, reference, .. })) => (url.clone(), reference.clone()),
+        (None, Some(source_fetch::Source::Git { url, reference, .. })) => (url.clone(), reference.clone()),
         _ => Default::default(),
     };
     Commit {
         // A merge result is not on the forge.
         sha: run.options.commit.as_ref().map_or(&commit.sha, |pinned| &pinned.sha).clone(),
         reference,
-        url: source::without_credentials(&url),
+        url: source_fetch::without_credentials(&url),
         message: commit.message.clone(),
         author: commit.author.clone(),
         pinned: run.options.commit.clone(),

@@ -12,7 +12,7 @@ use runner::run_files::{blocking, read_json};
 use runner::transfer::Snapshot;
 use runner::variables::Values;
 use runner::{RunDir, TERRAFORM_WORKSPACE};
-use source::{FetchReport, GitRef};
+use source_fetch::{FetchReport, GitRef};
 use store::{Object, Project, Run, Settings, Workspace};
 use versions::Engine;
 

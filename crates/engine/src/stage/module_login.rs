@@ -1,12 +1,12 @@
 //! Decides which plans may download modules with a GitHub App's read-only token (docs/guides/forges.md, "Git credentials").
 
-use automation::Provenance;
 use config::PullRequestConfig;
 use lifecycle::StageError;
 use lifecycle::queue::Fetch;
 use runner::job::{LoginScope, ModuleLogin};
 use store::{PinnedCommit, Run, Settings, Source};
-use vcs::Credentials;
+use vcs_types::Credentials;
+use watcher_rules::Provenance;
 
 use crate::context::Context;
 use crate::repositories::Error;

@@ -111,7 +111,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
 /// outcome.
 fn setup_error(ended: &Ended, run_dir: &RunDir) -> Option<String> {
     let steps = [FETCH, INSTALL, PREPARE_UNIT, INSPECT_UNIT, runner::steps::ASSUME_ROLE];
-    let prefixes = [source::ERROR_PREFIX, toolchain::INSTALL_ERROR_PREFIX, runner::terragrunt::REFUSAL];
+    let prefixes = [source_fetch::ERROR_PREFIX, toolchain::INSTALL_ERROR_PREFIX, runner::terragrunt::REFUSAL];
     match ended {
         Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if steps.contains(&step.as_str())) =>
         {

@@ -99,7 +99,7 @@ async fn unpack_into(
 ) -> Result<(), StageError> {
     let limits = context.configuration_limits();
     let work = move || {
-        source::unpack(packed, &folder, limits).map_err(|error| match error.is_transient() {
+        source_fetch::unpack(packed, &folder, limits).map_err(|error| match error.is_transient() {
             true => StageError::Transient(error.to_string()),
             false => StageError::Permanent(error.to_string()),
         })

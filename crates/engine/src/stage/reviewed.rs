@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use automation::{Closed, PullRequest};
 use lifecycle::id::RunId;
 use lifecycle::{RunCause, State};
 use review::{Difference, Fingerprint};
 use store::{Cause, Digest, ReviewComparison, Run};
+use watcher_rules::{Closed, PullRequest};
 
 use crate::context::Context;
 
@@ -83,8 +83,9 @@ pub(super) async fn compare(
 
 /// The pull requests that these commits merged into the run's workspace, in order.
 fn merged<'a>(records: &'a [PullRequest], commits: &HashSet<String>, run: &Run) -> Vec<&'a PullRequest> {
-    let affects =
-        |record: &PullRequest| record.plans.get(&run.workspace).is_some_and(automation::Entry::is_affected);
+    let affects = |record: &PullRequest| {
+        record.plans.get(&run.workspace).is_some_and(watcher_rules::Entry::is_affected)
+    };
     let mut merged: Vec<_> =
         records.iter().filter(|record| record.is_merged_in(commits) && affects(record)).collect();
     merged.sort_by_key(|record| record.closed.as_ref().map(|closed| (closed.merged_at, record.link.number)));

@@ -7,7 +7,7 @@ use lifecycle::baseline::StateIdentity;
 use lifecycle::{PlanOutcome, Stage};
 use runner::run_files::blocking;
 use runner::{StageSettings, TERRAFORM_WORKSPACE, Workdir};
-use source::FetchReport;
+use source_fetch::FetchReport;
 use store::{ReadStateError, Run, StateMeta, StateResource, Workspace};
 
 use crate::context::Context;

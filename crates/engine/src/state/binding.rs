@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
-use source::{DetectedStorage, FetchReport};
+use source_fetch::{DetectedStorage, FetchReport};
 use store::{BackendLocation, Run, Store, Workspace};
 
 use super::location::Backend;
@@ -39,7 +39,7 @@ impl Target {
             .filter(|backend| !backend.is_in_working_directory(workspace, &Workdir::prefix(owner)));
         match (&report.state, external) {
             (DetectedStorage::ByDaemon, None) => {
-                let name = report.state_file.as_deref().and_then(source::terraform_workspace_of);
+                let name = report.state_file.as_deref().and_then(source_fetch::terraform_workspace_of);
                 Ok(Self::Daemon(name.unwrap_or("default").to_owned()))
             }
             (DetectedStorage::ByBackend { .. }, Some(backend)) => {

@@ -14,7 +14,7 @@ use files::Found;
 use lifecycle::StageError;
 use lifecycle::id::StateVersionId;
 use runner::{ERRORED_STATE, REGULAR_STATE, RunDir, local_states, open_file};
-use source::DetectedStorage;
+use source_fetch::DetectedStorage;
 use store::{AddStateError, NewStateVersion, ReadStateError, Run, StateStorage, StateVersion, Workspace};
 
 use super::printed;

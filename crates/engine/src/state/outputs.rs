@@ -6,7 +6,7 @@ use std::path::Path;
 use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use source::DetectedStorage;
+use source_fetch::DetectedStorage;
 use store::{RecordedOutputs, Store};
 
 use lifecycle::StageError;

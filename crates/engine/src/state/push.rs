@@ -6,7 +6,7 @@ use std::path::Path;
 use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::{StateVersionId, WorkspaceId};
-use source::DetectedStorage;
+use source_fetch::DetectedStorage;
 use store::{
     Blob, NewStateVersion, PushStateError, PutBlob, ReadStateError, Settings, Source, StateMeta,
     StateStorage, StateUpload, StateVersion, Workspace, check_state, copy_with_serial,
@@ -69,7 +69,7 @@ impl Engine {
         let dialect =
             self.context.runner.programs().expected(&engine, self.context.runner.host()).await.dialect();
         let kept =
-            async_util::spawn_blocking(move || source::detect_state_storage(&directory, dialect)).await;
+            async_util::spawn_blocking(move || source_fetch::detect_state_storage(&directory, dialect)).await;
         Ok(match kept {
             Ok(Some(DetectedStorage::ByBackend { kind })) => Some(StateStorage::Backend(kind)),
             // An unreadable configuration is reported by the next run.

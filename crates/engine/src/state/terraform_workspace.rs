@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use source::{Dialect, Limits, TerraformWorkspace};
+use source_fetch::{Dialect, Limits, TerraformWorkspace};
 use store::{PageRequest, Run, Settings, Source, Store, Workspace};
 
 use lifecycle::id::ConfigurationVersionId;
@@ -63,7 +63,7 @@ pub(crate) async fn choose(
         },
     };
     let root = source.join(&settings.working_directory);
-    let read = async_util::spawn_blocking(move || source::uses_remote_workspace(&root, dialect));
+    let read = async_util::spawn_blocking(move || source_fetch::uses_remote_workspace(&root, dialect));
     Ok(match read.await.map_err(|error| StageError::from_join_error(&error))? {
         Some(true) => named,
         Some(false) | None => TerraformWorkspace::Established("default".to_owned()),
@@ -92,7 +92,7 @@ async fn unpack(store: &Store, version: ConfigurationVersionId, into: &Path) -> 
     let unpacked = async_util::spawn_blocking(move || {
         let emptied = files::remove_tree(&into).and_then(|()| std::fs::create_dir_all(&into));
         emptied.map_err(|error| StageError::file("create", &into, &error))?;
-        source::unpack(archive.reader(), &into, Limits::default())
+        source_fetch::unpack(archive.reader(), &into, Limits::default())
             .map_err(|error| unknown(&error.to_string()))
     });
     unpacked.await.map_err(|error| StageError::from_join_error(&error))?

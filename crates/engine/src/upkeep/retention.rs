@@ -4,11 +4,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use automation::PullRequest;
 use jiff::SignedDuration;
 use lifecycle::id::RunId;
 use lifecycle::retention::Retention;
 use store::{Error, Expired, Object, ObjectFilter, Origin, PolicySet, PolicySetVersion, SweepStats, Token};
+use watcher_rules::PullRequest;
 
 use super::leftovers::run_dirs;
 use crate::context::Context;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
-use automation::discovery::{PendingDestroy, Scanned, StoredRoot, UNITS, UnitDependencies, owner};
 use config::{Config, Derived, Discovered, Expanded};
 use store::{Store, Tracked as _, TrackedWrite};
+use watcher_rules::discovery::{PendingDestroy, Scanned, StoredRoot, UNITS, UnitDependencies, owner};
 
 use super::sync::{self, SyncError};
 use crate::context::Context;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use automation::discovery::Proposal;
-use automation::{Followed, Pushed};
 use config::{Discovered, Presence, Source, WorkspaceConfig};
 use lifecycle::id::ConfigurationVersionId;
 use store::{Cause, PinnedCommit, Run, Settings, Tracked as _, Workspace};
+use watcher_rules::discovery::Proposal;
+use watcher_rules::{Followed, Pushed};
 
 use super::fingerprints::Selection;
 use super::settings::from_config;
@@ -151,7 +151,7 @@ impl Context {
             )));
         };
         let key = Remote::of_config(&self.config(), git, None).key();
-        let (registry, url) = (self.registry().await?, source::without_credentials(&git.url));
+        let (registry, url) = (self.registry().await?, source_fetch::without_credentials(&git.url));
         let commit: Option<Box<PinnedCommit>> = registry
             .repositories
             .get(&key)

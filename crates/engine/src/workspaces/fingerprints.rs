@@ -6,7 +6,7 @@ use config::local_repository;
 use lifecycle::baseline::{Basis, Fingerprints, Values};
 use serde::Serialize;
 use store::{Digest, Settings, Source};
-use vcs::Refs;
+use vcs_types::Refs;
 
 /// The files that a workspace's settings select.
 pub(crate) struct Selection<'a> {
@@ -123,12 +123,12 @@ impl Selection<'_> {
 
 /// A clone URL without its user, password and query.
 pub(crate) fn public_url(url: &str) -> String {
-    source::without_credentials(url.split('?').next().unwrap_or_default())
+    source_fetch::without_credentials(url.split('?').next().unwrap_or_default())
 }
 
 /// The URLs of the same repository. Earlier releases removed only the credentials of HTTP URLs.
 fn urls(url: &str) -> Vec<String> {
-    let given = [url.to_owned(), source::without_credentials(url), public_url(url)];
+    let given = [url.to_owned(), source_fetch::without_credentials(url), public_url(url)];
     // On a file system, `infra` and `infra.git` can be two repositories.
     if url.starts_with('/') || url.starts_with("file:") {
         return given.into_iter().chain(local_urls(url)).collect();

@@ -3,7 +3,7 @@
 use executor::{FileDigest, Spec, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
-use source::{DetectedStorage, FetchReport};
+use source_fetch::{DetectedStorage, FetchReport};
 use versions::Engine;
 
 use super::commands::Commands;
@@ -80,7 +80,8 @@ pub(super) async fn apply(
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
-    if job.schema_cache && (apply.restore.is_some() || providers::schemas_file(&run_dir.providers()).exists())
+    if job.schema_cache
+        && (apply.restore.is_some() || provider_cache::schemas_file(&run_dir.providers()).exists())
     {
         schemas::wrap(runner, &run_dir, &settings, &mut spec.steps)?;
     }

@@ -2,7 +2,7 @@
 
 use executor::Step;
 use lifecycle::StageError;
-use source::{FetchRequest, Invocation, Reuse, Source};
+use source_fetch::{FetchRequest, Invocation, Reuse, Source};
 
 use super::{confinement, environment, setup};
 use crate::checkouts;
@@ -81,7 +81,7 @@ async fn request(
         None => None,
     };
     Ok(FetchRequest {
-        format: source::FORMAT,
+        format: source_fetch::FORMAT,
         source,
         working_directory: take.working_directory,
         work: place.directory().to_owned(),

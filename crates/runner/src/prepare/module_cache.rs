@@ -7,7 +7,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use executor::Step;
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
-use modules::{InstallRequest, LOGIN_VARIABLE};
+use module_cache::{InstallRequest, LOGIN_VARIABLE};
 
 use super::environment::Environment;
 use super::{confinement, environment, passed, setup};
@@ -37,10 +37,10 @@ pub(super) fn step(
     let run_dir = runner.run_dir(job.run);
     // The step can write to the cache, so it gets only variables that cannot make git run a program.
     let mut environment = environment::for_source(runner.host(), &run_dir, access)?;
-    let route = modules::route(&environment, access.ssh_private_key.as_deref());
+    let route = module_cache::route(&environment, access.ssh_private_key.as_deref());
     setup::provide_ssh_key(&run_dir, access, &mut environment)?;
     let of_engine = environment::for_downloads(runner.host(), stages.environment.clone());
-    if !modules::is_equivalent(&environment, &of_engine) {
+    if !module_cache::is_equivalent(&environment, &of_engine) {
         return Ok(None);
     }
     if let Some(login) = login {
@@ -58,7 +58,7 @@ pub(super) fn step(
         route,
         exports: run_dir.exports(Stage::Plan),
         cache_dir: cache_dir.clone(),
-        max_cache_bytes: modules::MAX_CACHE_BYTES,
+        max_cache_bytes: module_cache::MAX_CACHE_BYTES,
         scratch: run_dir.root().join("module-download"),
         complete_marker: run_dir.no_modules_marker(),
         login: login.map(|login| login.scope.clone()),
@@ -96,7 +96,7 @@ fn can_intercept(access: &Access) -> bool {
 /// The value of [`LOGIN_VARIABLE`]. These variables make git send the token to the forge's origin alone.
 fn login_variables(login: &ModuleLogin, environment: &Environment) -> Result<String, StageError> {
     let count = environment.get("GIT_CONFIG_COUNT").map(String::as_str);
-    let (_, variables) = source::git_access(&login.url, count)
+    let (_, variables) = source_fetch::git_access(&login.url, count)
         .map_err(|why| StageError::Permanent(format!("the forge's URL for modules {why}")))?;
     let variables = variables.into_iter().map(|(name, value)| (name, value.to_string_lossy().into_owned()));
     Ok(serde_json::Value::from_iter(variables).to_string())

@@ -134,7 +134,7 @@ fn terraform_steps(
         |step: Step, file: PathBuf| provider_cache::without_hashing(step, file, &stages.terraform());
     let is_cached = providers.is_some();
     if let Some(providers) = providers {
-        init = without_hashing(init, providers::init_environment_file(&run_dir.providers()));
+        init = without_hashing(init, ::provider_cache::init_environment_file(&run_dir.providers()));
         steps.extend([confined(commands.get(), &downloads), providers]);
     }
     let mut in_default = downloads.clone();
@@ -150,7 +150,7 @@ fn terraform_steps(
     steps.extend(between);
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {
-            step = without_hashing(step, providers::show_environment_file(&run_dir.providers()));
+            step = without_hashing(step, ::provider_cache::show_environment_file(&run_dir.providers()));
         }
         steps.push(confined(step, &stages.environment));
     }

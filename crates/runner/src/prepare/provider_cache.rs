@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use cli_config::ReadScope;
 use executor::Step;
 use lifecycle::StageError;
-use providers::InstallRequest;
+use provider_cache::InstallRequest;
 
 use super::schemas;
 use super::setup::CLI_CONFIG;
@@ -41,7 +41,7 @@ pub(super) fn step(
         engine: stages.terraform().engine,
         working_dir: stages.root.clone(),
         cli_config: stages.root.join(cli_config),
-        environment: providers::relevant_environment(&stages.environment),
+        environment: provider_cache::relevant_environment(&stages.environment),
         scope,
         cache_dir: cache_dir(runner),
         max_cache_bytes,
@@ -70,7 +70,7 @@ pub(super) fn without_hashing(mut step: Step, file: PathBuf, terraform: &Terrafo
 
 /// Marks a failed plan's cached providers for verification by the next run.
 pub(super) fn suspect(runner: &Runner, run_dir: &RunDir) {
-    if let Err(error) = providers::request_verification(&cache_dir(runner), &run_dir.providers()) {
+    if let Err(error) = provider_cache::request_verification(&cache_dir(runner), &run_dir.providers()) {
         tracing::debug!(%error, "cannot mark cached providers for verification");
     }
 }

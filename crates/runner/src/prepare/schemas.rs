@@ -2,7 +2,7 @@
 
 use executor::Step;
 use lifecycle::{Stage, StageError};
-use providers::SchemaRequest;
+use provider_cache::SchemaRequest;
 use schema_cache::{Purpose, WRAP, Wrapper};
 
 use super::commands::Commands;
@@ -49,7 +49,7 @@ pub(super) fn wrap(
                 let [Step { program, arguments, .. }] = pull;
                 Purpose::Plan {
                     pull: [program.display().to_string()].into_iter().chain(arguments).collect(),
-                    pull_environment: providers::init_environment_file(&run_dir.providers()),
+                    pull_environment: provider_cache::init_environment_file(&run_dir.providers()),
                     generated: run_dir.generated(),
                 }
             }
@@ -57,7 +57,7 @@ pub(super) fn wrap(
             APPLY => Purpose::Apply,
             _ => continue,
         };
-        let schemas = providers::schemas_file(&run_dir.providers());
+        let schemas = provider_cache::schemas_file(&run_dir.providers());
         let wrapper = Wrapper { schemas, temporary: run_dir.temporary(), plan: run_dir.plan(), purpose };
         let wrapper =
             serde_json::to_string(&wrapper).map_err(|error| StageError::Permanent(error.to_string()))?;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use executor::{OnFailure, Step};
 use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
-use source::FetchReport;
+use source_fetch::FetchReport;
 
 use super::{confinement, environment};
 use crate::job::Plan;

@@ -44,7 +44,7 @@ pub(super) enum Error {
     #[error("its module is outside the run's directory")]
     Outside,
     #[error(transparent)]
-    Module(#[from] source::Error),
+    Module(#[from] source_fetch::Error),
     #[error(transparent)]
     File(#[from] StageError),
     #[error(transparent)]

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
-use source::{DetectedStorage, Dialect, FetchReport};
+use source_fetch::{DetectedStorage, Dialect, FetchReport};
 
 use super::commands::Commands;
 use super::error::{Error, exit_code, log, read};
@@ -39,11 +39,11 @@ fn inspect(request: &InspectRequest) -> Result<(), Error> {
     let resolved = work.join(root).canonicalize()?;
     let root = work.join(resolved.strip_prefix(work.canonicalize()?).map_err(|_| Error::Outside)?);
     let mut report: FetchReport = read(&run_dir.fetch_report())?;
-    source::inspect_unit(&mut report, &root, request.dialect)?;
+    source_fetch::inspect_unit(&mut report, &root, request.dialect)?;
     if let DetectedStorage::ByBackend { kind } = &report.state {
         log(&format!("State: stored in the backend \"{kind}\"."));
     }
-    if !source::may_download_modules(work, &root, request.dialect) {
+    if !source_fetch::may_download_modules(work, &root, request.dialect) {
         write_private_text(&run_dir.no_modules_marker(), "")?;
     }
     if bypasses_provider_cache(&Commands::read_in(&root)?.init.options) {

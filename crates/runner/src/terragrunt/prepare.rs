@@ -47,7 +47,7 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     session
         .environment
         .insert("PWD".to_owned(), work.join(directory).components().as_path().display().to_string());
-    let unit = source::read_unit(&work, directory, Overrides::Possible).unwrap_or_default();
+    let unit = source_fetch::read_unit(&work, directory, Overrides::Possible).unwrap_or_default();
     warn_about_state(&session, &work, directory);
     let hidden = prepare_in_order(&mut session, &work, directory)?.hidden;
     // Terragrunt replaces the directory of a unit that it takes from its store.
@@ -124,7 +124,7 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
 
 /// Warns if a value from outside the repository may select another state than the team uses.
 fn warn_about_state(session: &Session, work: &Path, directory: &Path) {
-    for input in source::state_inputs(work, directory) {
+    for input in source_fetch::state_inputs(work, directory) {
         match &input {
             Input::Variable(name) if !session.environment.contains_key(name) => {
                 log(&format!(
@@ -141,7 +141,7 @@ fn warn_about_state(session: &Session, work: &Path, directory: &Path) {
 
 /// Prepares the sources, unless the unit's stack declares an order that its runs do not follow.
 fn prepare_in_order(session: &mut Session, work: &Path, directory: &Path) -> Result<Sources, Error> {
-    let current = || source::read_unit(work, directory, Overrides::None).unwrap_or_default();
+    let current = || source_fetch::read_unit(work, directory, Overrides::None).unwrap_or_default();
     let predicted = current();
     order::check_predicted(&predicted)?;
     let sources = Sources::prepare(session, work, directory)?;

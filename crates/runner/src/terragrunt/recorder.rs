@@ -10,7 +10,7 @@ use std::{env, fs};
 use base64::Engine as _;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use source::Dialect;
+use source_fetch::Dialect;
 
 use super::commands::Call;
 use super::edits::CACHE;
@@ -225,7 +225,7 @@ fn state_key(call: &Call) -> io::Result<String> {
         &call.arguments,
         call.environment.get("TF_WORKSPACE"),
     ))?;
-    for name in source::terraform_files(&call.directory, Dialect::OpenTofu)? {
+    for name in source_fetch::terraform_files(&call.directory, Dialect::OpenTofu)? {
         key.extend(fs::read(name)?);
     }
     Ok(digest(&key))

@@ -20,8 +20,8 @@ impl Sources {
         let (mut hidden, mut stacks, mut needs_store) = (Hidden::default(), BTreeSet::new(), false);
         let (mut pending, mut seen) = (vec![directory.to_owned()], BTreeSet::new());
         while let Some(unit) = pending.pop() {
-            let mut found = source::read_unit(work, &unit, Overrides::None);
-            if let Some(stack) = source::stack_of(work, &unit) {
+            let mut found = source_fetch::read_unit(work, &unit, Overrides::None);
+            if let Some(stack) = source_fetch::stack_of(work, &unit) {
                 if let Some(predicted) = found.filter(|predicted| predicted.needs_store) {
                     // The store copies the source while the stack is generated.
                     hidden.add(work, &predicted)?;
@@ -29,7 +29,7 @@ impl Sources {
                 }
                 session.generate(&work.join(stack))?;
                 stacks.insert(work.join(stack));
-                found = source::read_unit(work, &unit, Overrides::None);
+                found = source_fetch::read_unit(work, &unit, Overrides::None);
             }
             match found {
                 Some(found) => {

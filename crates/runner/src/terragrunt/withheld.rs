@@ -19,7 +19,7 @@ impl Hidden {
         if root == module || !work.join(root).is_dir() {
             return Ok(());
         }
-        for (path, target) in source::withheld_links(&work.join(root))? {
+        for (path, target) in source_fetch::withheld_links(&work.join(root))? {
             fs::remove_file(&path)?;
             self.0.insert(path, target);
         }

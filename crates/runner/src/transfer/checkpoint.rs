@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use lifecycle::StageError;
-use source::FetchReport;
+use source_fetch::FetchReport;
 
 use super::file::{MAX_FILE_BYTES, Outgoing, open_within};
 use crate::run_dir::RunDir;

@@ -10,7 +10,7 @@ use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use lifecycle::{Stage, StageError};
 use serde::{Deserialize, Serialize};
-use source::FetchReport;
+use source_fetch::FetchReport;
 
 use super::file::{FileId, Incoming, relative, safe_join};
 use crate::checkouts::{self, Base};

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use lifecycle::StageError;
 use serde::{Deserialize, Serialize};
-use source::{Declaration, FetchReport};
+use source_fetch::{Declaration, FetchReport};
 
 use super::literal::check_expression;
 use crate::run_files::{read_json, write_private_text};

@@ -7,8 +7,8 @@ use std::time::Duration;
 use cli::failure::{Exit, Failure};
 use cli::output::Output;
 use cli::{paint, terminal};
+use encryption::Key;
 use indicatif::{ProgressBar, ProgressStyle};
-use seal::Key;
 use serde_json::json;
 use store::ReencryptStats;
 

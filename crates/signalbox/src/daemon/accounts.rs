@@ -6,8 +6,8 @@ use config::{Config, OidcConfig};
 use engine::{CreatedUser, Engine};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use page::{Account, Accounts, NoUser, Provider, SessionToken};
 use store::{AuditEvent, SignIn};
+use web_ui::{Account, Accounts, NoUser, Provider, SessionToken};
 
 /// Looks up the config file's users by email address, and creates others if that is enabled.
 pub(super) struct ConfigAccounts(pub(super) Engine);

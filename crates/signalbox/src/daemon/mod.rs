@@ -25,12 +25,12 @@ use client::Client;
 use config::Config;
 use engine::{Engine, HostEnvironment, Parts};
 use executor::LocalExecutor;
-use page::Site;
 use store::{Candidate, Store};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use url::Url;
+use web_ui::Site;
 
 /// Exit status of a daemon that could not start: bad configuration, a port or a data directory in use.
 const CAN_NOT_START: u8 = 2;
@@ -172,7 +172,7 @@ impl Daemon {
         let state = ApiState::new(engine.clone(), shutdown.clone()).inspect_err(|_| engine.stop())?;
         let router = api::router(state.clone());
         let site = Site::new(client.in_process(router.clone()), Arc::new(ConfigAccounts(engine.clone())));
-        let router = page::router(site.clone()).fallback_service(router);
+        let router = web_ui::router(site.clone()).fallback_service(router);
         let server = async_util::spawn(api::serve(listener, tls, state.clone(), router));
         async_util::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));
         Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })

@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use seal::{EncryptedFile, Keyring, OpenError};
+use encryption::{EncryptedFile, Keyring, OpenError};
 
 use crate::Error;
 
@@ -64,7 +64,7 @@ impl Blob {
     }
 
     /// Returns the encryption key's ID, or `None` for plaintext.
-    pub fn key(&self) -> Option<seal::KeyId> {
+    pub fn key(&self) -> Option<encryption::KeyId> {
         match &self.0 {
             Kind::Memory(_) | Kind::Clear { .. } => None,
             Kind::Sealed(opened) => Some(opened.key()),

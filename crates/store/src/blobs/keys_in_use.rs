@@ -7,8 +7,8 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use encryption::{KeyId, Keyring};
 use files::Replacement;
-use seal::{KeyId, Keyring};
 
 use super::UNFINISHED;
 use crate::Error;
@@ -38,7 +38,7 @@ impl fmt::Display for EncryptionState {
 }
 
 impl FromStr for EncryptionState {
-    type Err = seal::InvalidKeyId;
+    type Err = encryption::InvalidKeyId;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if text == "clear" { Ok(Self::Plaintext) } else { text.parse().map(Self::EncryptedWith) }

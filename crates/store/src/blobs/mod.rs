@@ -19,8 +19,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 
 use async_util::blocking;
+use encryption::Keyring;
 use files::{Hashed, Replacement};
-use seal::Keyring;
 
 pub use self::blob::Blob;
 pub(crate) use self::keys_in_use::{EncryptionState, KeysInUse, any_blob};
@@ -218,7 +218,7 @@ impl Blobs {
     /// Fails if the OS random number generator fails.
     pub fn seal(&self, bytes: Vec<u8>) -> io::Result<Vec<u8>> {
         match self.keys.current() {
-            Some(key) => seal::seal(key, &bytes),
+            Some(key) => encryption::seal(key, &bytes),
             None => Ok(bytes),
         }
     }
@@ -228,10 +228,10 @@ impl Blobs {
     /// # Errors
     /// [`Error::NoKey`] or [`Error::BlobDamaged`] if decryption fails.
     pub fn unseal(&self, bytes: Vec<u8>, path: &Path) -> Result<Vec<u8>, Error> {
-        if seal::sealed_with(&bytes).is_none() {
+        if encryption::sealed_with(&bytes).is_none() {
             return Ok(bytes);
         }
-        seal::open(&self.keys, &bytes).map_err(|error| Error::sealed(path, error))
+        encryption::open(&self.keys, &bytes).map_err(|error| Error::sealed(path, error))
     }
 }
 
@@ -253,7 +253,7 @@ fn copy(
     into: &mut impl io::Write,
     into_name: &Path,
 ) -> Result<(), Error> {
-    let mut buffer = vec![0; seal::CHUNK_SIZE];
+    let mut buffer = vec![0; encryption::CHUNK_SIZE];
     loop {
         let read = match source.read(&mut buffer) {
             Ok(0) => return Ok(()),

@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use encryption::Keyring;
 use files::{Replacement, sync_directory};
-use seal::Keyring;
 
 use super::keys_in_use::{EncryptionState, KeysInUse};
 use super::{Blob, BlobStore, SEALED, UNFINISHED, copy, digest_of};
@@ -117,7 +117,7 @@ impl BlobStore {
         let (place, wanted) = (self.path(digest), self.keys.current_id());
         let has_its_name = name == self.object_name(&place);
         if has_its_name
-            && (wanted.is_none() || size > 0 && seal::sealed_with(&bucket.start_of(name)?) == wanted)
+            && (wanted.is_none() || size > 0 && encryption::sealed_with(&bucket.start_of(name)?) == wanted)
         {
             return Ok(None);
         }
@@ -180,7 +180,7 @@ fn reencrypt_small(blobs: &BlobStore, path: &Path) -> Result<Option<u64>, Error>
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         read => read.map_err(|error| cannot(&error))?,
     };
-    if seal::sealed_with(&bytes) == blobs.keys.current_id() {
+    if encryption::sealed_with(&bytes) == blobs.keys.current_id() {
         return Ok(None);
     }
     let content = blobs.unseal(bytes, path)?;

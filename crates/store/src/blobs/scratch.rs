@@ -4,7 +4,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt as _;
 
-use seal::{Key, Keyring, Sealer};
+use encryption::{Key, Keyring, Sealer};
 
 use super::Blobs;
 use super::blob::Blob;

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use encryption::Sealer;
 use files::{Hashed, sync_directory};
-use seal::Sealer;
 
 use super::{BlobStore, PutBlob, temp_path};
 use crate::{Digest, Error};

@@ -4,7 +4,7 @@ use lifecycle::id::{self, OAuthClientId, RunId};
 use lifecycle::revision::Revision;
 use review::Difference;
 use serde::{Deserialize, Serialize};
-use vcs::{ForgeKind, GitName};
+use vcs_types::{ForgeKind, GitName};
 
 use super::object::ObjectData;
 use crate::digest::Digest;

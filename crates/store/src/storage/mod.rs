@@ -13,7 +13,7 @@ mod relocate;
 
 use std::path::PathBuf;
 
-use seal::Keyring;
+use encryption::Keyring;
 
 pub use apply_markers::LostApply;
 pub use election::ConfigStamp;

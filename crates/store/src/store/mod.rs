@@ -32,7 +32,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
-use seal::Keyring;
+use encryption::Keyring;
 use tokio::sync::broadcast;
 
 use crate::audit_scope::Pending;

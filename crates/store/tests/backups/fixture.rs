@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use encryption::Keyring;
 use lifecycle::id::{ConfigurationVersionId, OrganizationId, RunTaskId, StateVersionId};
 use lifecycle::{Event, PlanOutcome, PolicyOutcome, Stage};
-use seal::Keyring;
 use serde_json::{Value, json};
 use store::{
     ConfigurationPurpose, ConfigurationResult, Digest, Lock, NewConfigurationVersion, NewStateVersion,

@@ -10,12 +10,12 @@ use std::io::{Cursor, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use encryption::{Key, Keyring};
 use fixture::{Files, populated, read_files, write_files};
 use flate2::Compression;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{RngSeed, TestRunner};
-use seal::{Key, Keyring};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _};
 use store::{Error, Problem, Store};

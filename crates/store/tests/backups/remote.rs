@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::time::{Duration, SystemTime};
 
-use seal::{Key, Keyring};
+use encryption::{Key, Keyring};
 use store::{BucketSettings, Error, Moved, NewWorkspace, NotOwner, Storage, Store, examine, move_storage};
 
 use super::fixture::{populated, read_files, write_files};

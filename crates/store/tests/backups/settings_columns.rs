@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use encryption::Keyring;
 use lifecycle::id::{OrganizationId, WorkspaceId};
-use seal::Keyring;
 use sqlx::migrate::Migrator;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _};

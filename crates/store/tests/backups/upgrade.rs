@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
+use encryption::{Key, Keyring};
 use lifecycle::AccessLevel;
 use lifecycle::id::{Id, OrganizationId, TeamId, WorkspaceId};
-use seal::{Key, Keyring};
 use serde_json::{Value, json};
 use sqlx::migrate::Migrator;
 use sqlx::sqlite::SqliteConnectOptions;

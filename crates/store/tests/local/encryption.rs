@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
-use seal::{Key, Keyring};
+use encryption::{Key, Keyring};
 use store::{Blob, Digest, Error, Store, reencrypt};
 
 const SECRET: &[u8] = b"the password is hunter2";

@@ -1,7 +1,7 @@
 //! The suite on PostgreSQL with a bucket. `.ci/test-cluster` starts the servers and runs these ignored tests.
 
+use encryption::Keyring;
 use lifecycle::id::RunId;
-use seal::Keyring;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use store::{BucketSettings, Storage, Store};
 use tempfile::TempDir;

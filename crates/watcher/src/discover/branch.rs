@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use automation::discovery::{Note, Scanned, owner};
 use config::{Config, DiscoverBlock, Presence, Scan};
 use engine::repositories::{Error, Repository, Searched};
 use engine::{DerivedChange, SyncError, WatcherPort};
 use store::Tracked as _;
-use vcs::{Refs, Tip};
+use vcs_types::{Refs, Tip};
+use watcher_rules::discovery::{Note, Scanned, owner};
 
 use super::facts::{Outcome, Search};
 use super::{teardown, units};

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use automation::discovery::{Comparison, Existing, Facts, Resolution};
 use change_impact::Moves;
 use config::{Config, Derived, DiscoverBlock, Discovered, Known, Presence, Root, RootId, Scan, Source};
 use engine::WatcherPort;
 use engine::repositories::{Error, Repository};
 use lifecycle::id::OrganizationId;
 use store::{Origin, Settings};
-use vcs::Tip;
+use vcs_types::Tip;
+use watcher_rules::discovery::{Comparison, Existing, Facts, Resolution};
 
 use crate::trees::Trees;
 
@@ -78,7 +78,7 @@ impl Search<'_> {
         };
         match mirror.changed_directories(&before.sha, self.commit).await {
             Ok(changes) => Ok(change_impact::exchanged(&changes, &roots)),
-            Err(mirror::Error::TooLarge) => Ok(BTreeMap::new()),
+            Err(git_mirror::Error::TooLarge) => Ok(BTreeMap::new()),
             Err(_) if !mirror.has_commit(&before.sha).await? => Ok(BTreeMap::new()),
             Err(error) => Err(error.into()),
         }
@@ -167,7 +167,7 @@ impl Search<'_> {
             return false;
         };
         let plain = |url: &str| {
-            let url = config::local_repository(url).unwrap_or_else(|| source::without_credentials(url));
+            let url = config::local_repository(url).unwrap_or_else(|| source_fetch::without_credentials(url));
             url.trim_end_matches('/').trim_end_matches(".git").to_owned()
         };
         let resolve = |reference| self.repository.live.refs()?.resolve(reference).map(|tip| tip.name);

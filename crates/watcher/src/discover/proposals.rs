@@ -3,15 +3,15 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use automation::PullRequest;
-use automation::discovery::{Note, Proposal, Proposals, Scanned};
 use change_impact::is_code;
 use config::{DiscoverBlock, Discovered, Known, Presence, Scan};
 use engine::repositories::{Error, Repository};
 use engine::{DerivedChange, SyncError, WatcherPort};
 use jiff::SignedDuration;
 use lifecycle::id::OrganizationId;
-use vcs::{GitName, Tip};
+use vcs_types::{GitName, Tip};
+use watcher_rules::PullRequest;
+use watcher_rules::discovery::{Note, Proposal, Proposals, Scanned};
 
 use super::facts::{Outcome, Search};
 use super::teardown;
@@ -37,7 +37,7 @@ pub(crate) async fn propose(
     };
     let blocks: Vec<_> = repository.blocks.iter().filter(follows_base).collect();
     let paths = match repository.live.mirror.changed_paths(base, merge).await {
-        Err(mirror::Error::TooLarge) => BTreeSet::new(),
+        Err(git_mirror::Error::TooLarge) => BTreeSet::new(),
         paths => paths?,
     };
     let mut found = Proposer::new(context, repository, record, &paths);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use automation::discovery::{Note, Scanned};
 use config::{Config, Derived, Expanded, Presence, Source};
 use engine::repositories::{Error, Repository};
 use futures::future::BoxFuture;
+use watcher_rules::discovery::{Note, Scanned};
 
 use super::branch::last_adopted;
 use super::facts::Search;

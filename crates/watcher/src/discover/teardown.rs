@@ -1,7 +1,5 @@
 //! The destroy runs of deleted roots.
 
-use automation::discovery::{PendingDestroy, Scanned, owner};
-use automation::{Cursor, Followed, Pushed};
 use config::{Config, DiscoverBlock, Discovered, Presence};
 use engine::repositories::{Error, Repository};
 use engine::{Refusal, RunRequest, Submission, WatcherPort};
@@ -9,7 +7,9 @@ use lifecycle::RunCause;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{OrganizationId, RunId};
 use store::{Run, RunOptions, StateStorage, Tracked as _, TrackedWrite, Workspace};
-use vcs::Position;
+use vcs_types::Position;
+use watcher_rules::discovery::{PendingDestroy, Scanned, owner};
+use watcher_rules::{Cursor, Followed, Pushed};
 
 use crate::records::SOURCE;
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use automation::discovery::UnitDependencies;
 use config::Source;
 use engine::repositories::{Error, Repository};
 use engine::{DerivedChange, WatcherPort};
 use terragrunt::{Overrides, Subject, Unit};
-use vcs::{Position, Refs};
+use vcs_types::{Position, Refs};
+use watcher_rules::discovery::UnitDependencies;
 
 use crate::trees::Trees;
 
@@ -32,7 +32,7 @@ pub(super) async fn follow(
     }
     for (commit, units) in by_commit {
         let tree = match trees.of(repository, &commit).await {
-            Err(mirror::Error::TooLarge) => continue,
+            Err(git_mirror::Error::TooLarge) => continue,
             tree => tree?,
         };
         let all = units.clone();
@@ -62,7 +62,7 @@ pub(crate) async fn follow_directories(context: &WatcherPort) -> Result<(), Erro
         return Ok(());
     }
     let read = |(name, path, directory): (_, std::path::PathBuf, String)| {
-        (name, source::read_unit(&path, Path::new(&directory), Overrides::None))
+        (name, source_fetch::read_unit(&path, Path::new(&directory), Overrides::None))
     };
     store(context, move || units.into_iter().map(read).collect()).await
 }

@@ -1,7 +1,7 @@
 //! Words the reason of an interruption for all readers of a workspace, and for notification receivers.
 
 use engine::repositories::{Error, Remote};
-use vcs::Credentials;
+use vcs_types::Credentials;
 
 /// Shorter environment values are not masked, because they would match ordinary words.
 const MIN_SECRET: usize = 8;

@@ -3,10 +3,10 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use ::vcs::Connection;
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{self, AssessmentId, Id, Kind, WorkspaceId};
 use store::{OAuthClient, Object};
+use vcs_types::Connection;
 use watcher::Assessment;
 
 use super::super::permission::{Action, Signed};

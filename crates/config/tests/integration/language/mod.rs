@@ -378,7 +378,7 @@ fn shipped_config_loads_with_all_settings_enabled() {
     let publisher = b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n".to_vec();
     host.files.insert("/etc/signalbox/publisher.asc".into(), publisher);
     host.files.insert("/etc/signalbox/pod-template.yaml".into(), b"spec: {}\n".to_vec());
-    let key = || seal::Key::generate().unwrap();
+    let key = || encryption::Key::generate().unwrap();
     host.env.insert("OLD_KEY".into(), key().into());
     host.files.insert("/etc/signalbox/oidc.secret".into(), b"hunter2\n".to_vec());
     host.files.insert("/etc/signalbox/bucket.secret".into(), b"hunter2\n".to_vec());

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use lifecycle::RunCause;
 use lifecycle::id::RunId;
-use vcs::StatusState;
+use vcs_types::StatusState;
 
 use super::facts::{Oracle, Verdict, require};
 use super::seen::SeenRun;

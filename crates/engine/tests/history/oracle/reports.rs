@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::SignedDuration;
 use lifecycle::{Stage, State};
-use vcs::StatusState::{self, Canceled, Failure, Pending, Success};
+use vcs_types::StatusState::{self, Canceled, Failure, Pending, Success};
 
 use super::facts::{Oracle, Origin, RunFacts, Verdict, require};
 use super::seen::SeenRun;

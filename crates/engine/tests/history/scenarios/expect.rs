@@ -1,7 +1,7 @@
 //! Sets up scenarios, and asserts that the intended situation arose.
 
 use lifecycle::State;
-use vcs::StatusState;
+use vcs_types::StatusState;
 
 use crate::actions::Action;
 use crate::settings::Link::{self, Independent};

@@ -4,7 +4,7 @@ use lifecycle::Stage;
 use lifecycle::State::{
     self, Applied, ApplyErrored, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
 };
-use vcs::StatusState::{self, Failure, Success};
+use vcs_types::StatusState::{self, Failure, Success};
 
 use super::expect::{net, prod, world};
 use crate::actions::Action::{self, *};

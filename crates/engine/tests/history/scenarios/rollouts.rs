@@ -4,7 +4,7 @@ use lifecycle::Stage;
 use lifecycle::State::{
     self, Applied, ApplyErrored, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
 };
-use vcs::StatusState::{Failure, Success};
+use vcs_types::StatusState::{Failure, Success};
 
 use super::expect::world;
 use crate::actions::Action::{self, *};

@@ -2,7 +2,7 @@
 
 use lifecycle::State::{Applied, Applying, NeedsConfirmation, Pending};
 use lifecycle::Work;
-use vcs::StatusState;
+use vcs_types::StatusState;
 
 use super::expect::{net, world};
 use crate::actions::Action::{self, *};

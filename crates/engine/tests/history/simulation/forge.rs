@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use lifecycle::id::RunId;
-use vcs::StatusState;
+use vcs_types::StatusState;
 
 use super::controls::Person;
 use super::repository::Commit;

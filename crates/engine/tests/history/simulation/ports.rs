@@ -8,9 +8,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use change_impact::{FileChange, FileVersion, ModuleCalls, Tree};
 use engine::repositories::{Connector, ForgeApi, Git};
-use forge::PullRequestState;
-use mirror::Access;
-use vcs::{Connection, Refs, Secret};
+use forge_client::PullRequestState;
+use git_mirror::Access;
+use vcs_types::{Connection, Refs, Secret};
 
 use super::forge::{Author, Forge, Outage, PullRequest, Status};
 use super::outside::{Outside, Shared};
@@ -29,13 +29,13 @@ impl Connector for Shared {
 }
 
 impl Shared {
-    fn reach_git(&self) -> Result<(), mirror::Error> {
+    fn reach_git(&self) -> Result<(), git_mirror::Error> {
         let forge = &mut self.lock().forge;
         if forge.outage != Some(Outage::GitDown) {
             return Ok(());
         }
         forge.failed_requests += 1;
-        Err(mirror::Error::Failed("connection refused".to_owned()))
+        Err(git_mirror::Error::Failed("connection refused".to_owned()))
     }
 
     /// `written` is the text that the request publishes.
@@ -43,18 +43,20 @@ impl Shared {
         &self,
         written: Option<&str>,
         serve: impl FnOnce(&mut Forge) -> T,
-    ) -> Result<T, forge::Error> {
+    ) -> Result<T, forge_client::Error> {
         let forge = &mut self.lock().forge;
         forge.received.extend(written.map(str::to_owned));
         let error = match (forge.outage, written) {
-            (Some(Outage::ApiDown), _) => forge::Error::Unreachable("connection refused".to_owned()),
-            (Some(Outage::RateLimit), _) => forge::Error::RateLimited(now() + Duration::from_secs(5)),
-            (Some(Outage::RefusedWrites), Some(_)) => {
-                forge::Error::Status { request: "POST".to_owned(), status: 500, message: String::new() }
-            }
+            (Some(Outage::ApiDown), _) => forge_client::Error::Unreachable("connection refused".to_owned()),
+            (Some(Outage::RateLimit), _) => forge_client::Error::RateLimited(now() + Duration::from_secs(5)),
+            (Some(Outage::RefusedWrites), Some(_)) => forge_client::Error::Status {
+                request: "POST".to_owned(),
+                status: 500,
+                message: String::new(),
+            },
             (Some(Outage::LostReplies), Some(_)) => {
                 serve(forge);
-                forge::Error::Unreachable("timed out".to_owned())
+                forge_client::Error::Unreachable("timed out".to_owned())
             }
             _ => return Ok(serve(forge)),
         };
@@ -65,7 +67,7 @@ impl Shared {
 
 #[async_trait]
 impl Git for Shared {
-    async fn fetch(&self, _: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error> {
+    async fn fetch(&self, _: &Access, with_default_branch: bool) -> Result<Refs, git_mirror::Error> {
         self.reach_git()?;
         let Outside { repository, forge, revisions, settings, .. } = &mut *self.lock();
         revisions.record_fetch(repository, settings);
@@ -82,23 +84,23 @@ impl Git for Shared {
         Ok(refs)
     }
 
-    async fn fetch_commits(&self, _: &Access, _: &str) -> Result<(), mirror::Error> {
+    async fn fetch_commits(&self, _: &Access, _: &str) -> Result<(), git_mirror::Error> {
         self.reach_git()
     }
 
-    async fn compact(&self) -> Result<(), mirror::Error> {
+    async fn compact(&self) -> Result<(), git_mirror::Error> {
         Ok(())
     }
 
-    async fn has_commit(&self, _: &str) -> Result<bool, mirror::Error> {
+    async fn has_commit(&self, _: &str) -> Result<bool, git_mirror::Error> {
         Ok(true)
     }
 
-    async fn subject(&self, _: &str) -> Result<String, mirror::Error> {
+    async fn subject(&self, _: &str) -> Result<String, git_mirror::Error> {
         Ok("Change".to_owned())
     }
 
-    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, git_mirror::Error> {
         let changed = self.lock().repository.changed(Commit::parse(from), Commit::parse(to));
         let paths = changed.into_iter().flat_map(|(workspace, file)| match workspace.is_discovered() {
             true => vec![discovered_file(workspace)],
@@ -113,33 +115,41 @@ impl Git for Shared {
         Some(self.lock().repository.merge_base(Commit::parse(one), Commit::parse(other)).hash())
     }
 
-    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error> {
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, git_mirror::Error> {
         Ok(self.lock().repository.merge(Commit::parse(base), Commit::parse(head)).map(Commit::hash))
     }
 
-    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error> {
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, git_mirror::Error> {
         Ok(self.commits(from, to).await?.len() as u64)
     }
 
-    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error> {
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, git_mirror::Error> {
         let [from, to] = [from, to].map(|hash| self.lock().repository.history(Commit::parse(hash)));
         Ok(to.difference(&from).map(|commit| commit.hash()).collect())
     }
 
-    async fn log(&self, from: Option<&str>, to: &str) -> Result<Vec<mirror::LoggedCommit>, mirror::Error> {
+    async fn log(
+        &self,
+        from: Option<&str>,
+        to: &str,
+    ) -> Result<Vec<git_mirror::LoggedCommit>, git_mirror::Error> {
         let known = from.map(|from| self.lock().repository.history(Commit::parse(from))).unwrap_or_default();
         let (mut commit, mut log) = (Commit::parse(to), Vec::new());
         let parent_of = |commit| self.lock().repository.get(commit).parents.first().copied();
         while let Some(parent) = parent_of(commit).filter(|_| !known.contains(&commit)) {
             let paths = self.changed_paths(&parent.hash(), &commit.hash()).await?;
-            log.push(mirror::LoggedCommit { sha: commit.hash(), subject: "Change".to_owned(), paths });
+            log.push(git_mirror::LoggedCommit { sha: commit.hash(), subject: "Change".to_owned(), paths });
             commit = parent;
         }
         Ok(log)
     }
 
     /// No configuration refers to another directory.
-    async fn tree(&self, commit: &str, _: Option<mirror::Wanted>) -> Result<Arc<Tree>, mirror::Error> {
+    async fn tree(
+        &self,
+        commit: &str,
+        _: Option<git_mirror::Wanted>,
+    ) -> Result<Arc<Tree>, git_mirror::Error> {
         const TEXT: &[u8] = b"resource \"t\" \"a\" {}";
         let (outside, mut tree) = (self.lock(), Tree::default());
         for path in outside.repository.directories(Commit::parse(commit)).into_iter().map(discovered_file) {
@@ -149,7 +159,7 @@ impl Git for Shared {
         Ok(tree.into())
     }
 
-    async fn changed_directories(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
+    async fn changed_directories(&self, from: &str, to: &str) -> Result<Vec<FileChange>, git_mirror::Error> {
         let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
         let side = |files: &Files, root| {
             let path = discovered_file(root).rsplit_once('/')?.0.to_owned();
@@ -162,7 +172,7 @@ impl Git for Shared {
         Ok(all.into_iter().filter(|change| change.old != change.new).collect())
     }
 
-    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, mirror::Error> {
+    async fn moved_files(&self, from: &str, to: &str) -> Result<Vec<FileChange>, git_mirror::Error> {
         let [old, new] = [from, to].map(|hash| self.lock().repository.get(Commit::parse(hash)).files.clone());
         let only = |one: &Files, other: &Files| {
             let own = one.iter().filter(|(path, _)| path.0.is_discovered() && !other.contains_key(path));
@@ -177,12 +187,12 @@ impl Git for Shared {
             .collect())
     }
 
-    async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, mirror::Error> {
+    async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, git_mirror::Error> {
         unreachable!("histories have no registry modules")
     }
 
-    async fn export(&self, _: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
-        Err(mirror::Error::Failed(format!("{directory} is not a policy set")))
+    async fn export(&self, _: &str, directory: &str) -> Result<Vec<u8>, git_mirror::Error> {
+        Err(git_mirror::Error::Failed(format!("{directory} is not a policy set")))
     }
 }
 
@@ -190,8 +200,8 @@ fn discovered_file(directory: Workspace) -> String {
     format!("live/{}/a.tf", directory.name())
 }
 
-fn document(pull: &PullRequest) -> forge::PullRequest {
-    forge::PullRequest {
+fn document(pull: &PullRequest) -> forge_client::PullRequest {
+    forge_client::PullRequest {
         number: pull.number,
         title: "Change".to_owned(),
         author: if pull.author == Author::Dependabot { "dependabot[bot]" } else { "ada" }.to_owned(),
@@ -210,37 +220,43 @@ fn document(pull: &PullRequest) -> forge::PullRequest {
 
 #[async_trait]
 impl ForgeApi for Shared {
-    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge_client::Error> {
         Ok(("git", Secret::new(&format!("{SECRET}-token")).unwrap()))
     }
 
     async fn forget_git_login(&self) {}
 
-    async fn contributors(&self, commit: &str) -> Result<Option<forge::Contributors>, forge::Error> {
+    async fn contributors(
+        &self,
+        commit: &str,
+    ) -> Result<Option<forge_client::Contributors>, forge_client::Error> {
         let commit = Commit::parse(commit);
         self.request(None, |forge| {
             let account = forge.merged_as(commit)?.contributor() as i64;
-            Some(forge::Contributors { accounts: [account].into(), has_unknown: false })
+            Some(forge_client::Contributors { accounts: [account].into(), has_unknown: false })
         })
     }
 
-    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge::Error> {
+    async fn account_id(&self, login: &str) -> Result<Option<i64>, forge_client::Error> {
         self.request(None, |_| login.strip_prefix("account-")?.parse().ok())
     }
 
-    async fn open_pull_requests(&self) -> Result<Vec<forge::PullRequest>, forge::Error> {
+    async fn open_pull_requests(&self) -> Result<Vec<forge_client::PullRequest>, forge_client::Error> {
         self.request(None, |forge| {
             forge.was_listed = true;
             forge.pull_requests.iter().filter(|pull| pull.is_open).map(document).collect()
         })
     }
 
-    async fn pull_request(&self, number: u64) -> Result<Option<forge::PullRequest>, forge::Error> {
+    async fn pull_request(
+        &self,
+        number: u64,
+    ) -> Result<Option<forge_client::PullRequest>, forge_client::Error> {
         self.request(None, |forge| forge.get(number).map(|pull| document(pull)))
     }
 
-    async fn set_status(&self, status: forge::Status<'_>) -> Result<Option<u64>, forge::Error> {
-        let forge::Status { commit, context, outcome, url, .. } = status;
+    async fn set_status(&self, status: forge_client::Status<'_>) -> Result<Option<u64>, forge_client::Error> {
+        let forge_client::Status { commit, context, outcome, url, .. } = status;
         let run = url.rsplit('/').next().and_then(|id| id.parse().ok());
         self.request(Some(&format!("{context} {url} {}", outcome.description)), |forge| {
             let status = Status { state: outcome.state, description: outcome.description.clone(), run };
@@ -249,13 +265,13 @@ impl ForgeApi for Shared {
         })
     }
 
-    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error> {
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge_client::Error> {
         self.request(None, |forge| {
             forge.get(number)?.comments.iter().position(|body| body.starts_with(marker)).map(|id| id as u64)
         })
     }
 
-    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error> {
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge_client::Error> {
         self.request(Some(body), |forge| {
             let comments = &mut forge.get(number).unwrap().comments;
             comments.push(body.to_owned());
@@ -263,7 +279,7 @@ impl ForgeApi for Shared {
         })
     }
 
-    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error> {
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge_client::Error> {
         self.request(Some(body), |forge| forge.get(number).unwrap().comments[id as usize] = body.to_owned())
     }
 }

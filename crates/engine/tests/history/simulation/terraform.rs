@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use executor::{Spec, Stdout, Step};
 use lifecycle::id::RunId;
 use serde_json::{Value, json};
-use source::{DetectedStorage, FetchReport, FetchRequest, Source, TerraformWorkspace};
+use source_fetch::{DetectedStorage, FetchReport, FetchRequest, Source, TerraformWorkspace};
 
 use super::archive;
 use super::forge::Outage;
@@ -344,9 +344,9 @@ fn take(run: RunId, request: &FetchRequest, outside: &mut Outside) -> i32 {
     let commit = code.commit().filter(|_| matches!(request.source, Source::Git { .. }));
     let report = FetchReport {
         unit: None,
-        format: source::FORMAT,
+        format: source_fetch::FORMAT,
         root,
-        commit: commit.map(|commit| source::Commit { sha: commit.hash(), message: None, author: None }),
+        commit: commit.map(|commit| source_fetch::Commit { sha: commit.hash(), message: None, author: None }),
         digest: None,
         state,
         state_file,

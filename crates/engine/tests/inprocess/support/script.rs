@@ -10,7 +10,7 @@ use executor::{
 use jiff::Timestamp;
 use policy::{EnforcementLevel, PolicyReport, PolicyResult, SetReport, Verdict};
 use serde_json::{Value, json};
-use source::{DetectedStorage, FetchReport, FetchRequest};
+use source_fetch::{DetectedStorage, FetchReport, FetchRequest};
 use store::Digest;
 
 /// The behaviour of a scripted execution.
@@ -209,7 +209,7 @@ fn take(request: &Path) {
     let report = FetchReport {
         unit: None,
         variables: Default::default(),
-        format: source::FORMAT,
+        format: source_fetch::FORMAT,
         root,
         commit: None,
         digest: None,

@@ -1,0 +1,208 @@
+//! One HTTP exchange with a forge.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use reqwest::header::{ACCEPT, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH, LINK, LOCATION};
+use reqwest::{Method, StatusCode, redirect};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use url::Url;
+use vcs_types::Secret;
+use webhooks::EgressPolicy;
+
+use crate::error::Error;
+use crate::quota::{Limit, Quota};
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const MAX_RESPONSE_BYTES: usize = 32 << 20;
+const MAX_REDIRECTS: usize = 3;
+const MAX_MESSAGE_CHARS: usize = 300;
+
+#[derive(Debug)]
+pub(crate) struct Transport {
+    http: Result<reqwest::Client, Error>,
+    /// The API's base URL, with a trailing slash.
+    base: String,
+    pub(crate) quota: Arc<Quota>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Request<'a> {
+    Get,
+    /// A conditional GET with this ETag.
+    Revalidate(&'a HeaderValue),
+    Write(&'a Method, &'a Value),
+}
+
+pub(crate) struct Response {
+    status: StatusCode,
+    headers: HeaderMap,
+    body: Vec<u8>,
+    /// The path, without its query, to which the request was redirected.
+    pub(crate) moved_to: Option<String>,
+}
+
+impl Response {
+    pub(crate) fn json<T: DeserializeOwned>(&self) -> Result<T, Error> {
+        // The error's own text could quote a token.
+        serde_json::from_slice(&self.body)
+            .map_err(|error| Error::Unexpected(format!("invalid JSON at column {}", error.column())))
+    }
+
+    pub(crate) fn is_unmodified(&self) -> bool {
+        self.status == StatusCode::NOT_MODIFIED
+    }
+
+    pub(crate) fn etag(&self) -> Option<HeaderValue> {
+        self.headers.get(ETAG).cloned()
+    }
+
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+
+    pub(crate) fn has_next_page(&self) -> bool {
+        let is_next = |link: &HeaderValue| link.to_str().is_ok_and(|link| link.contains("rel=\"next\""));
+        self.headers.get_all(LINK).iter().any(is_next)
+            || self.headers.get("x-next-page").is_some_and(|page| !page.is_empty())
+    }
+
+    fn explanation(&self) -> String {
+        explanation(&self.body)
+            .unwrap_or_else(|| self.status.canonical_reason().unwrap_or_default().to_owned())
+    }
+}
+
+impl Transport {
+    pub(crate) fn new(base: &Url, reach: Option<EgressPolicy>, quota: Arc<Quota>) -> Self {
+        let http = http_client::build(|builder| {
+            let builder = builder.redirect(redirect::Policy::none()).timeout(TIMEOUT);
+            match reach {
+                Some(reach) => builder.dns_resolver(Arc::new(reach)),
+                None => builder,
+            }
+        });
+        let base = format!("{}/", base.as_str().trim_end_matches('/'));
+        Self { http: http.map_err(unreachable), base, quota }
+    }
+
+    /// Returns a transport that shares this connection pool, but uses another quota.
+    pub(crate) fn with_quota(&self, quota: Arc<Quota>) -> Self {
+        Self { http: self.http.clone(), base: self.base.clone(), quota }
+    }
+
+    /// `path` is already percent-encoded, and may have a query.
+    pub(crate) async fn send(
+        &self,
+        request: Request<'_>,
+        path: &str,
+        token: &Secret,
+    ) -> Result<Response, Error> {
+        let mut response = self.exchange(request, path, token).await?;
+        for _ in 0..MAX_REDIRECTS {
+            let is_redirect = matches!(response.status.as_u16(), 301 | 302 | 307 | 308);
+            let location = response.headers.get(LOCATION).filter(|_| is_redirect);
+            let Some(target) = location.and_then(|location| below(&self.base, location.to_str().ok()?))
+            else {
+                break;
+            };
+            response = self.exchange(request, &target, token).await?;
+            response.moved_to = target.split('?').next().map(str::to_owned);
+        }
+        if response.status.is_success() || response.is_unmodified() {
+            return Ok(response);
+        }
+        let method = if let Request::Write(method, _) = request { method.as_str() } else { "GET" };
+        let message: String =
+            response.explanation().replace(token.expose(), "***").chars().take(MAX_MESSAGE_CHARS).collect();
+        Err(Error::Status {
+            request: format!("{method} /{path}"),
+            status: response.status.as_u16(),
+            message: text::escaped(&message),
+        })
+    }
+
+    async fn exchange(&self, request: Request<'_>, path: &str, token: &Secret) -> Result<Response, Error> {
+        let (http, url) = (self.http.clone()?, format!("{}{path}", self.base));
+        let builder = match request {
+            Request::Get => http.get(url),
+            Request::Revalidate(etag) => http.get(url).header(IF_NONE_MATCH, etag),
+            Request::Write(method, body) => http.request(method.clone(), url).json(body),
+        };
+        let builder = builder.bearer_auth(token.expose()).header(ACCEPT, "application/json");
+        self.quota.spend(matches!(request, Request::Write(..)), Box::pin(self.receive(builder))).await
+    }
+
+    async fn receive(&self, request: reqwest::RequestBuilder) -> Result<Response, Error> {
+        let mut response = request.send().await.map_err(unreachable)?;
+        let (status, headers, mut body) = (response.status(), response.headers().clone(), Vec::new());
+        while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
+            body.extend_from_slice(&chunk);
+            if body.len() > MAX_RESPONSE_BYTES {
+                return Err(Error::Unexpected(format!(
+                    "more than {}",
+                    text::bytes(MAX_RESPONSE_BYTES as u64)
+                )));
+            }
+        }
+        let (response, now) = (Response { status, headers, body, moved_to: None }, Timestamp::now());
+        if !status.is_success()
+            && let Some(limit) = Limit::read(status.as_u16(), &response.headers, &response.explanation(), now)
+        {
+            return Err(Error::RateLimited(self.quota.pause(limit, now)));
+        }
+        Ok(response)
+    }
+}
+
+fn unreachable(error: reqwest::Error) -> Error {
+    Error::Unreachable(text::innermost(&error.without_url()))
+}
+
+/// The path of a redirect's target, if that is below the API's URL.
+fn below(base: &str, location: &str) -> Option<String> {
+    Some(Url::parse(base).ok()?.join(location).ok()?.as_str().strip_prefix(base)?.to_owned())
+}
+
+/// The reason in an error document. GitLab's `message` can be an object, and its OAuth errors have none.
+fn explanation(body: &[u8]) -> Option<String> {
+    let document: Value = serde_json::from_slice(body).ok()?;
+    let parts = ["message", "error", "error_description", "errors"].map(|name| match &document[name] {
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
+    });
+    Some(parts.into_iter().flatten().collect::<Vec<_>>().join(": ")).filter(|text| !text.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn redirects_stay_below_api() {
+        let target = |location| below("https://git.example/api/v3/", location);
+        for inside in ["https://git.example/api/v3/repositories/1?page=2", "/api/v3/repositories/1?page=2"] {
+            assert_eq!(target(inside).as_deref(), Some("repositories/1?page=2"));
+        }
+        for outside in [
+            "http://git.example/api/v3/x",
+            "https://git.example:8443/api/v3/x",
+            "https://git.example@other.example/api/v3/x",
+            "//other.example/api/v3/x",
+            "/api/v3/%2e%2e/x",
+            "/api/v30/x",
+        ] {
+            assert_eq!(target(outside), None, "{outside}");
+        }
+    }
+
+    #[test]
+    fn each_error_format_is_explained() {
+        assert_eq!(explanation(br#"{"error":"a","error_description":"b"}"#).unwrap(), "a: b");
+        assert_eq!(explanation(br#"{"message":{"name":["long"]}}"#).unwrap(), r#"{"name":["long"]}"#);
+        assert_eq!([explanation(b"<html>"), explanation(b"[]")], [None, None]);
+    }
+}

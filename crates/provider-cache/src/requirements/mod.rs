@@ -1,0 +1,78 @@
+//! Finds the providers that a configuration requires.
+
+mod module;
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::path::PathBuf;
+
+use module_cache::Manifest;
+
+use self::module::Module;
+use crate::address::Address;
+use crate::constraint::Constraints;
+use crate::error::{Bypass, Error};
+use crate::request::InstallRequest;
+
+const MAX_MODULE_CALLS: usize = 50_000;
+const MAX_MODULE_KEY_BYTES: usize = 2048;
+const MAX_PROVIDERS: usize = 256;
+
+pub(crate) type Requirements = BTreeMap<Address, Constraints>;
+
+/// The external providers of the root module, its descendants and the modules of its tests.
+pub(crate) fn find(request: &InstallRequest) -> Result<Requirements, Bypass> {
+    let mut requirements = Requirements::new();
+    for (source, version) in load_modules(request)?.values().flat_map(Module::providers) {
+        let address = Address::parse(source, request.engine)?;
+        if !address.is_builtin() {
+            requirements.entry(address).or_default().add(version.unwrap_or_default())?;
+        }
+    }
+    if requirements.len() > MAX_PROVIDERS {
+        return Err(Bypass::new(format!("the configuration requires more than {MAX_PROVIDERS} providers")));
+    }
+    Ok(requirements)
+}
+
+/// Loads modules by following calls, because an uploaded manifest can list modules that are no longer called.
+fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, Module>, Bypass> {
+    let installed = installed_modules(request)?;
+    let mut pending = vec![(String::new(), request.working_dir.clone())];
+    let tests = installed.iter().filter(|(key, _)| key.starts_with("test."));
+    pending.extend(tests.map(|(key, directory)| (format!("{key}."), directory.clone())));
+    let mut modules = BTreeMap::new();
+    let mut calls = 0;
+    while let Some((prefix, directory)) = pending.pop() {
+        let directory = request.scope.resolve(&directory).map_err(Error::file("read", &directory))?;
+        let module = match modules.entry(directory.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(Module::load(request, &directory)?),
+        };
+        for (name, local) in &module.calls {
+            let key = format!("{prefix}{name}");
+            calls += 1;
+            if calls > MAX_MODULE_CALLS || key.len() > MAX_MODULE_KEY_BYTES {
+                return Err(Bypass::new("module calls are too numerous or nested too deeply"));
+            }
+            let child =
+                local.as_ref().map(|path| directory.join(path)).or_else(|| installed.get(&key).cloned());
+            let child = child.ok_or_else(|| Bypass::new(format!("module {key:?} is not installed")))?;
+            pending.push((key + ".", child));
+        }
+    }
+    Ok(modules)
+}
+
+/// The directories of the installed modules, by module key.
+fn installed_modules(request: &InstallRequest) -> Result<BTreeMap<String, PathBuf>, Bypass> {
+    let path = request.data_dir().join("modules/modules.json");
+    let Some(text) = request.read(&path)? else { return Ok(BTreeMap::new()) };
+    let manifest: Manifest =
+        serde_json::from_str(&text).map_err(|error| Error::file("parse", &path)(error.into()))?;
+    Ok(manifest
+        .modules
+        .into_iter()
+        .map(|record| (record.key, request.working_dir.join(record.dir)))
+        .collect())
+}

@@ -1,0 +1,292 @@
+//! How runs and held plans are described on a forge.
+
+use lifecycle::catalog::{ClearedBy, ReasonKind};
+use lifecycle::id::RunId;
+use lifecycle::readiness::Readiness;
+use lifecycle::{Stage, State};
+use store::{PlanSummary, Run};
+use vcs_types::Outcome;
+use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
+
+use crate::failure::depends_on_inputs;
+use crate::records::{
+    Entry, Failure as Excusable, Followed, Forecast, Hold, Merge, Progress, Provisional, PullRequest,
+};
+
+const MATCHES_REVIEW: &str = "; matches the reviewed plan";
+pub(crate) const NOT_REFRESHED: &str = "; not refreshed";
+
+impl Followed {
+    /// A run that has just been queued.
+    pub fn queued(run: RunId) -> Self {
+        Self {
+            run,
+            outcome: Outcome::new(Pending, "Queued"),
+            ended: false,
+            has_changes: false,
+            is_unrefreshed: false,
+            failure: None,
+            dataflow: None,
+        }
+    }
+
+    /// A plan-only run that has just been queued.
+    pub fn planning(run: RunId) -> Self {
+        Self { outcome: Outcome::new(Pending, "Planning"), ..Self::queued(run) }
+    }
+
+    /// Updates the status from `run`, which is `None` if the run has been deleted.
+    pub fn update(&mut self, run: Option<&Run>, readiness: Option<&Readiness>) {
+        self.ended = run.is_none_or(|run| run.state.is_final());
+        self.outcome = run.map_or_else(
+            || Outcome::new(Canceled, "The run has been deleted"),
+            |run| with_wait(run, readiness),
+        );
+        self.has_changes =
+            run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
+        self.is_unrefreshed = run.is_some_and(|run| !run.options.plan.refresh);
+        self.failure = run.and_then(|run| match run.state {
+            State::PolicySoftFailed => Some(Excusable::SoftPolicy),
+            State::PlanErrored(Stage::Plan) => {
+                depends_on_inputs(run.error.as_ref()?).then_some(Excusable::Evaluation)
+            }
+            _ => None,
+        });
+    }
+
+    /// Records that a user has waived the plan's failure.
+    pub fn waive(&mut self) {
+        (self.outcome, self.failure) = (Outcome::new(Success, "Waived: the plan failed"), None);
+        // Its changes are unknown.
+        self.has_changes = true;
+    }
+
+    /// Records that a user has overridden the run's failed policies.
+    pub fn override_policies(&mut self) {
+        (self.outcome, self.failure) =
+            (Outcome::new(Success, "Planned: the failed policies were overridden"), None);
+    }
+}
+
+impl PullRequest {
+    /// Says why no workspace is planned.
+    pub fn lack_of_effect(&self) -> &'static str {
+        // The record of a merge is marked as skipped too.
+        match self.merge == Merge::Skipped && (self.closed.is_none() || self.plans.is_empty()) {
+            true => "No workspace follows the target branch",
+            false => "No workspace is affected",
+        }
+    }
+
+    /// Returns the summary status if there is no merge result to plan.
+    pub fn obstacle(&self) -> Option<Outcome> {
+        match self.merge {
+            Merge::Unknown if self.closed.is_some() => Some(Progress::Held(Hold::Closed).outcome()),
+            Merge::Unknown => Some(Outcome::new(Pending, "Waiting for the merge result")),
+            Merge::Conflict => Some(Progress::Held(Hold::Conflict).outcome()),
+            Merge::Skipped | Merge::Clean { .. } => None,
+        }
+    }
+}
+
+impl Forecast {
+    /// Statuses can be public, so this names no rule, freeze or user.
+    pub(crate) const fn words(self) -> Option<&'static str> {
+        match (self.needs_approval, self.is_frozen) {
+            (true, true) => Some("the apply will need approval, and applies are frozen"),
+            (true, false) => Some("the apply will need approval"),
+            (false, true) => Some("applies are frozen"),
+            (false, false) => None,
+        }
+    }
+}
+
+impl Entry {
+    /// The result of a run after the merge. The review of a later commit's run is not this pull request's.
+    pub fn outcome_after_merge(&self) -> Outcome {
+        let mut outcome = self.outcome();
+        if let Some(commit) = &self.commit {
+            let own = outcome.description.replace(MATCHES_REVIEW, "");
+            outcome.description = format!(
+                "{own}; this is the run of the later commit {commit:.7}, which may have changed or reverted this merge"
+            );
+        }
+        outcome
+    }
+
+    /// Whether the plan has ended, and did not look for changes made outside Terraform.
+    pub(crate) fn is_unrefreshed(&self) -> bool {
+        self.ended().is_some_and(|plan| plan.is_unrefreshed && plan.outcome.state != Canceled)
+    }
+
+    /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
+    pub fn outcome(&self) -> Outcome {
+        let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
+        let mut own = plan.outcome.clone();
+        if self.is_unrefreshed() {
+            own.description += NOT_REFRESHED;
+        }
+        let mut outcome = match (self.provisional, plan.failure) {
+            (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
+                Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
+            }
+            (Some(Provisional::UpstreamChanges), Some(Excusable::Evaluation)) => Outcome::new(
+                Success,
+                "Provisional: the plan failed, and needs outputs that the merge changes",
+            ),
+            (Some(Provisional::UpstreamChanges), _) if plan.outcome.state == Success => Outcome::new(
+                Success,
+                format!("{}; provisional until the upstream changes are applied", own.description),
+            ),
+            _ => own,
+        };
+        if let Some(words) = self.forecast.words().filter(|_| plan.has_changes && outcome.state == Success) {
+            outcome.description += &format!("; {words}");
+        }
+        if let Some(head) = &self.kept_from {
+            outcome.description += &format!("; planned at {head:.7}");
+        }
+        outcome
+    }
+}
+
+impl Progress {
+    pub(crate) fn outcome(&self) -> Outcome {
+        match self {
+            Self::Started(followed) => followed.outcome.clone(),
+            Self::Requested { .. } => Outcome::new(Pending, "Planning"),
+            Self::Held(Hold::NeedsApproval) => Outcome::new(Pending, "Waiting for approval of this commit"),
+            Self::Held(Hold::Untrusted) => {
+                Outcome::new(Canceled, "Not planned: the pull request is untrusted")
+            }
+            Self::Held(Hold::Draft) => Outcome::new(Pending, "Not planned: draft"),
+            Self::Held(Hold::Dormant) => {
+                Outcome::new(Pending, "Not planned: opened before the repository was watched")
+            }
+            Self::Held(Hold::AwaitsApply) => {
+                Outcome::new(Pending, "Waiting for the apply of the target branch")
+            }
+            Self::Held(Hold::Closed) => Outcome::new(Canceled, "Closed without a plan"),
+            Self::Held(Hold::Conflict) => {
+                Outcome::new(Failure, "Not planned: it conflicts with the target branch")
+            }
+            Self::Held(Hold::Unaffected) => Outcome::new(Success, "No longer affected"),
+            Self::Held(Hold::Refused) => Outcome::new(Failure, "The plan could not be queued"),
+        }
+    }
+
+    /// Whether there is no run, and none is to be queued.
+    pub const fn is_held(&self) -> bool {
+        matches!(self, Self::Held(_))
+    }
+
+    /// The `signalbox vcs` subcommand that would start the plan.
+    pub const fn command(&self) -> Option<&'static str> {
+        match self {
+            Self::Held(Hold::NeedsApproval) => Some("approve"),
+            Self::Held(Hold::Draft | Hold::Dormant | Hold::Refused | Hold::AwaitsApply) => Some("plan"),
+            _ => None,
+        }
+    }
+}
+
+/// Adds what an unfinished run waits for. Statuses can be public, so only the catalog's summaries appear. Waits that end
+/// without any action are left out, which saves forge requests.
+fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
+    let mut outcome = of_run(run);
+    let Some(readiness) = readiness else { return outcome };
+    let changes = run.plan.as_ref().map_or_else(String::new, changes);
+    if readiness.is_confirmed && readiness.is_frozen() {
+        return Outcome::new(Pending, format!("{}: {changes}", readiness.label(run.state)));
+    }
+    if readiness.needs_approval() && lifecycle::wire::actions(run.state, false).is_confirmable {
+        let frozen = if readiness.is_frozen() { "; applies are frozen" } else { "" };
+        outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}{frozen}"));
+        if readiness.is_frozen() {
+            return outcome;
+        }
+    }
+    let mut blockers = readiness.blockers.iter().map(|blocker| blocker.kind().description());
+    if let Some(blocker) = blockers.find(|blocker| blocker.cleared_by != ClearedBy::Daemon) {
+        return Outcome::new(Pending, format!("Waiting: {}", blocker.summary));
+    }
+    // The counts already say that the plan differs from the reviewed one.
+    let mut reasons = readiness.warnings().map(|reason| reason.kind());
+    match reasons.find(|kind| !matches!(kind, ReasonKind::NotReviewed | ReasonKind::DiffersFromReview)) {
+        Some(kind) => {
+            Outcome::new(Pending, format!("{}; {}", outcome.description, kind.description().summary))
+        }
+        None => outcome,
+    }
+}
+
+/// Maps a run to a commit status. A plan-only run keeps one description until it ends, which saves forge requests.
+fn of_run(run: &Run) -> Outcome {
+    let changes = run.plan.as_ref().map_or_else(String::new, changes);
+    match run.state {
+        State::Pending if !run.facts.plan_only => Outcome::new(Pending, "Queued"),
+        State::Applying(_) => Outcome::new(Pending, "Applying"),
+        State::Tasks(_) if run.state.is_in_apply_phase() => Outcome::new(Pending, "Applying"),
+        State::Pending | State::Planning(_) | State::Tasks(_) | State::PolicyCheck(_) => {
+            Outcome::new(Pending, "Planning")
+        }
+        State::NeedsConfirmation | State::PolicyChecked | State::PlannedAndSaved => {
+            Outcome::new(Pending, format!("Waiting for confirmation: {changes}"))
+        }
+        State::PolicyOverride => Outcome::new(Pending, "Waiting for a policy override"),
+        State::Applied if run.has_failed_hook() => {
+            Outcome::new(Failure, "Applied, but an after_apply hook failed")
+        }
+        State::Applied => Outcome::new(Success, format!("Applied: {changes}")),
+        State::NoChanges | State::PlannedAndFinished => Outcome::new(Success, format!("Planned: {changes}")),
+        State::PolicySoftFailed | State::PlanErrored(Stage::PolicyCheck) => {
+            Outcome::new(Failure, "The policy check failed")
+        }
+        State::PlanErrored(Stage::Tasks) => Outcome::new(Failure, "A run task failed"),
+        State::PlanErrored(_) => Outcome::new(Failure, "The plan failed"),
+        State::ApplyErrored => Outcome::new(Failure, "The apply failed"),
+        State::Discarded(Stage::Pending) => Outcome::new(Canceled, "Discarded before it started"),
+        State::Discarded(_) => Outcome::new(Canceled, "Discarded"),
+        State::Canceled(_) if run.was_withdrawn() => Outcome::new(Canceled, "Discarded"),
+        State::Canceled(_) => Outcome::new(Canceled, "Canceled"),
+    }
+}
+
+fn changes(plan: &PlanSummary) -> String {
+    let counts = plan.in_one_line();
+    match &plan.reviewed {
+        Some(reviewed) if reviewed.matches() => format!("{counts}{MATCHES_REVIEW}"),
+        Some(reviewed) if reviewed.was_unrefreshed => {
+            format!("{counts}; differs from the reviewed plan, which was not refreshed")
+        }
+        Some(_) => format!("{counts}; differs from the reviewed plan"),
+        None => counts,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn statuses_name_every_kind_of_change() {
+        let zeros = "0 to add, 0 to change, 0 to destroy";
+        for (fields, expected) in [
+            (json!({ "forgets": 1, "moves": 2 }), format!("{zeros}, 1 to forget, 2 to move")),
+            (json!({ "forgets": 0, "imports": 1 }), format!("1 to import, {zeros}")),
+            (json!({ "forgets": 0, "moves": 0 }), "no resource changes, 1 output change".to_owned()),
+            (json!({ "has-changes": false }), "no changes".to_owned()),
+            // An earlier release did not record whether the plan also forgets a resource.
+            (json!({}), zeros.to_owned()),
+        ] {
+            let mut plan = json!({
+                "has-changes": true, "additions": 0, "changes": 0, "destructions": 0, "imports": 0,
+                "changed-outputs": ["url"], "plan-digest": store::Digest::of(b""), "terraform-version": "1.11.4",
+            });
+            plan.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+            assert_eq!(changes(&serde_json::from_value(plan).unwrap()), expected);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Stacks: pull requests whose target is the source branch of another.
+
+use forge_client::PullRequest;
+
+/// The branch that a pull request's changes will reach: the nearest one that a workspace follows, through the `open` pull requests
+/// below it. Without one, its own target.
+pub fn destination<'a>(
+    of: &'a PullRequest,
+    open: &'a [PullRequest],
+    is_followed: impl Fn(&str) -> bool,
+) -> &'a str {
+    let (mut branches, mut next) = (vec![of.base.as_str()], 0);
+    while let Some(&branch) = branches.get(next) {
+        if is_followed(branch) {
+            return branch;
+        }
+        for below in open.iter().filter(|one| one.same_repository && one.head_branch == branch) {
+            if !branches.contains(&below.base.as_str()) {
+                branches.push(&below.base);
+            }
+        }
+        next += 1;
+    }
+    &of.base
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stack_ends_at_the_nearest_followed_branch() {
+        let pairs = [
+            ("c", "b"),
+            ("b", "a"),
+            ("a", "dev"),
+            ("dev", "main"),
+            ("x", "y"),
+            ("y", "x"),
+            ("z", "fork"),
+            ("fork", "main"),
+        ];
+        let open = pairs.map(|(source, target)| PullRequest {
+            number: 1,
+            title: String::new(),
+            author: String::new(),
+            head: String::new(),
+            head_branch: source.to_owned(),
+            base: target.to_owned(),
+            same_repository: source != "fork",
+            draft: false,
+            state: forge_client::PullRequestState::Open,
+        });
+        let found =
+            open.each_ref().map(|one| destination(one, &open, |branch| ["dev", "main"].contains(&branch)));
+        assert_eq!(found, ["dev", "dev", "dev", "main", "y", "x", "fork", "main"]);
+    }
+}
