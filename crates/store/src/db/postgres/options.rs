@@ -66,7 +66,7 @@ impl Options {
     }
 }
 
-/// As PEM. sqlx has no roots of its own; see crates/webpki-roots.
+/// As PEM. sqlx has no roots of its own; see tools/webpki-roots.
 fn system_roots() -> Vec<u8> {
     let certificates = rustls_native_certs::load_native_certs().certs.into_iter();
     // sqlx would fail on a certificate that it cannot parse.
