@@ -16,8 +16,7 @@ const FILE: &str = "exported.json";
 /// The inputs and the result of an export.
 #[derive(Serialize, Deserialize)]
 struct Exported {
-    /// Another release may select other files.
-    release: String,
+    format: u32,
     commit: Commit,
     limits: Limits,
     /// See [`crate::repository::Repository::conversion_settings`].
@@ -25,7 +24,8 @@ struct Exported {
     fingerprint: String,
 }
 
-const RELEASE: &str = env!("CARGO_PKG_VERSION");
+/// Increase this when an export of the same inputs selects or writes other files.
+const FORMAT: u32 = 1;
 
 /// Records an export whose result is the same for every workspace.
 pub(crate) fn remember(lease: &Lease, fetched: &FetchedCommit, limits: Limits, entries: &Entries) {
@@ -40,7 +40,7 @@ pub(crate) fn remember(lease: &Lease, fetched: &FetchedCommit, limits: Limits, e
             .any(|it| it.is_submodule() || it.path.file_name().is_some_and(is_run_artifact));
     if is_shared {
         let (commit, fingerprint) = (fetched.commit.clone(), checkout::fingerprint(entries));
-        let exported = Exported { release: RELEASE.to_owned(), commit, limits, settings, fingerprint };
+        let exported = Exported { format: FORMAT, commit, limits, settings, fingerprint };
         // After a failure, the next run exports the commit again.
         let _ = fs::create_dir_all(lease.objects())
             .and_then(|()| fs::write(lease.objects().join(FILE), serde_json::to_vec(&exported)?));
@@ -55,8 +55,7 @@ pub(crate) fn recall(
     settings: impl FnOnce() -> Option<Vec<Vec<u8>>>,
 ) -> Option<(Commit, Entries)> {
     let last: Exported = serde_json::from_slice(&fs::read(lease.objects().join(FILE)).ok()?).ok()?;
-    if (&*last.release, &*last.commit.sha, last.limits) != (RELEASE, sha, limits)
-        || settings()? != last.settings
+    if (last.format, &*last.commit.sha, last.limits) != (FORMAT, sha, limits) || settings()? != last.settings
     {
         return None;
     }
