@@ -168,8 +168,9 @@ impl<'r> Installer<'r> {
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
         let locked = self.lock_file.get(address).map_or(&[][..], |locked| &locked.hashes);
-        let with_launcher =
-            self.offer_schemas(address, |how| schemas::install(self.request, how, &entry, locked, self.log));
+        let with_launcher = self.offer_schemas(address, |how| {
+            schemas::install(self.request, how, &entry, &link, locked, self.log)
+        });
         let hashes = [entry.h1()].into_iter().chain(with_launcher).collect();
         Ok(Selection { address: address.clone(), version, hashes, package: Some(package) })
     }

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use files::Replacement;
 use module_cache::configuration_files;
-use schema_cache::{Schemas, launcher};
+use schema_cache::{Removal, Schemas, launcher};
 use versions::Engine;
 
 use crate::address::{Address, default_registry};
@@ -34,6 +34,7 @@ pub(crate) fn install(
     request: &InstallRequest,
     how: &SchemaRequest,
     entry: &Entry,
+    link: &Path,
     locked: &[String],
     log: &dyn Fn(&str),
 ) -> Result<String, Bypass> {
@@ -55,6 +56,9 @@ pub(crate) fn install(
         let schemas = schemas.map_err(|error| Bypass::new(format!("cannot read the schemas: {error}")))?;
         write(&stored, &schemas, 0o444).map_err(Error::file("write", &stored))?;
     }
+    if !how.is_planned {
+        prepare_removal(request, entry, link, &h1).map_err(Error::file("write", &request.packages_dir))?;
+    }
     let path = package.join(launcher::NAME);
     let installed = fs::hard_link(&stored, &own)
         .or_else(|_| fs::copy(&stored, &own).map(drop))
@@ -66,6 +70,14 @@ pub(crate) fn install(
     }
     log("- Using the schema cache");
     Ok(h1)
+}
+
+/// A run cannot change its packages, so it gets one without the launcher too.
+fn prepare_removal(request: &InstallRequest, entry: &Entry, link: &Path, hash: &str) -> io::Result<()> {
+    let package = request.packages_dir.join("without-launcher");
+    entry.link_again(&request.packages_dir, &package)?;
+    let removal = Removal { link: link.to_owned(), package, hash: hash.to_owned() };
+    fs::write(Removal::file(&schemas_file(&request.packages_dir)), serde_json::to_vec(&removal)?)
 }
 
 fn check_root_module(request: &InstallRequest) -> Result<(), Bypass> {

@@ -13,11 +13,12 @@
 //!
 //! - The stub never forwards a call, and answers only with what the same package has returned.
 //! - Without the wrapper, the launcher starts the provider.
-//! - A plan that may have lacked a type is repeated without the stub. An apply is never repeated.
+//! - A plan that may have lacked a type, or has read its lock file, is repeated without the launcher. An apply is never repeated.
 
 mod error;
 mod grpc;
 pub mod launcher;
+mod lock_file;
 mod obstacles;
 mod protobuf;
 mod reader;
@@ -28,6 +29,7 @@ mod types;
 mod wrapper;
 
 pub use error::Error;
+pub use lock_file::Removal;
 pub use obstacles::obstacle_in_root_module;
 pub use reader::{READ, run_read};
 pub use schemas::{MAX_BYTES, Schemas};

@@ -15,6 +15,7 @@ use tempfile::NamedTempFile;
 
 use crate::error::Error;
 use crate::launcher::{SCHEMAS_VARIABLE, STUB_VARIABLE};
+use crate::lock_file::{Removal, Watch};
 use crate::relay::{self, Relay};
 use crate::schemas::Schemas;
 use crate::types::{self, Types};
@@ -111,13 +112,15 @@ impl Selection {
 impl Wrapper {
     async fn run_repeatable(&self, command: impl Fn() -> Command) -> Result<ExitStatus, Error> {
         let mut relay = Relay::new()?;
-        let selection = match self.used_types(&mut relay).await.and_then(|used| self.select(&used)) {
-            Ok(selection) => selection,
+        let selection = self.used_types(&mut relay).await.and_then(|used| self.select(&used));
+        let (watch, selection) = match selection.and_then(|it| Ok((self.watch_lock_file(&it)?, it))) {
+            Ok(prepared) => prepared,
             Err(reason) => {
                 // The plan before `show` has had the same reason.
                 if !relay.was_interrupted() && !matches!(self.purpose, Purpose::Show) {
                     log_bypass(&reason);
                 }
+                self.remove_launcher()?;
                 return relay.run(command()).await;
             }
         };
@@ -128,8 +131,12 @@ impl Wrapper {
         let status = relay.run(served).await?;
         held.rewind()?;
         held.read_to_end(&mut errors)?;
-        let doubt = self.doubt(status, &errors, &selection.omitted).filter(|_| !relay.was_interrupted());
-        let Some(doubt) = doubt else {
+        let doubt = if watch.is_some_and(Watch::saw_late_read) {
+            Some("the configuration reads its lock file".to_owned())
+        } else {
+            self.doubt(status, &errors, &selection.omitted)
+        };
+        let Some(doubt) = doubt.filter(|_| !relay.was_interrupted()) else {
             let _ = io::stderr().write_all(&errors);
             return Ok(status);
         };
@@ -138,7 +145,23 @@ impl Wrapper {
             files::remove(generated)?;
             files::remove(&self.plan)?;
         }
+        self.remove_launcher()?;
         relay.run(command()).await
+    }
+
+    fn watch_lock_file(&self, selection: &Selection) -> Result<Option<Watch>, Error> {
+        let is_plan = matches!(self.purpose, Purpose::Plan { .. });
+        let watch = is_plan.then(|| Watch::start(Path::new("."), selection.file.path())).transpose();
+        watch.map_err(|error| Error::other(format!("cannot watch the lock file: {error}")))
+    }
+
+    /// Only before a plan: afterwards, the lock file must stay as the plan has recorded it.
+    fn remove_launcher(&self) -> Result<(), Error> {
+        if matches!(self.purpose, Purpose::Plan { .. }) {
+            let json = fs::read(Removal::file(&self.schemas))?;
+            serde_json::from_slice::<Removal>(&json).map_err(Error::other)?.perform(Path::new("."))?;
+        }
+        Ok(())
     }
 
     async fn used_types(&self, relay: &mut Relay) -> Result<Types, Error> {

@@ -150,6 +150,11 @@ impl Entry {
         files::sync_directory(packages_dir)?;
         Ok(linked)
     }
+
+    /// Links the files that [`Self::link`] has put in `packages_dir` to another directory of the run.
+    pub(crate) fn link_again(&self, packages_dir: &Path, to: &Path) -> io::Result<()> {
+        self.manifest.link(&packages_dir.join(&self.digest), to).map(drop)
+    }
 }
 
 fn matches(digest: &str, manifest: &Manifest, hashes: &[String]) -> bool {
