@@ -1,6 +1,6 @@
 # Formatting, lints, and the tests of the crates that differ from BASE: by default, where this branch left its upstream.
 check BASE="": fmt-check lint
-    .ci/test-changed {{BASE}}
+    .ci/tests/changed {{BASE}}
 
 # Everything that a change has to pass, as CI runs it. Takes step names, or `--resume` after a failure.
 verify *STEPS:
@@ -12,12 +12,12 @@ release-check *STEPS:
 
 fmt-check:
     cargo fmt --all --check
-    .ci/ruff format --check
+    .ci/tools/ruff format --check
 
 lint:
-    .ci/clippy
-    .ci/ruff check
-    .ci/mypy
+    .ci/tools/clippy
+    .ci/tools/ruff check
+    .ci/tools/mypy
 
 doc:
     RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --workspace
@@ -28,11 +28,11 @@ docs:
 
 # Licences, sources and duplicates of dependencies. Needs micromamba.
 deny:
-    .ci/tool cargo-deny --locked check bans licenses sources
+    .ci/tools/tool cargo-deny --locked check bans licenses sources
 
 # Known vulnerabilities. Needs access to GitHub, so it is not part of `verify`.
 advisories:
-    .ci/tool cargo-deny --locked check advisories
+    .ci/tools/tool cargo-deny --locked check advisories
 
 # The build without the feature `rego`.
 without-rego:
@@ -51,7 +51,7 @@ sentinel-api:
 
 # Checks that the public API of `client` is listed, and that no change breaks its users.
 client-api:
-    .ci/client-api
+    .ci/tests/client-api
 
 # Regenerates tools/workspace-hack after a change of dependencies. Needs `cargo install cargo-hakari --locked`.
 workspace-hack:
@@ -66,36 +66,36 @@ test:
 
 # The black-box tests as an ordinary user, as the shipped unit runs the daemon. Needs root, to become that user.
 test-as-ordinary-user *TESTS:
-    .ci/as-ordinary-user {{TESTS}}
+    .ci/tests/as-ordinary-user {{TESTS}}
 
 # Installs Chromium, its driver and axe-core if they are missing.
 # Tests the web UI in a browser, and saves screenshots in target/pictures.
 test-browser *TESTS:
-    .ci/test-browser {{TESTS}}
+    .ci/tests/browser {{TESTS}}
 
 # Tests with real engines, providers and a local AWS. Needs micromamba. Arguments go to pytest.
 [positional-arguments]
 test-real *TESTS:
-    .ci/test-real "$@"
+    .ci/tests/real "$@"
 
 # Records tests/plans/plans.tar.gz again with real engines and a local AWS. Needs micromamba.
 record-plans:
     mkdir -p target
-    SIGNALBOX=/bin/true .ci/real-python record_plans.py >target/plans.tar.gz
+    SIGNALBOX=/bin/true .ci/tests/real-python record_plans.py >target/plans.tar.gz
     mv target/plans.tar.gz tests/plans/
 
 # Tests on real PostgreSQL and S3 servers. Needs micromamba. Arguments go to pytest.
 [positional-arguments]
 test-cluster *TESTS:
-    .ci/test-cluster "$@"
+    .ci/tests/cluster "$@"
 
 # Starts PostgreSQL, MinIO, two daemons and two agents, and completes a run across a failover. Needs micromamba.
 cluster:
-    .ci/real-python local_cluster.py
+    .ci/tests/real-python local_cluster.py
 
 # Tests a daemon with HashiCorp's Python client and terrasnek.
 clients:
-    .ci/clients
+    .ci/tests/clients
 
 # Builds Signalbox and runs the demo without prompts.
 demo:
@@ -107,7 +107,7 @@ dist:
 
 # Generates config/kubernetes from the Helm chart. Needs micromamba.
 manifests:
-    .ci/manifests
+    .ci/packaging/manifests
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies config.
@@ -118,7 +118,7 @@ manifests:
 # `resources` times the pages of a large state with a long history,
 # `builds` compares binaries, and `cluster` compares PostgreSQL and S3 with SQLite, and times failovers.
 bench *PARTS:
-    .ci/bench {{PARTS}}
+    .ci/tests/bench {{PARTS}}
 
 # Kills daemons, executors and terraforms at random, and checks that every run ends as it should. A seed repeats a run.
 chaos KILLS="100" SEED="":
@@ -142,4 +142,4 @@ snapshots:
 
 # Fuzzes a parser: hcl, expressions, openpgp, compile, evaluate, config or regexp
 fuzz TARGET SECONDS="600":
-    .ci/fuzz {{TARGET}} {{SECONDS}}
+    .ci/tests/fuzz {{TARGET}} {{SECONDS}}

@@ -16,4 +16,4 @@ jobs:
         with: { persist-credentials: false }
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      - run: .ci/tool cargo-deny --locked check
+      - run: .ci/tools/tool cargo-deny --locked check

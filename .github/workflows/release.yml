@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - name: Check that the tag matches Cargo.toml
-        run: test "$GITHUB_REF_NAME" = "v$(.ci/version)"
+        run: test "$GITHUB_REF_NAME" = "v$(.ci/packaging/version)"
 
   checks:
     needs: version
@@ -87,7 +87,7 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          image=ghcr.io/${GITHUB_REPOSITORY,,}:$(.ci/version)-$(uname -m)
+          image=ghcr.io/${GITHUB_REPOSITORY,,}:$(.ci/packaging/version)-$(uname -m)
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker tag signalbox "$image"
           docker push "$image"
@@ -106,7 +106,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           repository=ghcr.io/${GITHUB_REPOSITORY,,}
-          image=$repository:$(.ci/version)
+          image=$repository:$(.ci/packaging/version)
           sed -i "s|^  repository: \"\"|  repository: $repository|" config/helm/signalbox/values.yaml
           helm package config/helm/signalbox --destination packages
           .ci/checksums packages

@@ -128,7 +128,7 @@ async fn old_backup_preserves_tokens_and_team_access() {
 }
 
 #[tokio::test]
-#[ignore = "needs the binary of format 2: run .ci/test-upgrade"]
+#[ignore = "needs the binary of format 2: run .ci/tests/upgrade"]
 async fn format_2_upgrades_live_and_rejects_downgrade() {
     let old = std::path::PathBuf::from(std::env::var_os("SIGNALBOX_OLD").unwrap());
     let setup = Setup::new();

@@ -1,4 +1,4 @@
-"""Upgrades from format 4. .ci/test-upgrade builds that release, and names this file."""
+"""Upgrades from format 4. .ci/tests/upgrade builds that release, and names this file."""
 
 from contextlib import closing
 from pathlib import Path

@@ -14,4 +14,4 @@ runs:
         git config --system --add safe.directory '*'
         # Tests run as an ordinary user, who needs user namespaces and a readable terraform.
         sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
-        install "$(.ci/install-real-tools)/terraform-1.11/bin/terraform" /usr/local/bin
+        install "$(.ci/tools/install-real-tools)/terraform-1.11/bin/terraform" /usr/local/bin

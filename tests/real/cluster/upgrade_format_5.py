@@ -1,4 +1,4 @@
-"""Upgrades from format 5. .ci/test-upgrade builds that release, and names this file."""
+"""Upgrades from format 5. .ci/tests/upgrade builds that release, and names this file."""
 
 import hashlib
 from contextlib import closing

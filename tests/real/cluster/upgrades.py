@@ -1,4 +1,4 @@
-"""Upgrades from formats 3, 4 and 5. .ci/test-upgrade builds those releases, and names this file."""
+"""Upgrades from formats 3, 4 and 5. .ci/tests/upgrade builds those releases, and names this file."""
 
 from pathlib import Path
 

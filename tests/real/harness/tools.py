@@ -1,4 +1,4 @@
-"""The engines and providers that .ci/install-real-tools installs."""
+"""The engines and providers that .ci/tools/install-real-tools installs."""
 
 import json
 import os

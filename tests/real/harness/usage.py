@@ -66,14 +66,14 @@ def _cpu_seconds_when_idle(excluded: set[int]) -> float:
 
 
 class CpuMeter:
-    """Measures every other process in the PID namespace of .ci/real-python, with the children that it reaped.
+    """Measures every other process in the tests' PID namespace, with the children that it reaped.
 
     That includes orphans, which PID 1 reaps. It excludes this process and the commands that it has run to
     completion. Create the meter before starting a daemon, and discard it before stopping one.
     """
 
     def __init__(self) -> None:
-        assert os.getppid() == 1, "other processes would be measured; run this through .ci/real-python"
+        assert os.getppid() == 1, "other processes would be measured; run this through .ci/tests/real-python"
         self.excluded = {os.getpid()}
         self._last = _cpu_seconds_when_idle(self.excluded)
 

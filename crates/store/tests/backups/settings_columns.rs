@@ -98,7 +98,7 @@ async fn storage_move_preserves_columns() {
 async fn postgres_upgrade_backfills_columns() {
     use sqlx::migrate::{Migration, MigrationType};
 
-    // Embedded, because `.ci/test-cluster` runs this binary as a user who may be unable to read the checkout.
+    // Embedded, because `.ci/tests/cluster` runs this binary as a user who may be unable to read the checkout.
     let files = [
         include_str!("../../migrations/postgres/0018_schema.sql"),
         include_str!("../../migrations/postgres/0019_cluster.sql"),

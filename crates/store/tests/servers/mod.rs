@@ -1,4 +1,4 @@
-//! The suite on PostgreSQL with a bucket. `.ci/test-cluster` starts the servers and runs these ignored tests.
+//! The suite on PostgreSQL with a bucket. `.ci/tests/cluster` starts the servers and runs these ignored tests.
 
 use encryption::Keyring;
 use lifecycle::id::RunId;
@@ -7,7 +7,7 @@ use store::{BucketSettings, Storage, Store};
 use tempfile::TempDir;
 
 fn variable(name: &str) -> String {
-    std::env::var(name).unwrap_or_else(|_| panic!("{name} is not set: run .ci/test-cluster"))
+    std::env::var(name).unwrap_or_else(|_| panic!("{name} is not set: run .ci/tests/cluster"))
 }
 
 /// An empty data directory, database and prefix.

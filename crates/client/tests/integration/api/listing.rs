@@ -7,7 +7,7 @@ use public_api::PublicItem;
 use regex::Regex;
 use serde_json::Value;
 
-/// `client`, and the crates that it takes types from. `.ci/client-api` runs rustdoc on them.
+/// `client`, and the crates that it takes types from. `.ci/tests/client-api` runs rustdoc on them.
 const CRATES: [&str; 5] = ["client", "wire", "lifecycle", "review", "apply_progress"];
 
 /// Ends the line of a struct that programs cannot construct.
