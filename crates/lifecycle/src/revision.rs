@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::RunCause;
+
 /// How many rejections a workspace remembers.
 const MAX_REJECTED: usize = 100;
 
@@ -65,8 +67,8 @@ pub struct Candidate<'a> {
     pub arrival: Option<Arrival>,
     /// Whether the workspace watches its repository.
     pub is_watched: bool,
-    /// Whether a run trigger or schedule queued the run, so that no user chose the code.
-    pub is_indirect: bool,
+    /// What queued the run.
+    pub origin: RunCause,
     /// Whether the workspace auto-applies only reviewed code, and this plan matches no pull request's.
     pub lacks_review: bool,
 }
@@ -79,6 +81,9 @@ pub struct Verdicts {
     rejected: Vec<String>,
     /// Whether no other code has succeeded since the last rejection. A later commit may then still contain the rejected code.
     has_open_rejection: bool,
+    /// Whether a commit of an unknown revision was rejected since code was last accepted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_unplaced_rejection: bool,
 }
 
 impl Verdicts {
@@ -102,6 +107,7 @@ impl Verdicts {
         self.accepted = Some(sha.to_owned());
         self.rejected.retain(|rejected| rejected != sha);
         self.has_open_rejection = false;
+        self.has_unplaced_rejection = false;
     }
 
     /// Records a user's discard or cancel. For accepted code, that rejects only the plan.
@@ -115,6 +121,12 @@ impl Verdicts {
         self.has_open_rejection = true;
     }
 
+    /// Like [`Self::reject`], for a run whose revision is unknown. Other commits may have the same code.
+    pub fn reject_commit(&mut self, sha: &str) {
+        self.reject(sha);
+        self.has_unplaced_rejection |= self.is_rejected(sha);
+    }
+
     /// Records a plan without changes. That alone accepts nothing, because the code may act once its inputs change.
     pub fn record_no_changes(&mut self, sha: &str, is_approved: bool) {
         if is_approved {
@@ -126,14 +138,16 @@ impl Verdicts {
 
     /// Why no workspace setting may apply this run, if there is a reason.
     pub fn objection(&self, run: Candidate<'_>) -> Option<Objection> {
+        let is_indirect = run.origin.is_indirect();
+        // Only a push is known to bring other code.
+        let may_be_rejected = is_indirect && self.has_open_rejection
+            || self.has_unplaced_rejection && run.is_watched && run.origin != RunCause::Push;
         match run.arrival {
             _ if self.is_accepted(run.sha) => None,
-            _ if self.is_rejected(run.sha) || (run.is_indirect && self.has_open_rejection) => {
-                Some(Objection::Rejected)
-            }
+            _ if self.is_rejected(run.sha) || may_be_rejected => Some(Objection::Rejected),
             Some(Arrival::Rollback) => Some(Objection::Rollback),
             Some(Arrival::Push) if run.lacks_review => Some(Objection::Unreviewed),
-            None if run.is_watched && (run.is_indirect || run.lacks_review || self.has_open_rejection) => {
+            None if run.is_watched && (is_indirect || run.lacks_review || self.has_open_rejection) => {
                 Some(Objection::Unverified)
             }
             _ => None,
@@ -150,7 +164,7 @@ mod tests {
             sha,
             arrival: Some(Arrival::Push),
             is_watched: true,
-            is_indirect: false,
+            origin: RunCause::Push,
             lacks_review: false,
         }
     }
@@ -162,7 +176,7 @@ mod tests {
         verdicts.record_no_changes("a", false);
         assert_eq!(verdicts.objection(pushed("b")), None);
         assert_eq!(
-            verdicts.objection(Candidate { is_indirect: true, ..pushed("b") }),
+            verdicts.objection(Candidate { origin: RunCause::Schedule, ..pushed("b") }),
             Some(Objection::Rejected)
         );
         verdicts.accept("b");
@@ -170,6 +184,18 @@ mod tests {
         verdicts.accept("a");
         verdicts.reject("a");
         assert_eq!(verdicts.objection(pushed("a")), None);
+    }
+
+    #[test]
+    fn rejection_without_a_revision_covers_all_but_pushes() {
+        let (mut verdicts, run) = (Verdicts::default(), Candidate { origin: RunCause::User, ..pushed("a") });
+        verdicts.reject_commit("after a");
+        verdicts.record_no_changes("a", false);
+        assert_eq!(verdicts.objection(run), Some(Objection::Rejected));
+        assert_eq!(verdicts.objection(Candidate { is_watched: false, ..run }), None);
+        assert_eq!(verdicts.objection(pushed("b")), None);
+        verdicts.accept("b");
+        assert_eq!(verdicts.objection(Candidate { sha: "c", ..run }), None);
     }
 
     #[test]

@@ -54,7 +54,7 @@ pub(super) fn objection(
         sha: &commit.key,
         arrival: commit.arrival,
         is_watched: tracking.is_watched,
-        is_indirect: run.origin.is_indirect(),
+        origin: run.origin,
         lacks_review,
     };
     let objection = verdicts.objection(candidate);

@@ -119,8 +119,10 @@ fn record_verdict(baseline: &mut Baseline, run: &Run, revision: &str, is_rejecte
     let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
     let is_approved = review.is_some_and(|review| review.matches())
         || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
+    let has_revision = run.options.commit.as_ref().is_some_and(|commit| commit.revision.is_some());
     match run.state {
-        _ if is_rejected => baseline.verdicts.reject(revision),
+        _ if is_rejected && has_revision => baseline.verdicts.reject(revision),
+        _ if is_rejected => baseline.verdicts.reject_commit(revision),
         State::Applied | State::ApplyErrored => baseline.verdicts.accept(revision),
         State::NoChanges => baseline.verdicts.record_no_changes(revision, is_approved),
         _ => {}

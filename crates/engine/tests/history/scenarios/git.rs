@@ -339,6 +339,17 @@ fn outage_does_not_hide_rejection_or_rollback() {
 }
 
 #[test]
+fn rejection_from_an_outage_survives_an_unrelated_push() {
+    net(Manual, &[])
+        // The destroy only delays the next run's fetch until the outage is over.
+        .perform(&[PUSH_PROD, Slow(Net, Command::Plan), User(Net, Queue(Kind::Destroy))])
+        .after(&[Forge(Outage::GitDown), User(Net, RUN), Heal, Resume])
+        .after(&[User(Net, Discard), PUSH_PROD, Configure(Net, Auto)])
+        .after(&[User(Net, RUN)])
+        .expect_runs(Net, &[NoChanges, DISCARDED, NeedsConfirmation]);
+}
+
+#[test]
 fn run_from_an_outage_follows_later_pushes() {
     world(&[(Net, Manual), (App, Manual)], DependsOn, &[])
         .after(&[User(App, RUN), Git(Push(&[(App, B)]))])
