@@ -86,6 +86,17 @@ fn approved_plan_waits_for_the_freeze_and_is_repeated_after_a_day() {
 }
 
 #[test]
+fn plan_only_run_between_two_approvals_loses_neither() {
+    with_rule(1, false)
+        .after(&[Control(StartFreeze), Git(Push(&[(Net, B)]))])
+        .after(&[approve(Bob), User(Net, Operation::Queue(Kind::PlanOnly))])
+        .after(&[approve(Ada), Control(Day)])
+        .after(&[Control(EndFreezes)])
+        .after(&[Ticks(3)])
+        .expect_applies(1);
+}
+
+#[test]
 fn confirmation_carries_over_a_commit_of_another_workspace() {
     let (workspaces, features) = (vec![(Net, Mode::Manual), (App, Mode::Manual)], Vec::new());
     World::new(Setup { workspaces, link: Link::Independent, features, agents: 0 })

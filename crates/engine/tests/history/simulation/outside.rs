@@ -12,7 +12,7 @@ use super::plan::Plan;
 use super::repository::{Commit, File, Repository};
 use crate::oracle::ledger::Ledger;
 use crate::oracle::revisions::Revisions;
-use crate::settings::{Link, Settings, Workspace};
+use crate::settings::{Kind, Link, Settings, Workspace};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Command {
@@ -78,6 +78,8 @@ impl Outside {
                 && !record.confirmations.is_empty()
                 && record.applied_in.is_none()
                 && !record.is_rejected
+                // No run takes the place of one outside the queue.
+                && !matches!(record.kind, Kind::PlanOnly | Kind::Saved)
                 // A confirmation that is about to be refused can name a run without a plan.
                 && self.plans.get(id).is_some_and(|plan| plan.changes() == changes)
                 && self.checkouts[id].workspace == workspace
