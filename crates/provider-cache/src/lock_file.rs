@@ -1,6 +1,6 @@
 //! The dependency lock file. It is edited by insertion only, so the engine still validates everything the user wrote.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use hcl_reader::{Block, Kind};
@@ -23,9 +23,13 @@ pub(crate) struct Locked {
     insertion: Insertion,
 }
 
-/// The byte offset at which a hash can be added.
+/// The byte offsets at which a hash can be added.
 enum Insertion {
-    Element(usize),
+    /// The start of each hash, and the end of the last.
+    Element {
+        starts: Vec<usize>,
+        end: usize,
+    },
     Attribute(usize),
 }
 
@@ -54,25 +58,36 @@ impl LockFile {
         self.entries.get(&address.to_string())
     }
 
-    /// Returns the lock file's text with `selections` added, or `None` if it already has them.
+    /// Returns the lock file's text with `selections` added, or `None` if it already has them. Hashes stay
+    /// sorted, because `init` would otherwise rewrite the whole file.
     pub(crate) fn completed(&self, selections: &[Selection]) -> Option<String> {
         let mut edits = Vec::new();
         for Selection { address, version, hashes, .. } in selections {
             let locked = self.get(address);
-            let missing =
-                hashes.iter().filter(|hash| locked.is_none_or(|locked| !locked.hashes.contains(hash)));
-            let elements: String = missing.flat_map(|hash| ["\"", hash, "\",\n    "]).collect();
-            let hashes = format!("hashes = [\n    {}\n  ]\n", elements.trim_end());
-            edits.push(match locked {
-                _ if elements.is_empty() => continue,
-                Some(Locked { insertion: Insertion::Element(at), .. }) => (*at, elements),
-                Some(Locked { insertion: Insertion::Attribute(at), .. }) => (*at, format!("{hashes}  ")),
+            let missing = BTreeSet::from_iter(
+                hashes.iter().filter(|hash| locked.is_none_or(|locked| !locked.hashes.contains(hash))),
+            );
+            let elements: String = missing.iter().flat_map(|hash| ["    \"", hash, "\",\n"]).collect();
+            let attribute = format!("hashes = [\n{elements}  ]\n");
+            match locked {
+                _ if missing.is_empty() => {}
+                Some(Locked { insertion: Insertion::Element { starts, end }, hashes, .. }) => {
+                    edits.extend(missing.into_iter().map(|hash| {
+                        match hashes.iter().zip(starts).find(|(next, _)| *next > hash) {
+                            Some((_, at)) => (*at, format!("\"{hash}\",\n    ")),
+                            None => (*end, format!(",\n    \"{hash}\"")),
+                        }
+                    }));
+                }
+                Some(Locked { insertion: Insertion::Attribute(at), .. }) => {
+                    edits.push((*at, format!("{attribute}  ")))
+                }
                 None => {
                     let block =
-                        format!("\nprovider \"{address}\" {{\n  version = \"{version}\"\n  {hashes}}}\n");
-                    (self.text.len(), block)
+                        format!("\nprovider \"{address}\" {{\n  version = \"{version}\"\n  {attribute}}}\n");
+                    edits.push((self.text.len(), block));
                 }
-            });
+            }
         }
         edits.sort();
         let mut text = self.text.clone();
@@ -88,7 +103,8 @@ fn decode(block: &Block<'_>, text: &str) -> Option<(String, Locked)> {
     let (hashes, insertion) = match block.body.attribute("hashes") {
         Some(hashes) => {
             let Kind::List(elements) = &hashes.value.kind else { return None };
-            let insertion = Insertion::Element(elements.first()?.span.start);
+            let starts = elements.iter().map(|element| element.span.start).collect();
+            let insertion = Insertion::Element { starts, end: elements.last()?.span.end };
             (serde_json::from_value(hashes.value.to_json().ok()?).ok()?, insertion)
         }
         // A single-line block cannot take a second attribute.
@@ -97,4 +113,27 @@ fn decode(block: &Block<'_>, text: &str) -> Option<(String, Locked)> {
     };
     let version = Version::parse(version.value.to_json().ok()?.as_str()?).ok()?;
     Some((block.labels.first()?.as_str().to_owned(), Locked { version, hashes, insertion }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hashes_stay_sorted() {
+        let file = |hashes: &[&str]| {
+            let list = format!("hashes = [\n    \"{}\",\n  ]", hashes.join("\",\n    \""));
+            format!("\nprovider \"a.example/b/c\" {{\n  version = \"1.0.0\"\n  {list}\n}}\n")
+        };
+        for before in [String::new(), file(&["h1:a"]), file(&["h1:b"]), file(&["h1:a", "h1:c"])] {
+            let selection = Selection {
+                address: Address { host: "a.example".into(), namespace: "b".into(), name: "c".into() },
+                version: Version::parse("1.0.0").unwrap(),
+                hashes: ["h1:c", "h1:a", "h1:b"].map(String::from).into(),
+                package: None,
+            };
+            let completed = LockFile::parse(before).ok().unwrap().completed(&[selection]);
+            assert_eq!(completed, Some(file(&["h1:a", "h1:b", "h1:c"])));
+        }
+    }
 }

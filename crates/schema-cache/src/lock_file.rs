@@ -42,10 +42,10 @@ impl Removal {
 }
 
 fn without_hash(text: &str, hash: &str) -> String {
-    match text.split_once(&format!("\"{hash}\",")) {
-        Some((before, after)) if after.trim_start().starts_with(']') => [before.trim_end(), after].concat(),
-        Some((before, after)) => [before, after.trim_start()].concat(),
-        None => text.to_owned(),
+    let Some((before, after)) = text.split_once(&format!("\"{hash}\"")) else { return text.to_owned() };
+    match after.trim_start_matches(',').trim_start() {
+        next if next.starts_with('"') => [before, next].concat(),
+        _ => [before.trim_end().trim_end_matches(','), after].concat(),
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
         for hashes in [["x", "a", "b"], ["a", "x", "b"], ["a", "b", "x"]] {
             assert_eq!(without_hash(&list(&hashes), "x"), list(&["a", "b"]));
         }
-        assert_eq!(without_hash("hashes = [\"x\",\n    \"a\"]", "x"), "hashes = [\"a\"]");
+        assert_eq!(without_hash("hashes = [\"a\",\n    \"x\"]", "x"), "hashes = [\"a\"]");
         assert_eq!(without_hash(&list(&["a"]), "x"), list(&["a"]));
     }
 
