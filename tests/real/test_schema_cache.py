@@ -11,7 +11,7 @@ from harness import reference
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
 from harness.terragrunt import INCLUDE, repository
-from harness.tools import ENGINES, PACKED, filesystem_mirror
+from harness.tools import ENGINES, OLDER, PACKED, filesystem_mirror
 from harness.util import execute, wait_for
 
 USED = "- Using the schema cache"
@@ -59,8 +59,8 @@ def daemon(daemon):
     return daemon
 
 
-def declare(daemon, moto, name, main, environment=None, **settings):
-    files = {"providers.tf": PROVIDERS, "main.tf": main, "child/main.tf": CHILD}
+def declare(daemon, moto, name, main, environment=None, child=CHILD, **settings):
+    files = {"providers.tf": PROVIDERS, "main.tf": main, "child/main.tf": child}
     daemon.workspace(
         name, files, environment=moto.env | {"NO_PROXY": "127.0.0.1"} | (environment or {}), **settings
     )
@@ -127,6 +127,44 @@ def test_plans_and_states_equal_those_without_the_cache(daemon, moto, engine_nam
     assert actions["aws_cloudwatch_log_group.this"] == ["delete"]
     for step in ("terraform plan", "terraform show", "terraform apply"):
         assert results["on", "memory"][step] < 0.8 * results["off", "memory"][step], step
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine_name", ["terraform-1.11", "tofu"])
+def test_provider_upgrade(daemon, moto, engine_name):
+    daemon.start()
+    results = {"on": [], "off": []}
+    for name, documents in results.items():
+        moto.reset()
+        for mirror, main in ((OLDER, TOPIC + LOGS), (PACKED, TOPIC + PARAMETER)):
+            daemon.terraformrc(filesystem_mirror(mirror))
+            declare(daemon, moto, name, main, terraform=ENGINES[engine_name])
+            if mirror == OLDER:
+                set_cache(daemon, name == "on")
+            run = daemon.apply(name)
+            state = json.loads(daemon.cli("state", "pull", name).stdout)
+            documents += [comparable(run.plan_json()), comparable(state)]
+            # Version 6 adds this attribute to every resource.
+            assert ("region" in state["resources"][0]["instances"][0]["attributes"]) == (mirror == PACKED)
+            if name == "on":
+                assert_served(run)
+                assert FILLED in run.log()
+    assert results["on"] == results["off"]
+
+
+@pytest.mark.slow
+def test_a_module_sees_the_lock_file_as_without_the_cache(daemon, moto):
+    main = MODULE + 'output "lock" { value = module.child.lock }\n'
+    child = 'output "lock" { value = file("${path.root}/.terraform.lock.hcl") }\n'
+    declare(daemon, moto, "app", main, child=child)
+    daemon.start()
+    run = daemon.run("app").expect("Needs Confirmation")
+    assert f"{REPEATED}: the configuration reads its lock file" in run.log()
+    daemon.kill()
+    daemon.start()
+    run.confirm().expect("Applied")
+    set_cache(daemon, False)
+    daemon.run("app").expect("No Changes")
 
 
 @pytest.mark.slow

@@ -9,6 +9,8 @@ from .util import execute, write_files
 TOOLS = Path(os.environ["SIGNALBOX_TEST_TOOLS"])
 UNPACKED = TOOLS / "base/plugins"
 PACKED = TOOLS / "packed"
+# The previous major version of the AWS provider, for slow tests.
+OLDER = TOOLS / "older/packed"
 OPA = TOOLS / "opa/bin/opa"
 ENGINES = {
     "terraform-1.5": TOOLS / "terraform-1.5/bin/terraform",
