@@ -114,6 +114,7 @@ manifests:
 # With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, `agents` measures agents,
 # `changes` times reviews, searches and one commit across workspaces, `terragrunt` compares units with `run --all`,
 # `monorepo` measures the CPU time and storage of runs in repositories with thousands of root modules,
+# `fleet` compares 20 AWS workspaces with `xargs` and Terragrunt,
 # `wide` measures what a change to every root costs the daemon and other users,
 # `resources` times the pages of a large state with a long history,
 # `builds` compares binaries, and `cluster` compares PostgreSQL and S3 with SQLite, and times failovers.

@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import re
 import shutil
 import threading
 import time
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
+from harness import reference
 from harness.aws import Moto
 from harness.daemon import Daemon
 from harness.registry import Package
@@ -29,6 +31,7 @@ resource "aws_ssm_parameter" "revision" {
 }
 """
 LOCK_FILE = ".terraform.lock.hcl"
+COMMANDS = ("init -input=false", "plan -out=plan", "show -json plan", "apply plan")
 SAMPLE_SECONDS = 0.1
 TARGETS = {"elapsed s": 0.35, "CPU s": 0.35, "peak MB": 0.5}
 
@@ -50,10 +53,43 @@ def anonymous_megabytes(excluded: set[int]) -> float:
     return total / 1024
 
 
-class Benchmark:
-    """Each variant applies one change to its own parameter, and returns the CPU seconds per step."""
+@dataclass
+class Parameter:
+    """Each variant changes a parameter of its own."""
 
-    def __init__(self, directory: Path, moto: Moto) -> None:
+    moto: Moto
+
+    def files(self, name: str, revision: int) -> dict[str, str]:
+        return {"main.tf": PARAMETER.replace("NAME", name).replace("REVISION", str(revision))}
+
+    def verify(self, name: str, revision: int) -> None:
+        assert self.moto.client("ssm").get_parameter(Name=name)["Parameter"]["Value"] == str(revision)
+
+
+class Reference:
+    """All variants change a default tag of the same resources."""
+
+    def __init__(self, moto: Moto) -> None:
+        self.moto = moto
+        reference.prepare(moto, "dev")
+
+    def files(self, name: str, revision: int) -> dict[str, str]:
+        files = reference.files(self.moto, "dev")
+        files["moto_override.tf"] = re.sub("endpoints {.*", "", files["moto_override.tf"])
+        if revision:
+            files["main.tf"] = files["main.tf"].replace('"platform"', f'"{name}-{revision}"')
+        return files
+
+    def verify(self, name: str, revision: int) -> None:
+        tagged = [{"Name": "tag:Team", "Values": [f"{name}-{revision}"]}]
+        assert self.moto.client("ec2").describe_vpcs(Filters=tagged)["Vpcs"]
+
+
+class Benchmark:
+    """Each variant applies one change, and returns the CPU seconds per step."""
+
+    def __init__(self, directory: Path, moto: Moto, configuration: Parameter | Reference) -> None:
+        self.configuration = configuration
         self.directory = directory
         self.lock_file: dict[str, str] = {}
         self.terraform = Engine(directory / "terraform-home")
@@ -72,9 +108,12 @@ class Benchmark:
         self.daemon.start()
 
     def files(self, name: str, revision: int) -> dict[str, str]:
-        return self.lock_file | {
-            "main.tf": PARAMETER.replace("NAME", name).replace("REVISION", str(revision))
-        }
+        return self.lock_file | self.configuration.files(name, revision)
+
+    def share_state(self) -> None:
+        state = self.daemon.cli("state", "pull", "bench").stdout
+        for name in ("fresh", "warm"):
+            write_files(self.directory / name, {"terraform.tfstate": state})
 
     def measure(self, variant: Callable[[int], dict[str, float]], revision: int) -> Cost:
         # Do not charge one variant for writing another's provider to disk.
@@ -111,27 +150,29 @@ class Benchmark:
 
     def _by_hand(self, name: str, revision: int) -> dict[str, float]:
         checkout, steps = write_files(self.directory / name, self.files(name, revision)), {}
-        for command in ("init -input=false", "plan -out=plan", "show -json plan", "apply plan"):
+        for command in COMMANDS:
             before = own_cpu_seconds()
             self.terraform(checkout, *command.split())
             steps[f"terraform {command.split()[0]}"] = own_cpu_seconds() - before
         return steps
 
 
-def measure(benchmark: Benchmark, moto: Moto, rounds: int) -> dict[str, list[Cost]]:
+def measure(benchmark: Benchmark, rounds: int) -> dict[str, list[Cost]]:
     variants = [benchmark.signalbox, benchmark.fresh, benchmark.warm]
     samples: dict[str, list[Cost]] = {variant.__name__: [] for variant in variants}
     samples["cold cache"] = [benchmark.measure(benchmark.signalbox, 0)]
+    if isinstance(benchmark.configuration, Reference):
+        benchmark.share_state()
     for revision in range(1, rounds + 1):
         for variant in variants:
             name = variant.__name__
             samples[name].append(benchmark.measure(variant, revision))
-            assert moto.client("ssm").get_parameter(Name=name)["Parameter"]["Value"] == str(revision)
+            benchmark.configuration.verify(name, revision)
         variants.append(variants.pop(0))
     return samples
 
 
-def report(samples: dict[str, list[Cost]]) -> bool:
+def report(samples: dict[str, list[Cost]], has_targets: bool) -> bool:
     """Returns whether the targets are met."""
     steps = dict.fromkeys(step for runs in samples.values() for run in runs for step in run.steps)
     print(f"\n{'median':32}" + "".join(f"{name:>12}" for name in samples))
@@ -142,33 +183,32 @@ def report(samples: dict[str, list[Cost]]) -> bool:
     print('\n"cold cache" is the first Signalbox run. It is not part of the ratios.')
     is_met = True
     for name, description in (("fresh", "fresh checkout"), ("warm", "warm directory")):
+        is_target = has_targets and name == "warm"
         for row, target in TARGETS.items():
             pairs = zip(samples["signalbox"], samples[name], strict=True)
             ratios = [ours.totals[row] / theirs.totals[row] for ours, theirs in pairs]
             figure = f"{median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
-            print(
-                f"Signalbox / {description}, {row}: {figure}"
-                + (f", target {target}" if name == "warm" else "")
-            )
-            is_met &= name != "warm" or median(ratios) <= target
+            print(f"Signalbox / {description}, {row}: {figure}" + (f", target {target}" if is_target else ""))
+            is_met &= not is_target or median(ratios) <= target
     return is_met
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="runs of each variant (default: 3)")
-    rounds = parser.parse_args().rounds
-    if rounds < 1:
+    parser.add_argument("--reference", action="store_true", help="use the reference configuration")
+    arguments = parser.parse_args()
+    if arguments.rounds < 1:
         parser.error("--rounds must be at least 1")
 
     directory = Path.home()
     with ExitStack() as stack:
         moto = stack.enter_context(closing(Moto(directory / "moto.log")))
-        benchmark = Benchmark(directory, moto)
+        benchmark = Benchmark(directory, moto, Reference(moto) if arguments.reference else Parameter(moto))
         stack.callback(benchmark.daemon.stop)
         version = benchmark.terraform.json(directory, "version", "-json")["terraform_version"]
         print(f"terraform {version}, AWS provider {Package.installed('aws').version}, {os.cpu_count()} cores")
-        is_met = report(measure(benchmark, moto, rounds))
+        is_met = report(measure(benchmark, arguments.rounds), has_targets=not arguments.reference)
     raise SystemExit(0 if is_met else 1)
 
 
