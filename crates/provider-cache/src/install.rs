@@ -6,17 +6,18 @@ use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::{fs, thread};
 
+use schema_cache::workdir::{self, LOCK_FILE};
 use versions::{Engine, Version};
 
 use crate::address::{Address, default_registry};
 use crate::cache::{self, Entry, Slot};
 use crate::constraint::Constraints;
 use crate::error::{Bypass, Error};
-use crate::lock_file::{LOCK_FILE, LockFile, Locked, Selection};
+use crate::lock_file::{LockFile, Locked, Selection};
 use crate::request::{InstallRequest, SchemaRequest};
 use crate::requirements::{self, Requirements};
 use crate::source::{Offer, Source, Sources};
-use crate::{fast_init, fast_show, schemas, workdir};
+use crate::{fast_init, fast_show, schemas};
 
 const PARALLEL_INSTALLS: usize = 6;
 

@@ -31,7 +31,6 @@ mod request;
 mod requirements;
 mod schemas;
 mod source;
-mod workdir;
 
 pub use cache::{request_verification, trim};
 pub use error::Error;

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use hcl_reader::{Block, Kind};
+use schema_cache::workdir::LOCK_FILE;
 use versions::Version;
 
 use crate::address::Address;
 use crate::error::Bypass;
-
-pub(crate) const LOCK_FILE: &str = ".terraform.lock.hcl";
 
 pub(crate) struct LockFile {
     text: String,

@@ -26,6 +26,7 @@ mod relay;
 mod schemas;
 mod stub;
 mod types;
+pub mod workdir;
 mod wrapper;
 
 pub use error::Error;

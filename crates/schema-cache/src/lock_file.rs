@@ -12,7 +12,7 @@ use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
-const LOCK_FILE: &str = ".terraform.lock.hcl";
+use crate::workdir::{self, LOCK_FILE};
 
 /// How to remove the launcher from a run.
 #[derive(Serialize, Deserialize)]
@@ -33,11 +33,9 @@ impl Removal {
 
     /// Leaves the root module as it would be without the schema cache.
     pub(crate) fn perform(&self, root: &Path) -> io::Result<()> {
-        let link = root.join(&self.link);
-        files::remove_tree(&link)?;
-        std::os::unix::fs::symlink(&self.package, link)?;
-        let lock_file = root.join(LOCK_FILE);
-        fs::write(&lock_file, without_hash(&fs::read_to_string(&lock_file)?, &self.hash))
+        workdir::link(root, &self.link, &self.package)?;
+        let text = fs::read_to_string(root.join(LOCK_FILE))?;
+        workdir::replace_lock_file(root, &without_hash(&text, &self.hash))
     }
 }
 
@@ -62,17 +60,23 @@ impl Watch {
         Ok(Self { schemas: inotify::add_watch(&events, schemas, WatchFlags::OPEN)?, events })
     }
 
-    /// Whether the lock file may have been opened after the stub started.
-    pub(crate) fn saw_late_read(self) -> bool {
+    /// Why the configuration may have read the lock file, if it may have.
+    ///
+    /// Without a start of the stub, its reads cannot be told from the engine's. That is harmless only if there is no plan,
+    /// as after a syntax error.
+    pub(crate) fn doubt(self, has_plan: bool) -> Option<&'static str> {
         let mut buffer = [MaybeUninit::uninit(); 4096];
         let mut events = inotify::Reader::new(&self.events, &mut buffer);
         let mut has_stub_started = false;
         loop {
             match events.next() {
                 Ok(event) if event.wd() == self.schemas => has_stub_started = true,
-                Ok(event) if has_stub_started || event.events() != ReadFlags::OPEN => return true,
+                Ok(event) if has_stub_started || event.events() != ReadFlags::OPEN => {
+                    return Some("the configuration reads its lock file");
+                }
                 Ok(_) => {}
-                Err(error) => return error != Errno::AGAIN,
+                Err(Errno::AGAIN) if has_stub_started || !has_plan => return None,
+                Err(_) => return Some("cannot tell whether the configuration reads its lock file"),
             }
         }
     }
@@ -93,20 +97,24 @@ mod tests {
     }
 
     #[test]
-    fn only_a_read_after_the_stub_counts() {
+    fn only_reads_before_the_stub_are_the_engines() {
         let root = tempfile::tempdir().unwrap();
         let (lock_file, schemas) = (root.path().join(LOCK_FILE), root.path().join("schemas"));
-        let is_late = |reads: &[&Path]| {
+        let is_doubted = |reads: &[&Path], has_plan| {
             fs::write(&lock_file, "").unwrap();
             fs::write(&schemas, "").unwrap();
             let watch = Watch::start(root.path(), &schemas).unwrap();
             for path in reads {
                 fs::read(path).unwrap();
             }
-            fs::remove_file(&schemas).unwrap();
-            watch.saw_late_read()
+            if reads.contains(&schemas.as_path()) {
+                fs::remove_file(&schemas).unwrap();
+            }
+            watch.doubt(has_plan).is_some()
         };
-        assert!(!is_late(&[&lock_file, &lock_file, &schemas]));
-        assert!(is_late(&[&lock_file, &schemas, &lock_file]));
+        assert!(!is_doubted(&[&lock_file, &lock_file, &schemas], true));
+        assert!(is_doubted(&[&lock_file, &schemas, &lock_file], true));
+        assert!(is_doubted(&[&lock_file], true));
+        assert!(!is_doubted(&[&lock_file], false));
     }
 }

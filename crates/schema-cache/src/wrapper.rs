@@ -131,11 +131,8 @@ impl Wrapper {
         let status = relay.run(served).await?;
         held.rewind()?;
         held.read_to_end(&mut errors)?;
-        let doubt = if watch.is_some_and(Watch::saw_late_read) {
-            Some("the configuration reads its lock file".to_owned())
-        } else {
-            self.doubt(status, &errors, &selection.omitted)
-        };
+        let doubt = watch.and_then(|watch| watch.doubt(self.plan.exists())).map(str::to_owned);
+        let doubt = doubt.or_else(|| self.doubt(status, &errors, &selection.omitted));
         let Some(doubt) = doubt.filter(|_| !relay.was_interrupted()) else {
             let _ = io::stderr().write_all(&errors);
             return Ok(status);
