@@ -29,6 +29,8 @@ async fn missing_state_makes_backup_incomplete() {
         assert!(said.contains(&digest) && said.contains("workspace net) is missing"), "{said}");
         assert_eq!(serde_json::from_slice::<Value>(&output.stdout).unwrap()["complete"], false);
     };
+    let misplaced = run_with_config(&world, &["backup", &file(&world, "absent/backup.tar.gz")]);
+    assert!(String::from_utf8_lossy(&misplaced.stderr).contains("absent does not exist"));
     fails(&world, "backup");
     world.kill_daemon();
     fs::remove_dir_all(world.data_dir()).unwrap();

@@ -192,6 +192,11 @@ async fn opa_override_requires_overridable_set() {
     world.api("owner", "POST", &format!("policy-sets/{set}/relationships/policies"), policies).await;
     let run = world.reaches(&world.queue("net").await, "Plan Errored").await;
     assert!(world.log(&run, Stage::PolicyCheck).await.contains("never (hard-mandatory)"));
+    for code in [&[][..], &["policy-failed", "--reason=urgent"]] {
+        let output = world.cli("owner").args(["run", "override", &run.id]).args(code).output().unwrap();
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(error.contains("a hard-mandatory failure cannot be overridden"), "{error}");
+    }
     for change in [json!({ "overridable": true }), json!({ "description": "it stays so" })] {
         world
             .api("owner", "PATCH", &format!("policy-sets/{set}"), json!({ "data": { "attributes": change } }))

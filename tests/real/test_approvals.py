@@ -73,6 +73,9 @@ def test_authors_cannot_approve(daemon, repository):
     run.act("discard")
     # The discarded pull request is still part of the next plan. Bob can approve only the new one.
     run, rule = rule_of(daemon, merge(repository, "huge", "maintainer", "rebase"))
+    shown = daemon.cli("run", "show", run.id, token="bob").stdout
+    assert len(shown.partition("The plan ships these commits\n")[2].split("\n\n")[0].splitlines()) == 2, shown
+    assert "have an approver confirm it" in shown
     assert rule == (1, ["bob", "cyd"])
     daemon.cli("run", "confirm", run.id, "--yes", token="bob")
     assert "needs-approval" in run.codes()

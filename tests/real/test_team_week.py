@@ -692,6 +692,7 @@ def fix_an_emergency(pair: Pair) -> None:
     run = pair.waiting(EMERGENCY, "prod-app")
     command = suggested_override(pair.ada("run", "show", run.id), "Incident 42", "frozen", "needs-approval")
     assert "owners" in pair.bob(*command, status=1)
+    assert EMERGENCY in pair.bob("run", "show", run.id).partition("The plan ships these commits")[2]
     assert {"frozen", "needs-approval"} <= set(run.codes())
 
     assert EMERGENCY in pair.ada(*command).partition("An override ships these commits")[2]

@@ -37,6 +37,7 @@ struct PoolAgent {
 /// If it cannot start, or the daemon rejects it. Running executions finish first; the next start reports their results.
 pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), Error> {
     let mut agent = PoolAgent::open(options)?;
+    tracing::info!(data_dir = %agent.shared.data_dir.path.display(), "the agent has started");
     let mut failures = 0;
     let rejection = loop {
         agent.start_tasks();

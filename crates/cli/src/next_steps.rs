@@ -2,7 +2,7 @@
 
 use client::{Progress, Run, Stage};
 use lifecycle::State;
-use lifecycle::catalog::BlockerKind;
+use lifecycle::catalog::{BlockerKind, ReasonKind};
 
 /// A suggested command and its description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +41,10 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
         }
     };
     step(run.can_override(), override_command(id, "policy-failed"), "override the failed policies");
-    step(run.can_confirm(), confirm_command(id), "apply the plan");
+    let needs_approval =
+        run.wait_reasons().iter().any(|one| one.code == ReasonKind::Unapproved.description().code);
+    let confirm = if needs_approval { "have an approver confirm it" } else { "apply the plan" };
+    step(run.can_confirm(), confirm_command(id), confirm);
     let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
     // One code is enough: the override ends every wait for other workspaces.

@@ -46,7 +46,7 @@ pub enum Ancestry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Objection {
-    #[error("a user discarded or canceled an earlier run of this code")]
+    #[error("an earlier run of this code was discarded or canceled")]
     Rejected,
     #[error("the commit is a rollback to older code")]
     Rollback,

@@ -181,6 +181,10 @@ impl Illegal {
     fn reason(&self) -> String {
         let name = self.state.name();
         match (self.event, self.state) {
+            (Event::Override, State::PlanErrored(Stage::PolicyCheck)) => {
+                "a hard-mandatory failure cannot be overridden: change the code or the policy, and start a new run"
+                    .to_owned()
+            }
             (event, state) if state.is_final() => {
                 format!("{} is not possible: the run has finished ({name})", event.name())
             }

@@ -9,7 +9,7 @@ pub(crate) struct OverrideForm {
     pub(crate) choices: Vec<RunOverride>,
     /// The choices, and the overrides that the user cannot make.
     pub(crate) all: Vec<RunOverride>,
-    /// What the choices would ship.
+    /// What an override or an approval would ship.
     pub(crate) commits: UnappliedCommits,
 }
 
@@ -21,7 +21,7 @@ impl OverrideForm {
         let all = client.overrides(&run.id).await?;
         let choices = Vec::from_iter(all.iter().filter(|one| one.refusal.is_none()).cloned());
         // The run must stay readable while its repository is not.
-        let ships = choices.iter().any(|one| one.ships);
+        let ships = all.iter().any(|one| one.ships);
         let commits = if ships { client.unapplied_commits(&run.id).await.ok() } else { None };
         Ok(Self { choices, all, commits: commits.unwrap_or_default() })
     }

@@ -46,7 +46,8 @@ async fn checks_every_code_before_it_overrides_any() {
     override_as("owner", "policy-failed upstream-failed --reason x", 1, "has policy-failed and frozen");
     override_as("owner", "frozen --reason x", 1, "also override policy-failed");
     override_as("operator", "frozen policy-failed --reason x", 1, "not authorized");
-    fails(world, "owner", "run override net frozen policy-failed --reason x", 1, "add --yes");
+    let hint = format!("{id} frozen policy-failed --reason TEXT; or add --yes");
+    fails(world, "owner", "run override net frozen policy-failed --reason x", 1, &hint);
     assert_eq!(world.run(&obstacle.run).await.state_name(), "Policy Override");
 
     for (answer, status) in [("no\n", 3), ("yes\n", 0)] {

@@ -85,6 +85,9 @@ fn fails_if_nothing_matches() {
         .assert_code(0)
         .assert_stdout("? - new/p.sentinel [no test files]")
         .assert_stderr("no test cases");
+    desk.write("new/q.sentinel", "main = true\n");
+    desk.write("new/test/q/pass.hcl", "test {\n  rules = { main = true }\n}\n");
+    desk.run("test new").assert_code(0).assert_stderr("1 passed, 0 failed; 1 of the policies had no cases");
 }
 
 #[test]

@@ -35,8 +35,8 @@ async fn read(on: OnAssessment, _: AuthorizedRequest) -> Result<One<AssessmentAt
 async fn current(on: OnWorkspace, _: AuthorizedRequest) -> Result<One<AssessmentAttributes>> {
     let id = on.workspace.id;
     let assessment = on.reader.api.watcher().assessments(Some(&[id])).await?.remove(&id);
-    Ok(resource(id, &assessment.ok_or_else(|| ApiError::absent("this workspace has had no drift check"))?)
-        .into())
+    let none = "this workspace has had no drift check; checks need drift detection and an applied run";
+    Ok(resource(id, &assessment.ok_or_else(|| ApiError::absent(none))?).into())
 }
 
 async fn assess(on: OnWorkspace, _: AuthorizedRequest) -> Result<NoContent> {

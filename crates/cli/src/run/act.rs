@@ -78,7 +78,13 @@ pub(super) async fn confirm(
 }
 
 /// Refuses to confirm a plan unseen: the name `meant` may now resolve to a different run than the one that the user reviewed.
-pub(super) fn require_reviewed(meant: &str, id: &str, verb: &str, context: &Context) -> Result<(), Failure> {
+/// `command` is the same action with the ID.
+pub(super) fn require_reviewed(
+    meant: &str,
+    id: &str,
+    command: &str,
+    context: &Context,
+) -> Result<(), Failure> {
     if context.output.can_prompt || meant.starts_with("run-") {
         return Ok(());
     }
@@ -86,7 +92,7 @@ pub(super) fn require_reviewed(meant: &str, id: &str, verb: &str, context: &Cont
         format!(
             "{meant} now refers to {id}, and there is no terminal to confirm that this is the plan that you reviewed"
         ),
-        format!("name the run: signalbox run {verb} {id}; or add --yes"),
+        format!("name the run: {command}; or add --yes"),
     ))
 }
 

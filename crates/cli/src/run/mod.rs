@@ -26,7 +26,8 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
             if !yes {
-                act::require_reviewed(&meant, &action.run.run, "confirm", context)?;
+                let id = &action.run.run;
+                act::require_reviewed(&meant, id, &crate::next_steps::confirm_command(id), context)?;
             }
             Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
         }

@@ -33,7 +33,7 @@ async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context
     if args.codes.iter().all(|code| chosen.iter().any(|one| one.code == *code)) {
         let confirms = chosen.iter().any(|one| one.confirms);
         if confirms && !args.yes {
-            require_reviewed(meant, id, "override", context)?;
+            require_reviewed(meant, id, &override_command(id, &args.codes.join(" ")), context)?;
         }
         let prompts = output.can_prompt && !args.yes;
         if confirms && prompts {

@@ -71,12 +71,12 @@ impl RunReport {
             [] => Vec::new(),
             _ => client.task_stages(id).await?,
         };
-        // The run must stay readable while its repository is not.
-        let commits =
-            if run.signalbox.is_releasable { client.unapplied_commits(id).await.ok() } else { None };
         let progress = progress::fetch(client, &run).await;
         let edits = if review.is_some() { client.edits(id, &view.filter).await? } else { None };
         let overrides = obstacles::fetch(&run, context).await?;
+        let ships = run.signalbox.is_releasable || overrides.iter().any(|one| one.ships);
+        // The run must stay readable while its repository is not.
+        let commits = if ships { client.unapplied_commits(id).await.ok() } else { None };
         let is_controlled = run.has_changes && !run.is_final() && !run.wait_reasons().is_empty();
         let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
         Ok(Self {
@@ -163,7 +163,8 @@ impl RunReport {
             let _ = write!(text, "\n{}", obstacles::section(&self.overrides, paint));
         }
         if !self.commits.commits.is_empty() {
-            let _ = write!(text, "\n{}", shipped("An override", &self.commits, paint));
+            let action = if run.signalbox.is_releasable { "An override" } else { "The plan" };
+            let _ = write!(text, "\n{}", shipped(action, &self.commits, paint));
         }
         let failed = failed_policies(checks);
         if !failed.is_empty() {

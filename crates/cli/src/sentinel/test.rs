@@ -78,6 +78,10 @@ fn summary(report: &TestReport) -> String {
     if errored > 0 {
         words.push_str(&format!(", {errored} could not be run"));
     }
+    let untested = report.policies.iter().filter(|policy| policy.status() == Status::None).count();
+    if untested > 0 && cases().next().is_some() {
+        words.push_str(&format!("; {untested} of the policies had no cases in test/POLICY/"));
+    }
     format!("{words} ({:.1} ms)", report.duration.as_secs_f64() * 1000.0)
 }
 

@@ -45,7 +45,7 @@ pub(super) fn vcs(
         return refuse(
             &span,
             "`vcs` needs a git source",
-            "add `source \"git\" { … }` to the workspace",
+            "add `source \"git\" { … }` to the workspace, or remove an inherited block with `vcs = null`",
             context,
         );
     };

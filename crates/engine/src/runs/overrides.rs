@@ -1,12 +1,12 @@
 //! The one way to go ahead despite an obstacle. Each obstacle has a code, and keeps its own permission.
 
 use authz::Principal;
-use lifecycle::State;
 use lifecycle::access::Action;
 use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::id::RunId;
 use lifecycle::queue::runs_to_preempt;
 use lifecycle::readiness::{Blocker, Readiness};
+use lifecycle::{Event, Illegal, Stage, State};
 use store::{Run, Workspace};
 
 use crate::runs::request::check_text;
@@ -79,6 +79,13 @@ impl Obstructed<'_> {
     fn find(&self, code: &str) -> Result<Obstacle, Refusal> {
         if let Some((_, obstacle)) = self.codes.iter().find(|(own, _)| *own == code) {
             return Ok(*obstacle);
+        }
+        if self.run.state == State::PlanErrored(Stage::PolicyCheck)
+            && FAILURES.contains(&(code, Obstacle::Policies))
+        {
+            return Err(Refusal::Conflict(
+                Illegal { state: self.run.state, event: Event::Override }.to_string(),
+            ));
         }
         let id = self.run.id.to_string();
         let own = match Vec::from_iter(self.codes.iter().map(|(code, _)| (*code).to_owned())) {

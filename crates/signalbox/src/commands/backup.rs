@@ -23,6 +23,9 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
     }
     let cannot = |error: std::io::Error| Failure::Local(format!("can't write {}: {error}", file.display()));
     let directory = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    if !directory.try_exists().map_err(cannot)? {
+        return Err(Failure::Local(format!("the directory {} does not exist", directory.display())));
+    }
     // Use the destination's file system, which must have room for the whole backup.
     let scratch = tempfile::Builder::new()
         .prefix(".signalbox-backup-")
