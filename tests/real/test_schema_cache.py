@@ -48,7 +48,21 @@ CHILD = 'data "aws_partition" "this" {}\n'
 IMPORT = 'import {\nto = aws_sns_topic.this\nid = "arn:aws:sns:us-east-1:123456789012:topic"\n}\n'
 TOPIC = 'resource "aws_sns_topic" "this" { name = "topic" }\n'
 MOVED = "moved {\nfrom = aws_ssm_parameter.old\nto = aws_ssm_parameter.new\n}\n"
-FIRST = PARAMETER.replace("NAME", "old") + LOGS + MODULE
+# The second output is unknown until the apply.
+OWN_FILES = """
+output "planned" { value = file(".terraform.lock.hcl") }
+output "applied" {
+  value = [
+    for root in [aws_ssm_parameter.old.arn == "" ? "" : "."] :
+    [file("${root}/.terraform.lock.hcl"), fileset(root, ".terraform/providers/*/*/*/*/*/*")]
+  ]
+}
+"""
+ONE_HASH = "".join(
+    f'hook "{when}" {{\nwhen = "{when}"\ncommand = "grep -c h1: .terraform.lock.hcl | grep -x 1"\n}}\n'
+    for when in ("after_init", "after_plan", "before_apply")
+)
+FIRST = PARAMETER.replace("NAME", "old") + LOGS + MODULE + OWN_FILES
 # The log group and the data source remain only in the state.
 SECOND = PARAMETER.replace("NAME", "new") + MOVED + IMPORT + TOPIC
 
@@ -59,8 +73,8 @@ def daemon(daemon):
     return daemon
 
 
-def declare(daemon, moto, name, main, environment=None, child=CHILD, **settings):
-    files = {"providers.tf": PROVIDERS, "main.tf": main, "child/main.tf": child}
+def declare(daemon, moto, name, main, environment=None, **settings):
+    files = {"providers.tf": PROVIDERS, "main.tf": main, "child/main.tf": CHILD}
     daemon.workspace(
         name, files, environment=moto.env | {"NO_PROXY": "127.0.0.1"} | (environment or {}), **settings
     )
@@ -109,7 +123,7 @@ def test_plans_and_states_equal_those_without_the_cache(daemon, moto, engine_nam
         daemon.server["schema_cache"] = name == "on"
         results[name] = []
         for main in (FIRST, SECOND):
-            declare(daemon, moto, name, main, terraform=ENGINES[engine_name])
+            declare(daemon, moto, name, main, terraform=ENGINES[engine_name], blocks=ONE_HASH)
             if main == FIRST:
                 daemon.reload()
             run = daemon.apply(name)
@@ -123,6 +137,8 @@ def test_plans_and_states_equal_those_without_the_cache(daemon, moto, engine_nam
         results[name, "memory"] = peak_memory(daemon.data_dir, run)
 
     assert results["on"] == results["off"]
+    [[_, package]] = results["on"][1]["outputs"]["applied"]["value"]
+    assert any("terraform-provider-aws_v" in path for path in package)
     actions = {one["address"]: one["change"]["actions"] for one in results["on"][2]["resource_changes"]}
     assert actions["aws_cloudwatch_log_group.this"] == ["delete"]
     for step in ("terraform plan", "terraform show", "terraform apply"):
@@ -150,21 +166,6 @@ def test_provider_upgrade(daemon, moto, engine_name):
                 assert_served(run)
                 assert FILLED in run.log()
     assert results["on"] == results["off"]
-
-
-@pytest.mark.slow
-def test_a_module_sees_the_lock_file_as_without_the_cache(daemon, moto):
-    main = MODULE + 'output "lock" { value = module.child.lock }\n'
-    child = 'output "lock" { value = file("${path.root}/.terraform.lock.hcl") }\n'
-    declare(daemon, moto, "app", main, child=child)
-    daemon.start()
-    run = daemon.run("app").expect("Needs Confirmation")
-    assert f"{REPEATED}: the configuration reads its lock file" in run.log()
-    daemon.kill()
-    daemon.start()
-    run.confirm().expect("Applied")
-    set_cache(daemon, False)
-    daemon.run("app").expect("No Changes")
 
 
 @pytest.mark.slow
@@ -223,7 +224,7 @@ def test_another_agent_applies_with_any_setting(daemon, moto, tmp_path):
         set_cache(daemon, True)
         machine.replace("second")
         assert on.confirm().expect("Applied").log().count(USED) == 2
-        assert "the plan was created without it" in off.confirm().expect("Applied").log()
+        assert_served(off.confirm().expect("Applied"))
         machine.replace("third", "--provider-cache-size", "0")
         uncached.confirm().expect("Applied")
     assert len(moto.client("sns").list_topics()["Topics"]) == 3
@@ -253,13 +254,11 @@ def test_external_backends_units_and_hooks(daemon, moto):
 
 @pytest.mark.slow
 def test_each_bypass_is_logged_once(daemon, moto):
-    own_files = 'output "files" { value = length(fileset(path.module, "*")) > 0 }\n'
     declare(daemon, moto, "engine", CHILD, terraform=ENGINES["terraform-1.5"])
-    declare(daemon, moto, "lock", CHILD + own_files)
     declare(daemon, moto, "logging", CHILD, {"TF_LOG": "error"})
     declare(daemon, moto, "typo", TOPIC.replace("aws_sns_topic", "aws_sns_topik"))
     daemon.start()
-    for name, reason in (("engine", "not tested"), ("lock", "own lock file"), ("logging", "TF_LOG is set")):
+    for name, reason in (("engine", "not tested"), ("logging", "TF_LOG is set")):
         run = daemon.run(name, "--plan-only")
         assert run.finished()["error"] is None
         assert (run.log().count(BYPASSED), run.log().count(reason)) == (1, 1), run.log()

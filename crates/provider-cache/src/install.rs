@@ -1,23 +1,22 @@
 //! The installation step.
 
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::{fs, thread};
 
-use schema_cache::workdir::{self, LOCK_FILE};
 use versions::{Engine, Version};
 
 use crate::address::{Address, default_registry};
 use crate::cache::{self, Entry, Slot};
 use crate::constraint::Constraints;
 use crate::error::{Bypass, Error};
-use crate::lock_file::{LockFile, Locked, Selection};
+use crate::lock_file::{LOCK_FILE, LockFile, Locked, Selection};
 use crate::request::{InstallRequest, SchemaRequest};
 use crate::requirements::{self, Requirements};
 use crate::source::{Offer, Source, Sources};
-use crate::{fast_init, fast_show, schemas};
+use crate::{fast_init, fast_show, schemas, workdir};
 
 const PARALLEL_INSTALLS: usize = 6;
 
@@ -145,12 +144,7 @@ impl<'r> Installer<'r> {
             workdir::link(working_dir, &link, &directory).map_err(Error::file("create", &link))?;
             (self.log)(&format!("- Using {address} v{version} in {}", directory.display()));
             self.offer_schemas(address, |_| Err(Bypass::new("the provider is not in the provider cache")));
-            return Ok(Selection {
-                address: address.clone(),
-                version,
-                hashes: vec![h1.clone()],
-                package: None,
-            });
+            return Ok(Selection { address: address.clone(), version, hash: h1.clone(), package: None });
         }
         let offer = sources.iter().find_map(|source| source.offer(&version).transpose());
         let offer =
@@ -168,22 +162,24 @@ impl<'r> Installer<'r> {
         workdir::link(working_dir, &link, &package).map_err(Error::file("create", &link))?;
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
-        let locked = self.lock_file.get(address).map_or(&[][..], |locked| &locked.hashes);
-        let with_launcher = self.offer_schemas(address, |how| {
-            schemas::install(self.request, how, &entry, &link, locked, self.log)
-        });
-        let hashes = [entry.h1()].into_iter().chain(with_launcher).collect();
-        Ok(Selection { address: address.clone(), version, hashes, package: Some(package) })
+        let with_launcher =
+            self.offer_schemas(address, |how| schemas::install(self.request, how, &entry, &link, self.log));
+        Ok(Selection {
+            address: address.clone(),
+            version,
+            hash: entry.h1(),
+            package: with_launcher.or(Some(package)),
+        })
     }
 
     /// Calls `install` if the schema cache is on and covers this provider, and logs why it is not used.
     fn offer_schemas(
         &self,
         address: &Address,
-        install: impl FnOnce(&SchemaRequest) -> Result<String, Bypass>,
-    ) -> Option<String> {
+        install: impl FnOnce(&SchemaRequest) -> Result<PathBuf, Bypass>,
+    ) -> Option<PathBuf> {
         let how = self.request.schemas.as_ref().filter(|_| schemas::covers(address))?;
-        // They could share a package's directory, and with it the launcher.
+        // A run has one launcher.
         let installed = match self.requirements.keys().filter(|other| other.name == address.name).count() {
             1 => install(how),
             _ => Err(Bypass::new(format!("several providers are named {}", address.name))),

@@ -31,6 +31,7 @@ mod request;
 mod requirements;
 mod schemas;
 mod source;
+mod workdir;
 
 pub use cache::{request_verification, trim};
 pub use error::Error;

@@ -1,14 +1,15 @@
 //! The dependency lock file. It is edited by insertion only, so the engine still validates everything the user wrote.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use hcl_reader::{Block, Kind};
-use schema_cache::workdir::LOCK_FILE;
 use versions::Version;
 
 use crate::address::Address;
 use crate::error::Bypass;
+
+pub(crate) const LOCK_FILE: &str = ".terraform.lock.hcl";
 
 pub(crate) struct LockFile {
     text: String,
@@ -36,9 +37,9 @@ enum Insertion {
 pub(crate) struct Selection {
     pub(crate) address: Address,
     pub(crate) version: Version,
-    /// The package's `h1:` hash, and another if it has a launcher.
-    pub(crate) hashes: Vec<String>,
-    /// The run's copy of the package; `None` if it is used in place, where it could still change.
+    /// The package's `h1:` hash.
+    pub(crate) hash: String,
+    /// The run's copy of the package, for `show`; `None` if it is used in place, where it could still change.
     pub(crate) package: Option<PathBuf>,
 }
 
@@ -61,22 +62,15 @@ impl LockFile {
     /// sorted, because `init` would otherwise rewrite the whole file.
     pub(crate) fn completed(&self, selections: &[Selection]) -> Option<String> {
         let mut edits = Vec::new();
-        for Selection { address, version, hashes, .. } in selections {
-            let locked = self.get(address);
-            let missing = BTreeSet::from_iter(
-                hashes.iter().filter(|hash| locked.is_none_or(|locked| !locked.hashes.contains(hash))),
-            );
-            let elements: String = missing.iter().flat_map(|hash| ["    \"", hash, "\",\n"]).collect();
-            let attribute = format!("hashes = [\n{elements}  ]\n");
-            match locked {
-                _ if missing.is_empty() => {}
+        for Selection { address, version, hash, .. } in selections {
+            let attribute = format!("hashes = [\n    \"{hash}\",\n  ]\n");
+            match self.get(address) {
+                Some(locked) if locked.hashes.contains(hash) => {}
                 Some(Locked { insertion: Insertion::Element { starts, end }, hashes, .. }) => {
-                    edits.extend(missing.into_iter().map(|hash| {
-                        match hashes.iter().zip(starts).find(|(next, _)| *next > hash) {
-                            Some((_, at)) => (*at, format!("\"{hash}\",\n    ")),
-                            None => (*end, format!(",\n    \"{hash}\"")),
-                        }
-                    }));
+                    edits.push(match hashes.iter().zip(starts).find(|(next, _)| *next > hash) {
+                        Some((_, at)) => (*at, format!("\"{hash}\",\n    ")),
+                        None => (*end, format!(",\n    \"{hash}\"")),
+                    });
                 }
                 Some(Locked { insertion: Insertion::Attribute(at), .. }) => {
                     edits.push((*at, format!("{attribute}  ")))
@@ -124,15 +118,17 @@ mod tests {
             let list = format!("hashes = [\n    \"{}\",\n  ]", hashes.join("\",\n    \""));
             format!("\nprovider \"a.example/b/c\" {{\n  version = \"1.0.0\"\n  {list}\n}}\n")
         };
-        for before in [String::new(), file(&["h1:a"]), file(&["h1:b"]), file(&["h1:a", "h1:c"])] {
+        let all = ["h1:a", "h1:b", "h1:c"];
+        for hash in all {
+            let before = file(&Vec::from_iter(all.into_iter().filter(|other| *other != hash)));
             let selection = Selection {
                 address: Address { host: "a.example".into(), namespace: "b".into(), name: "c".into() },
                 version: Version::parse("1.0.0").unwrap(),
-                hashes: ["h1:c", "h1:a", "h1:b"].map(String::from).into(),
+                hash: hash.to_owned(),
                 package: None,
             };
             let completed = LockFile::parse(before).ok().unwrap().completed(&[selection]);
-            assert_eq!(completed, Some(file(&["h1:a", "h1:b", "h1:c"])));
+            assert_eq!(completed, Some(file(&all)));
         }
     }
 }

@@ -44,8 +44,6 @@ pub struct InstallRequest {
 pub struct SchemaRequest {
     /// Whether the cache is tested with the engine's version.
     pub is_engine_tested: bool,
-    /// Whether the run has a plan already. That contains the lock file, which therefore must not change.
-    pub is_planned: bool,
     /// The binary that reads a package's schemas.
     pub program: PathBuf,
     /// Its working directory, to which no run can write.

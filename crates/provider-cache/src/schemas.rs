@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use files::Replacement;
 use module_cache::configuration_files;
-use schema_cache::{Removal, Schemas, launcher};
+use schema_cache::{Package, Schemas, Swap, launcher};
 use versions::Engine;
 
 use crate::address::{Address, default_registry};
@@ -18,7 +18,7 @@ use crate::request::{InstallRequest, SchemaRequest};
 
 const MAX_ERROR_BYTES: u64 = 4096;
 
-/// Returns the path of the run's schemas. The file exists only if the provider's package has the launcher.
+/// Returns the path of the run's schemas. The file exists only if the run has a package with the launcher.
 pub fn schemas_file(packages_dir: &Path) -> PathBuf {
     packages_dir.join("schemas")
 }
@@ -29,19 +29,16 @@ pub(crate) fn covers(address: &Address) -> bool {
         && (address.namespace.as_str(), address.name.as_str()) == ("hashicorp", "aws")
 }
 
-/// Adds the launcher to the run's copy of the package, and returns the package's new hash.
+/// Gives the run the schemas and a second copy of the package, with the launcher. Returns that copy's path.
 pub(crate) fn install(
     request: &InstallRequest,
     how: &SchemaRequest,
     entry: &Entry,
     link: &Path,
-    locked: &[String],
     log: &dyn Fn(&str),
-) -> Result<String, Bypass> {
-    let h1 = entry.h1_with(launcher::NAME, launcher::SCRIPT);
+) -> Result<PathBuf, Bypass> {
     let provider = match entry.executables("aws")[..] {
         _ if !how.is_engine_tested => Err("it is not tested with this version of the engine"),
-        _ if how.is_planned && !locked.contains(&h1) => Err("the plan was created without it"),
         _ if !Path::new(launcher::INTERPRETER).exists() => Err("this machine has no /bin/sh"),
         [provider] if provider.starts_with(launcher::PROVIDER_PREFIX) => Ok(provider),
         _ => Err("the package has an unusual layout"),
@@ -56,28 +53,25 @@ pub(crate) fn install(
         let schemas = schemas.map_err(|error| Bypass::new(format!("cannot read the schemas: {error}")))?;
         write(&stored, &schemas, 0o444).map_err(Error::file("write", &stored))?;
     }
-    if !how.is_planned {
-        prepare_removal(request, entry, link, &h1).map_err(Error::file("write", &request.packages_dir))?;
-    }
-    let path = package.join(launcher::NAME);
-    let installed = fs::hard_link(&stored, &own)
-        .or_else(|_| fs::copy(&stored, &own).map(drop))
-        .and_then(|()| write(&path, launcher::SCRIPT.as_bytes(), 0o555));
-    if let Err(error) = installed {
-        // The engine would reject a package with a launcher whose hash is not in the lock file.
-        let _ = (files::remove(&path), files::remove(&own));
-        return Err(Error::file("write", &request.packages_dir)(error).into());
-    }
+    let directory = request.packages_dir.join("with-launcher");
+    let swap = Swap {
+        data_dir: request.data_dir().to_owned(),
+        link: link.to_owned(),
+        original: Package { directory: package, hash: entry.h1() },
+        with_launcher: Package {
+            directory: directory.clone(),
+            hash: entry.h1_with(launcher::NAME, launcher::SCRIPT),
+        },
+    };
+    let install = || {
+        entry.link_again(&request.packages_dir, &directory)?;
+        write(&directory.join(launcher::NAME), launcher::SCRIPT.as_bytes(), 0o555)?;
+        write(&Swap::file(&own), &serde_json::to_vec(&swap)?, 0o444)?;
+        fs::hard_link(&stored, &own).or_else(|_| write(&own, &fs::read(&stored)?, 0o444))
+    };
+    install().map_err(Error::file("write", &request.packages_dir))?;
     log("- Using the schema cache");
-    Ok(h1)
-}
-
-/// A run cannot change its packages, so it gets one without the launcher too.
-fn prepare_removal(request: &InstallRequest, entry: &Entry, link: &Path, hash: &str) -> io::Result<()> {
-    let package = request.packages_dir.join("without-launcher");
-    entry.link_again(&request.packages_dir, &package)?;
-    let removal = Removal { link: link.to_owned(), package, hash: hash.to_owned() };
-    fs::write(Removal::file(&schemas_file(&request.packages_dir)), serde_json::to_vec(&removal)?)
+    Ok(directory)
 }
 
 fn check_root_module(request: &InstallRequest) -> Result<(), Bypass> {

@@ -12,8 +12,8 @@
 //! # Invariants
 //!
 //! - The stub never forwards a call, and answers only with what the same package has returned.
-//! - Without the wrapper, the launcher starts the provider.
-//! - A plan that may have lacked a type, or has read its lock file, is repeated without the launcher. An apply is never repeated.
+//! - Hooks, the configuration and the stored plan never see the launcher or its hash. See [`Swap`].
+//! - A plan that may have lacked a type is repeated without the launcher. An apply is never repeated.
 
 mod error;
 mod grpc;
@@ -25,14 +25,14 @@ mod reader;
 mod relay;
 mod schemas;
 mod stub;
+mod swap;
 mod types;
-pub mod workdir;
 mod wrapper;
 
 pub use error::Error;
-pub use lock_file::Removal;
 pub use obstacles::obstacle_in_root_module;
 pub use reader::{READ, run_read};
 pub use schemas::{MAX_BYTES, Schemas};
 pub use stub::{SERVE, run_serve};
+pub use swap::{Package, Swap};
 pub use wrapper::{Purpose, WRAP, Wrapper, run_wrap};

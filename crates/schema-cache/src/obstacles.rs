@@ -4,19 +4,6 @@ use crate::types::{self, Types};
 
 /// Why a root module with this file cannot use the cache, if it cannot.
 pub fn obstacle_in_root_module(text: &str) -> Option<&'static str> {
-    let lines = || text.lines().map(|line| line.replace([' ', '\t', '"', '\\', '$', '{', '}', '/'], ""));
-    let lists_itself = |line: &str| {
-        ["path.module", "path.root", "path.cwd", "."].iter().any(|directory| {
-            line.contains(&format!("fileset({directory},*"))
-                || ["source_dir=", "source_path="]
-                    .iter()
-                    .any(|name| line.strip_prefix(name) == Some(directory))
-        })
-    };
-    // The launcher adds a hash to the lock file.
-    if lines().any(|line| line.contains(".terraform.lock") && !line.starts_with('#') || lists_itself(&line)) {
-        return Some("the root module may read its own lock file");
-    }
     text.contains("key_provider").then_some("the plan may be encrypted")
 }
 
@@ -40,23 +27,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn recognizes_modules_that_read_their_own_directory() {
-        for text in [
-            r#"hash = filemd5("${path.module}/.terraform.lock.hcl")"#,
-            r#"files = [for name in fileset(path.module, "**") : filesha1(name)]"#,
-            r#"files = fileset("./", "*")"#,
-            "  source_dir  = \"${path.root}/\"\r\n",
-            r#"key_provider "pbkdf2" "main" {"#,
-        ] {
-            assert!(obstacle_in_root_module(text).is_some(), "{text}");
-        }
-        for text in [
-            r#"source_dir = "${path.module}/lambda""#,
-            r#"files = fileset(path.module, "policies/*.json")"#,
-            "  # Commit .terraform.lock.hcl",
-        ] {
-            assert_eq!(obstacle_in_root_module(text), None, "{text}");
-        }
+    fn recognizes_encryption() {
+        assert!(obstacle_in_root_module(r#"key_provider "pbkdf2" "main" {"#).is_some());
+        assert!(obstacle_in_root_module(r#"provider "aws" {"#).is_none());
     }
 
     #[test]

@@ -20,19 +20,20 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::error::Error;
 use crate::grpc;
-use crate::launcher::SCHEMAS_VARIABLE;
+use crate::launcher::{SCHEMAS_VARIABLE, SWAP_VARIABLE};
 use crate::schemas::Schemas;
+use crate::swap::Swap;
 
 /// The hidden subcommand: `serve-schemas PROVIDER ARGUMENTS…`.
 pub const SERVE: &str = "serve-schemas";
 
 /// Serves the wrapper's schemas to the engine, or replaces this process with the provider if that is not possible.
 pub fn run_serve(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    let served = match (Stub::prepare(), arguments.next()) {
+    let served = undo_swap().and_then(|()| match (Stub::prepare(), arguments.next()) {
         (Ok(stub), _) => grpc::block_on(stub.serve()),
         (Err(_), Some(provider)) => Err(Command::new(provider).args(arguments).exec().into()),
         (Err(error), None) => Err(error),
-    };
+    });
     served.map_or_else(
         |error| {
             let _ = writeln!(io::stderr(), "Error: cannot serve the cached schemas: {error}");
@@ -40,6 +41,12 @@ pub fn run_serve(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
         },
         |()| ExitCode::SUCCESS,
     )
+}
+
+/// The engine starts providers in the root module.
+fn undo_swap() -> Result<(), Error> {
+    Swap::read(env::var_os(SWAP_VARIABLE).unwrap_or_default().as_ref())?.undo(".".as_ref())?;
+    Ok(())
 }
 
 struct Stub {

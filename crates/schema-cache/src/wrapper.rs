@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
 use crate::error::Error;
-use crate::launcher::{SCHEMAS_VARIABLE, STUB_VARIABLE};
-use crate::lock_file::{Removal, Watch};
+use crate::launcher::{SCHEMAS_VARIABLE, STUB_VARIABLE, SWAP_VARIABLE};
 use crate::relay::{self, Relay};
 use crate::schemas::Schemas;
+use crate::swap::Swap;
 use crate::types::{self, Types};
 use crate::{grpc, obstacles};
 
@@ -60,20 +60,17 @@ pub fn run_wrap(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let wrapper = arguments.next().and_then(|json| serde_json::from_str::<Wrapper>(json.to_str()?).ok());
     let (Some(wrapper), Some(program)) = (wrapper, arguments.next()) else { return ExitCode::FAILURE };
     let arguments = Vec::from_iter(arguments);
-    let command = || {
+    let command = |plan: &Path| {
         let mut command = Command::new(&program);
-        command.args(&arguments).env_remove(SCHEMAS_VARIABLE);
+        let arguments =
+            arguments.iter().map(|one| if *one == wrapper.plan.as_os_str() { plan.as_os_str() } else { one });
+        command.args(arguments).env_remove(SCHEMAS_VARIABLE);
         command
     };
     let ended = match (wrapper.schemas.exists(), &wrapper.purpose) {
-        (false, _) => Err(command().exec().into()),
-        (true, Purpose::Apply) => {
-            // Replacing this process leaves nothing between the executor and an apply.
-            let selection = types::in_plan(&wrapper.plan).and_then(|used| wrapper.select(&used));
-            let selection = selection.inspect_err(log_bypass);
-            Err(command().envs(selection.iter().flat_map(Selection::variables)).exec().into())
-        }
-        (true, _) => grpc::block_on(wrapper.run_repeatable(command)),
+        (false, _) => Err(command(&wrapper.plan).exec().into()),
+        (true, Purpose::Apply) => wrapper.apply(command),
+        (true, _) => grpc::block_on(wrapper.run_repeatable(|| command(&wrapper.plan))),
     };
     ended.map_or_else(
         |error| {
@@ -82,6 +79,11 @@ pub fn run_wrap(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
         },
         relay::end_like,
     )
+}
+
+/// The root module.
+fn root() -> &'static Path {
+    Path::new(".")
 }
 
 /// Standard output may be the JSON plan.
@@ -101,26 +103,47 @@ struct Selection {
     /// The path of that descriptor.
     stub: PathBuf,
     omitted: Types,
+    swap: Swap,
+    swap_file: PathBuf,
 }
 
 impl Selection {
-    fn variables(&self) -> [(&str, &Path); 2] {
-        [(SCHEMAS_VARIABLE, self.file.path()), (STUB_VARIABLE, &self.stub)]
+    fn variables(&self) -> [(&str, &Path); 3] {
+        [(SCHEMAS_VARIABLE, self.file.path()), (STUB_VARIABLE, &self.stub), (SWAP_VARIABLE, &self.swap_file)]
     }
 }
 
 impl Wrapper {
+    /// Replaces this process, which leaves nothing between the executor and an apply.
+    fn apply(&self, command: impl Fn(&Path) -> Command) -> Result<ExitStatus, Error> {
+        let prepare = || {
+            let selection = self.select(&types::in_plan(&self.plan)?)?;
+            let mut plan = NamedTempFile::new_in(&self.temporary)?;
+            selection.swap.add_to_plan(&self.plan, plan.as_file_mut())?;
+            selection.swap.perform(root())?;
+            Ok((selection, plan))
+        };
+        Err(Error::Io(match prepare() {
+            Ok((selection, plan)) => command(plan.path()).envs(selection.variables()).exec(),
+            Err(reason) => {
+                log_bypass(&reason);
+                self.undo_partial_swap()?;
+                command(&self.plan).exec()
+            }
+        }))
+    }
+
     async fn run_repeatable(&self, command: impl Fn() -> Command) -> Result<ExitStatus, Error> {
         let mut relay = Relay::new()?;
         let selection = self.used_types(&mut relay).await.and_then(|used| self.select(&used));
-        let (watch, selection) = match selection.and_then(|it| Ok((self.watch_lock_file(&it)?, it))) {
-            Ok(prepared) => prepared,
+        let selection = match selection.and_then(|it| it.swap.perform(root()).map(|()| it)) {
+            Ok(selection) => selection,
             Err(reason) => {
                 // The plan before `show` has had the same reason.
                 if !relay.was_interrupted() && !matches!(self.purpose, Purpose::Show) {
                     log_bypass(&reason);
                 }
-                self.remove_launcher()?;
+                self.undo_partial_swap()?;
                 return relay.run(command()).await;
             }
         };
@@ -131,7 +154,7 @@ impl Wrapper {
         let status = relay.run(served).await?;
         held.rewind()?;
         held.read_to_end(&mut errors)?;
-        let doubt = watch.and_then(|watch| watch.doubt(self.plan.exists())).map(str::to_owned);
+        let doubt = self.remove_launcher(&selection.swap)?;
         let doubt = doubt.or_else(|| self.doubt(status, &errors, &selection.omitted));
         let Some(doubt) = doubt.filter(|_| !relay.was_interrupted()) else {
             let _ = io::stderr().write_all(&errors);
@@ -142,23 +165,22 @@ impl Wrapper {
             files::remove(generated)?;
             files::remove(&self.plan)?;
         }
-        self.remove_launcher()?;
         relay.run(command()).await
     }
 
-    fn watch_lock_file(&self, selection: &Selection) -> Result<Option<Watch>, Error> {
-        let is_plan = matches!(self.purpose, Purpose::Plan { .. });
-        let watch = is_plan.then(|| Watch::start(Path::new("."), selection.file.path())).transpose();
-        watch.map_err(|error| Error::other(format!("cannot watch the lock file: {error}")))
+    fn undo_partial_swap(&self) -> io::Result<()> {
+        Swap::read(&Swap::file(&self.schemas)).map_or(Ok(()), |swap| swap.undo(root()).map(drop))
     }
 
-    /// Only before a plan: afterwards, the lock file must stay as the plan has recorded it.
-    fn remove_launcher(&self) -> Result<(), Error> {
-        if matches!(self.purpose, Purpose::Plan { .. }) {
-            let json = fs::read(Removal::file(&self.schemas))?;
-            serde_json::from_slice::<Removal>(&json).map_err(Error::other)?.perform(Path::new("."))?;
-        }
-        Ok(())
+    /// Removes the launcher's traces after a command. Returns why a new plan may still have some.
+    fn remove_launcher(&self, swap: &Swap) -> io::Result<Option<String>> {
+        let was_visible = swap.undo(root())?;
+        let has_planned = matches!(self.purpose, Purpose::Plan { .. }) && self.plan.exists();
+        Ok(match (has_planned, was_visible) {
+            (false, _) => None,
+            (true, true) => Some("the engine did not ask for the cached schemas".to_owned()),
+            (true, false) => swap.remove_from_plan(root(), &self.plan).err().map(|error| error.to_string()),
+        })
     }
 
     async fn used_types(&self, relay: &mut Relay) -> Result<Types, Error> {
@@ -166,7 +188,7 @@ impl Wrapper {
             return types::in_plan(&self.plan);
         };
         let data_dir = env::var_os("TF_DATA_DIR").unwrap_or_else(|| ".terraform".into());
-        let mut used = types::in_configuration(Path::new("."), data_dir.as_ref())?;
+        let mut used = types::in_configuration(root(), data_dir.as_ref())?;
         used.extend(types_in_state(pull, pull_environment, relay).await?);
         Ok(used)
     }
@@ -184,7 +206,10 @@ impl Wrapper {
         let process = fs::canonicalize("/proc/self")?;
         let binary =
             rustix::fs::open(process.join("exe"), OFlags::PATH, Mode::empty()).map_err(io::Error::from)?;
+        let swap_file = Swap::file(&self.schemas);
         Ok(Selection {
+            swap: Swap::read(&swap_file)?,
+            swap_file,
             file,
             stub: process.join(format!("fd/{}", binary.as_raw_fd())),
             _binary: binary,
@@ -207,7 +232,7 @@ impl Wrapper {
                 }
             }
             (_, Some(1)) if obstacles::may_be_due_to_stub(errors, omitted) => {
-                Some("its error may be due to a missing schema".to_owned())
+                Some("the first attempt failed, possibly because a schema was missing".to_owned())
             }
             _ => None,
         }

@@ -7,7 +7,7 @@ use schema_cache::{Purpose, WRAP, Wrapper};
 
 use super::commands::Commands;
 use super::{confinement, unit};
-use crate::job::{JobSpec, Work};
+use crate::job::JobSpec;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
 use crate::stage_settings::StageSettings;
@@ -27,7 +27,6 @@ pub(super) fn request(
 ) -> Option<SchemaRequest> {
     job.schema_cache.then(|| SchemaRequest {
         is_engine_tested: is_tested(terraform),
-        is_planned: matches!(job.work, Work::Apply(_)),
         program: runner.program().to_owned(),
         directory: run_dir.schema_reader(),
         confinement: confinement::for_schema_reader(runner, run_dir),

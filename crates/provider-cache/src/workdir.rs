@@ -1,16 +1,14 @@
-//! Changes the providers of a working directory, for this cache and the provider cache. The directory is untrusted, so no
-//! symbolic link in it is followed for writing.
+//! Changes to the working directory. Its contents are untrusted, so no symbolic link in it is followed for writing.
 
 use std::fs;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Component, Path};
 
-/// The name of the dependency lock file.
-pub const LOCK_FILE: &str = ".terraform.lock.hcl";
+use crate::lock_file::LOCK_FILE;
 
 /// Replaces `root/relative` with a symbolic link to `target`.
-pub fn link(root: &Path, relative: &Path, target: &Path) -> io::Result<()> {
+pub(crate) fn link(root: &Path, relative: &Path, target: &Path) -> io::Result<()> {
     let mut path = root.to_owned();
     for component in relative.parent().into_iter().flat_map(Path::components) {
         if !matches!(component, Component::Normal(_) | Component::CurDir) {
@@ -30,8 +28,7 @@ pub fn link(root: &Path, relative: &Path, target: &Path) -> io::Result<()> {
     symlink(target, path)
 }
 
-/// Replaces the lock file in `root`, atomically and durably.
-pub fn replace_lock_file(root: &Path, text: &str) -> io::Result<()> {
+pub(crate) fn replace_lock_file(root: &Path, text: &str) -> io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(root)?;
     file.write_all(text.as_bytes())?;
     file.as_file().set_permissions(fs::Permissions::from_mode(0o644))?;

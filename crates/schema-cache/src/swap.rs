@@ -1,0 +1,152 @@
+//! Puts the launcher in the working directory, from the start of a command until the start of the stub.
+//!
+//! The engine reads the lock file and verifies the package before it starts a provider, and evaluates the configuration
+//! afterwards. Neither the configuration nor a hook therefore sees the launcher or its hash.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use files::Replacement;
+use serde::{Deserialize, Serialize};
+
+use crate::error::Error;
+use crate::lock_file::{self, LOCK_FILE};
+
+/// One of a run's two copies of the provider.
+#[derive(Serialize, Deserialize)]
+pub struct Package {
+    /// Its absolute path.
+    pub directory: PathBuf,
+    /// Its `h1:` hash.
+    pub hash: String,
+}
+
+/// How to exchange the provider's package for the one with the launcher. Paths are relative to the root module.
+#[derive(Serialize, Deserialize)]
+pub struct Swap {
+    /// The engine's data directory, which holds the original link and lock file in the meantime.
+    pub data_dir: PathBuf,
+    /// The engine's link to the package.
+    pub link: PathBuf,
+    /// The package as it was published.
+    pub original: Package,
+    /// The same files, and the launcher.
+    pub with_launcher: Package,
+}
+
+impl Swap {
+    /// Where this is stored as JSON, for a run with these schemas.
+    pub fn file(schemas: &Path) -> PathBuf {
+        schemas.with_file_name("swap.json")
+    }
+
+    pub(crate) fn read(file: &Path) -> Result<Self, Error> {
+        match fs::read(file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                Err(Error::Unsupported("an earlier release has installed the provider".to_owned()))
+            }
+            json => serde_json::from_slice(&json?).map_err(Error::other),
+        }
+    }
+
+    /// Each replaced path, and where its original is kept. Renaming preserves metadata and symbolic links.
+    fn paths(&self, root: &Path) -> [(PathBuf, PathBuf); 2] {
+        let kept = |name| root.join(&self.data_dir).join(name);
+        [
+            (root.join(LOCK_FILE), kept("original-lock-file")),
+            (root.join(&self.link), kept("original-provider")),
+        ]
+    }
+
+    /// Installs the launcher. After an error, [`Self::undo`] is still needed.
+    pub(crate) fn perform(&self, root: &Path) -> Result<(), Error> {
+        let [(lock_file, kept_lock_file), (link, kept_link)] = self.paths(root);
+        // A hook can run `init` again.
+        if !fs::read_link(&link).is_ok_and(|target| target == self.original.directory) {
+            return Err(Error::Unsupported("the provider has been installed again".to_owned()));
+        }
+        let text = self.with_hash(&fs::read_to_string(&lock_file)?)?;
+        fs::rename(&lock_file, kept_lock_file)?;
+        fs::write(lock_file, text)?;
+        fs::rename(&link, kept_link)?;
+        Ok(std::os::unix::fs::symlink(&self.with_launcher.directory, link)?)
+    }
+
+    /// Restores the originals durably, and returns whether any was still replaced.
+    pub(crate) fn undo(&self, root: &Path) -> io::Result<bool> {
+        let mut was_replaced = false;
+        for (path, kept) in self.paths(root).into_iter().rev() {
+            match fs::rename(kept, &path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                renamed => renamed?,
+            }
+            files::sync_directory(path.parent().unwrap_or(root))?;
+            was_replaced = true;
+        }
+        Ok(was_replaced)
+    }
+
+    /// Makes a new plan agree with the restored lock file, so that any machine can apply it without the cache.
+    pub(crate) fn remove_from_plan(&self, root: &Path, plan: &Path) -> Result<(), Error> {
+        let hash = &self.with_launcher.hash;
+        if fs::read_to_string(root.join(LOCK_FILE))?.contains(hash) {
+            return Ok(());
+        }
+        let mut replacement = Replacement::begin(plan)?;
+        replacement.file().set_permissions(plan.metadata()?.permissions())?;
+        lock_file::copy_plan(plan, replacement.file(), |text| lock_file::without_hash(text, hash))?;
+        Ok(replacement.commit_durably()?)
+    }
+
+    /// Copies a plan for an apply with the launcher. The engine requires both lock files to have the same hashes.
+    pub(crate) fn add_to_plan(&self, plan: &Path, copy: &mut File) -> Result<(), Error> {
+        lock_file::copy_plan(plan, copy, |text| self.with_hash(text))
+    }
+
+    fn with_hash(&self, text: &str) -> Result<String, Error> {
+        lock_file::with_hash(text, &self.original.hash, &self.with_launcher.hash)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    fn swap_in(root: &Path, installed: &str) -> Swap {
+        fs::create_dir(root.join("data")).unwrap();
+        fs::write(root.join("shared"), r#"["a"]"#).unwrap();
+        symlink("shared", root.join(LOCK_FILE)).unwrap();
+        symlink(installed, root.join("data/link")).unwrap();
+        let [original, with_launcher] =
+            ["a", "x"].map(|name| Package { directory: name.into(), hash: name.into() });
+        Swap { data_dir: "data".into(), link: "data/link".into(), original, with_launcher }
+    }
+
+    fn state(root: &Path) -> (String, PathBuf) {
+        (fs::read_to_string(root.join(LOCK_FILE)).unwrap(), fs::read_link(root.join("data/link")).unwrap())
+    }
+
+    #[test]
+    fn undo_leaves_no_trace() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        let swap = swap_in(root, "a");
+        swap.perform(root).unwrap();
+        assert_eq!(state(root), (r#"["a", "x"]"#.into(), "x".into()));
+        assert_eq!([swap.undo(root).unwrap(), swap.undo(root).unwrap()], [true, false]);
+        assert_eq!(state(root), (r#"["a"]"#.into(), "a".into()));
+        assert!(root.join(LOCK_FILE).is_symlink());
+        assert_eq!(fs::read_dir(root.join("data")).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn another_package_is_not_replaced() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        swap_in(root, "other").perform(root).unwrap_err();
+        assert_eq!(state(root), (r#"["a"]"#.into(), "other".into()));
+    }
+}
