@@ -230,6 +230,7 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     await_comment(repository.comments, number, "not refreshed")
     quick = run_of(daemon, "prod", head)
     assert "without refresh" in quick.text()
+    assert "[not refreshed]" in daemon.cli("run", "list").stdout
     assert "Not refreshed" in daemon.cli("change", "show", "latest").stdout
     retried = daemon.json("run", "retry", quick.id)["id"]
     await_comment(repository.comments, number, retried)
@@ -239,7 +240,16 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     await_status(repository, head, "success", "signalbox/prod", "1 to add, 1 to change")
     assert "refreshed" not in repository.statuses(head)["signalbox/prod"][1]
 
-    head = repository.clone.push(files("huge"), "topic")
+    # Neither a retry nor a push hides the drift again.
+    retried = daemon.json("run", "retry", quick.id)["id"]
+    wait_for("the retry", lambda: daemon.json("run", "show", retried)["state"] == quick.show()["state"])
+    daemon.cli("vcs", "sync")
+    assert "1 to add, 1 to change" in repository.statuses(head)["signalbox/prod"][1]
+    head = repository.clone.push(files("medium"), "topic")
+    await_status(repository, head, "success", "signalbox/prod", "1 to add, 1 to change")
+
+    head = repository.clone.push(files("huge"), "other")
+    number = repository.open("other")
     await_status(repository, head, "success", description="not refreshed")
     merged = run_of(daemon, "prod", repository.merge(number, "squash"))
     merged.waits_for("not-reviewed")

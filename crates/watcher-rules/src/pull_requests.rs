@@ -108,6 +108,7 @@ impl PullRequest {
             };
             planning.name.clone_into(&mut entry.workspace);
             entry.has_unapplied_base = planning.has_unapplied_base;
+            entry.needs_refresh |= self.refreshed.contains(id);
             for retry in observed
                 .retries
                 .iter()
@@ -280,7 +281,7 @@ impl PullRequest {
             format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
         (entry.commit, entry.inputs, entry.is_requested) = (None, None, true);
         entry.is_approved |= approves;
-        entry.needs_refresh = refreshes;
+        entry.needs_refresh |= refreshes || self.refreshed.contains(&workspace);
         self.dormant = false;
     }
 
@@ -292,7 +293,9 @@ impl PullRequest {
         }
         // The proposed workspaces stay until the new head has been analyzed.
         (self.outdated, self.roots.workspaces) = (old.outdated, old.roots.workspaces);
+        self.refreshed = old.refreshed;
         for (id, mut entry) in old.plans {
+            self.refreshed.extend(entry.needs_refresh.then_some(id));
             if (&old.head, &old.base) != (&self.head, &self.base) {
                 self.outdated.extend(entry.progress.active_run().filter(|_| cancels(id)));
                 entry = Entry::new(&entry.workspace, Progress::Held(Hold::Unaffected));

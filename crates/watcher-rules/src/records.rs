@@ -1,6 +1,6 @@
 //! Stored records of pushes and pull requests.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use jiff::Timestamp;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -128,6 +128,9 @@ pub struct PullRequest {
     /// `starts` as of the last complete set of plans, while the pull request is open.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub planned_starts: BTreeMap<WorkspaceId, Start>,
+    /// The workspaces with [`Entry::needs_refresh`] at an earlier head.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub refreshed: BTreeSet<WorkspaceId>,
     /// The runs that include the merge commit, and those that they triggered.
     pub applies: BTreeMap<WorkspaceId, Entry>,
     /// The roots that the merge adds, moves and deletes.
@@ -248,7 +251,7 @@ pub struct Entry {
     /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
     #[serde(default)]
     pub is_requested: bool,
-    /// Whether that request was for a refresh, whatever the workspace's setting.
+    /// Whether a user has requested a refresh. It lasts for the pull request, so that no later plan hides the drift.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_refresh: bool,
     /// Whether a user approved the head.

@@ -121,9 +121,11 @@ impl PullRequests<'_> {
         let mut commit =
             self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
         commit.merge = Some(merge);
-        let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
+        let refresh = config.refresh || needs_refresh;
+        let label = if refresh { "" } else { "[not refreshed] " };
+        let message = format!("Pull request #{}: {label}{}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
-        let plan = PlanOptions { refresh: config.refresh || needs_refresh, ..PlanOptions::default() };
+        let plan = PlanOptions { refresh, ..PlanOptions::default() };
         let options = RunOptions { message, plan, commit: Some(commit), change, ..RunOptions::default() };
         let request = RunRequest {
             options,

@@ -169,6 +169,7 @@ impl<'a> PullRequests<'a> {
             plans: BTreeMap::new(),
             starts: BTreeMap::new(),
             planned_starts: BTreeMap::new(),
+            refreshed: Default::default(),
             applies: BTreeMap::new(),
             roots: Default::default(),
             outdated: Vec::new(),

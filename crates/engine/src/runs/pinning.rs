@@ -195,6 +195,8 @@ impl Draft<'_> {
         })?;
         let record =
             self.context.store.tracked_named::<PullRequest>(&commit.repository, &number.to_string()).await?;
+        let entry = record.as_ref().and_then(|record| record.plans.get(&self.workspace.id));
+        let must_refresh = config.refresh || entry.is_some_and(|entry| entry.needs_refresh);
         let proposal = record.and_then(|mut record| record.roots.workspaces.remove(name));
         if proposal.is_some() {
             self.settings = Box::pin(self.context.settings_for(self.workspace, proposal.as_ref())).await?;
@@ -207,7 +209,7 @@ impl Draft<'_> {
             .terraform_version
             .as_ref()
             .is_none_or(|version| plan.is_some_and(|plan| version.to_string() == plan.terraform_version));
-        if self.is_plain(config.refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
+        if self.is_plain(must_refresh) && has_same_engine && proposal != Some(Proposal::Deleted) {
             let retried = Retried {
                 run: self.asked.id,
                 workspace: self.workspace.id,
