@@ -4,6 +4,7 @@
 //! afterwards. Neither the configuration nor a hook therefore sees the launcher or its hash.
 
 use std::fs::File;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -66,11 +67,25 @@ impl Swap {
         if !fs::read_link(&link).is_ok_and(|target| target == self.original.directory) {
             return Err(Error::Unsupported("the provider has been installed again".to_owned()));
         }
+        self.check_shared_files()?;
         let text = self.with_hash(&fs::read_to_string(&lock_file)?)?;
         fs::rename(&lock_file, kept_lock_file)?;
         fs::write(lock_file, text)?;
         fs::rename(&link, kept_link)?;
         Ok(std::os::unix::fs::symlink(&self.with_launcher.directory, link)?)
+    }
+
+    /// The engine verifies the copy with the launcher, but then runs the original.
+    fn check_shared_files(&self) -> Result<(), Error> {
+        let identity = |path: PathBuf| path.symlink_metadata().map(|found| (found.dev(), found.ino()));
+        for entry in fs::read_dir(&self.original.directory)? {
+            let entry = entry?;
+            let copy = identity(self.with_launcher.directory.join(entry.file_name())).ok();
+            if copy != Some(identity(entry.path())?) {
+                return Err(Error::Unsupported("the provider's files are not all hard-linked".to_owned()));
+            }
+        }
+        Ok(())
     }
 
     /// Restores the originals durably, and returns whether any was still replaced.
@@ -119,9 +134,13 @@ mod tests {
         fs::create_dir(root.join("data")).unwrap();
         fs::write(root.join("shared"), r#"["a"]"#).unwrap();
         symlink("shared", root.join(LOCK_FILE)).unwrap();
-        symlink(installed, root.join("data/link")).unwrap();
+        symlink(root.join(installed), root.join("data/link")).unwrap();
         let [original, with_launcher] =
-            ["a", "x"].map(|name| Package { directory: name.into(), hash: name.into() });
+            ["a", "x"].map(|name| Package { directory: root.join(name), hash: name.into() });
+        for package in [&original, &with_launcher] {
+            fs::create_dir(&package.directory).unwrap();
+            fs::hard_link(root.join("shared"), package.directory.join("provider")).unwrap();
+        }
         Swap { data_dir: "data".into(), link: "data/link".into(), original, with_launcher }
     }
 
@@ -135,9 +154,9 @@ mod tests {
         let root = directory.path();
         let swap = swap_in(root, "a");
         swap.perform(root).unwrap();
-        assert_eq!(state(root), (r#"["a", "x"]"#.into(), "x".into()));
+        assert_eq!(state(root), (r#"["a", "x"]"#.into(), root.join("x")));
         assert_eq!([swap.undo(root).unwrap(), swap.undo(root).unwrap()], [true, false]);
-        assert_eq!(state(root), (r#"["a"]"#.into(), "a".into()));
+        assert_eq!(state(root), (r#"["a"]"#.into(), root.join("a")));
         assert!(root.join(LOCK_FILE).is_symlink());
         assert_eq!(fs::read_dir(root.join("data")).unwrap().count(), 1);
     }
@@ -147,6 +166,18 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path();
         swap_in(root, "other").perform(root).unwrap_err();
-        assert_eq!(state(root), (r#"["a"]"#.into(), "other".into()));
+        assert_eq!(state(root), (r#"["a"]"#.into(), root.join("other")));
+    }
+
+    #[test]
+    fn a_changed_package_is_left_for_the_engine_to_verify() {
+        for name in ["a/provider", "a/added"] {
+            let directory = tempfile::tempdir().unwrap();
+            let (root, file) = (directory.path(), directory.path().join(name));
+            let swap = swap_in(root, "a");
+            files::remove(&file).unwrap();
+            fs::write(file, "changed").unwrap();
+            assert!(swap.perform(root).unwrap_err().to_string().contains("hard-linked"));
+        }
     }
 }
