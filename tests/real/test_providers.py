@@ -163,6 +163,19 @@ def test_a_provider_that_is_replaced_after_the_plan_never_runs(daemon, engine, r
     assert not (scratch / "ran").exists()
 
 
+def test_a_provider_that_a_hook_changes_without_isolation_is_not_applied(daemon, registry):
+    registry.connect(daemon)
+    daemon.server["isolation"] = "off"
+    script = "cd .terraform/providers/*/*/random/*/*; touch added"
+    daemon.workspace(
+        "app", {"main.tf": PET}, f'hook "add" {{\nwhen = "before_apply"\ncommand = "{script}"\n}}\n'
+    )
+    daemon.start()
+    assert (
+        "checksums" in daemon.run("app").expect("Needs Confirmation").confirm().expect("Apply Errored").log()
+    )
+
+
 def test_a_package_from_one_workspaces_mirror_is_not_given_to_another(daemon, registry, tmp_path):
     registry.connect(daemon)
     patched = tmp_path / "mirror" / RANDOM.path.relative_to(PACKED)

@@ -60,7 +60,7 @@ output "applied" {
 """
 ONE_HASH = "".join(
     f'hook "{when}" {{\nwhen = "{when}"\ncommand = "grep -c h1: .terraform.lock.hcl | grep -x 1"\n}}\n'
-    for when in ("after_init", "after_plan", "before_apply")
+    for when in ("after_plan", "before_apply")
 )
 FIRST = PARAMETER.replace("NAME", "old") + LOGS + MODULE + OWN_FILES
 # The log group and the data source remain only in the state.

@@ -39,7 +39,7 @@ impl Hooks<'_> {
         let mut fixed = Vec::new();
         if hook.when >= HookPoint::AfterPlan {
             paths.push(("SIGNALBOX_PLAN_FILE", run_dir.plan()));
-            fixed.extend([place.directory().to_owned(), run_dir.exchange(), run_dir.providers()]);
+            fixed.extend([place.directory().to_owned(), run_dir.exchange()]);
         }
         if hook.when == HookPoint::AfterPlan {
             paths.push(("SIGNALBOX_PLAN_JSON", run_dir.plan_json()));
@@ -57,6 +57,10 @@ impl Hooks<'_> {
         if hook.when < HookPoint::AfterPlan {
             // The state here is a copy, and only an apply stores it.
             fixed.extend([REGULAR_STATE, WORKSPACE_STATES].map(|name| stages.root.join(name)));
+        } else {
+            // The packages beside these take seconds to hash, and the apply verifies them against the fixed hashes.
+            let schemas = provider_cache::schemas_file(&run_dir.providers());
+            fixed.extend([schema_cache::Swap::file(&schemas), schemas]);
         }
         let mut step = Step {
             working_dir: Some(stages.root.clone()),
