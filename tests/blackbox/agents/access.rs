@@ -130,7 +130,7 @@ async fn revoked_agent_reports_apply_with_new_token() {
     world.reaches(&run, "Applied").await;
     agent.is_clean().await;
     assert_eq!(gate.arrivals(), 1);
-    assert!(!of_other_pool.log().contains("started"));
+    assert!(!of_other_pool.log().contains("launched"));
 }
 
 #[tokio::test]
