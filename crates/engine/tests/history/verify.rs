@@ -214,7 +214,9 @@ impl World {
             return Ok(());
         }
         require(run.is_queued() && run.state == State::Pending, "is stuck")?;
-        let first = self.oracle.runs_of(run.workspace).find(|other| other.is_queued());
+        // A confirmed saved plan goes ahead of the pending runs.
+        let queued = self.oracle.runs_of(run.workspace).filter(|other| other.is_queued());
+        let first = queued.min_by_key(|other| other.state == State::Pending);
         if first.is_some_and(|first| first.id != run.id) || !self.is_free(run.workspace) {
             return Ok(());
         }

@@ -36,6 +36,8 @@ impl Oracle {
             let failed = runs_of(ancestor).find(|other| {
                 other.revision == Some(revision)
                     && other.kind != Kind::Saved
+                    // The newer revision's run decides.
+                    && !(other.origin == Origin::Retry && other.is_outdated(outside, at))
                     && self.unsuccessful.contains(&other.id)
             })?;
             // The success of a fix or a revert says nothing about this workspace's part of the commit, or about its older code.

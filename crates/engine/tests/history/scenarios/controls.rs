@@ -1,13 +1,13 @@
 //! Approval rules and freezes.
 
-use super::expect::net;
+use super::expect::{net, world};
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::Target::{Daemon, FirstAgent};
 use crate::actions::{Edit, Operation};
 use crate::controls::Control::*;
 use crate::controls::Route;
-use crate::settings::Workspace::{App, Net};
+use crate::settings::Workspace::{App, Local, Net};
 use crate::settings::{Feature, Kind, Link, Mode, Setup};
 use crate::simulation::controls::Person::{self, *};
 use crate::simulation::controls::Rule;
@@ -274,5 +274,24 @@ fn confirmed_plan_keeps_its_warning_for_a_bulk_confirmation() {
         .after(&[Control(StartFreeze), Git(Push(&[(Net, A)]))])
         .after(&[Git(Push(&[(Net, B)]))])
         .after(&[approve(Bob), Review, ConfirmReviewed])
+        .recover_and_verify();
+}
+
+#[test]
+fn pending_run_waits_behind_a_frozen_saved_plan() {
+    world(&[(Net, Mode::Manual), (App, Mode::Manual)], Link::DependsOn, &[Feature::FewSlots])
+        .after(&[Git(Push(&[(Net, B), (App, B)]))])
+        .after(&[User(App, Operation::Queue(Kind::Saved))])
+        .perform(&[Slow(Net, Command::Apply), User(Net, Operation::Confirm), Ticks(2)])
+        .perform(&[User(App, Operation::Confirm), Control(AddFreeze)])
+        .recover_and_verify();
+}
+
+#[test]
+fn approvals_of_an_expired_saved_plan_cover_its_repetition() {
+    world(&[(Local, Mode::Manual)], Link::Independent, &[])
+        .after(&[Control(SetRule(Some(Rule { count: 1, only_deletes: false }))), Control(AddFreeze)])
+        .after(&[Ticks(1), Declare(3), User(Local, Operation::Queue(Kind::Saved))])
+        .after(&[User(Local, Operation::Confirm), Control(Day)])
         .recover_and_verify();
 }

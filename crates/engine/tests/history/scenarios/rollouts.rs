@@ -10,7 +10,7 @@ use super::expect::world;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::Operation::*;
-use crate::settings::Feature::FewSlots;
+use crate::settings::Feature::{FewSlots, Supersede};
 use crate::settings::Kind;
 use crate::settings::Link::*;
 use crate::settings::Mode::*;
@@ -170,4 +170,14 @@ fn small_change_does_not_wait_for_a_wide_one() {
     let order =
         [Local, Db].map(|one| journal.iter().rposition(|entry| Some(entry.run) == ended(one)).unwrap());
     assert!(order.is_sorted());
+}
+
+#[test]
+fn canceled_retry_of_a_superseded_commit_holds_nothing() {
+    world(&[(Net, Manual), (App, Auto)], DependsOn, &[Supersede])
+        .after(&[Git(Push(&[(Net, A), (App, A)]))])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .after(&[User(Net, Retry(0)), User(Net, Cancel)])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(App, &[Applied]);
 }

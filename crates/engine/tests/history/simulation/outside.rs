@@ -78,8 +78,7 @@ impl Outside {
                 && !record.confirmations.is_empty()
                 && record.applied_in.is_none()
                 && !record.is_rejected
-                // No run takes the place of one outside the queue.
-                && !matches!(record.kind, Kind::PlanOnly | Kind::Saved)
+                && record.kind != Kind::PlanOnly
                 // A confirmation that is about to be refused can name a run without a plan.
                 && self.plans.get(id).is_some_and(|plan| plan.changes() == changes)
                 && self.checkouts[id].workspace == workspace
