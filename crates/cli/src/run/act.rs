@@ -14,7 +14,8 @@ use super::super::json_output::RunJson;
 use super::super::next_steps::next_steps;
 use super::super::review::View;
 use super::super::{terminal, time};
-use super::show::{RunReport, shipped};
+use super::obstacles::shipped;
+use super::show::RunReport;
 
 /// The polling interval while waiting for a run to stop.
 const POLL: Duration = Duration::from_millis(250);

@@ -3,11 +3,14 @@
 use std::fmt::Write as _;
 
 use client::{ClientError, Run};
-use wire::RunOverride;
+use wire::{RunOverride, UnappliedCommits};
 
 use crate::context::{Context, if_supported};
 use crate::paint::{self, Paint};
 use crate::terminal;
+
+/// The length of an abbreviated commit hash.
+pub(super) const SHORT_SHA: usize = 10;
 
 /// Fetches a run's overrides. An older daemon has none.
 pub(super) async fn fetch(run: &Run, context: &Context) -> Result<Vec<RunOverride>, ClientError> {
@@ -32,4 +35,18 @@ pub(super) fn section(overrides: &[RunOverride], paint: Paint) -> String {
         }
     }
     text
+}
+
+/// Lists the commits that `action` ships.
+pub(super) fn shipped(
+    action: &str,
+    UnappliedCommits { commits, has_more, .. }: &UnappliedCommits,
+    paint: Paint,
+) -> String {
+    let mut text = paint.with(paint::HEADING, &format!("{action} ships these commits")) + "\n";
+    for commit in commits {
+        let _ =
+            writeln!(text, "  {}", terminal::line(&format!("{:.SHORT_SHA$} {}", commit.sha, commit.subject)));
+    }
+    text + if *has_more { "  and possibly older ones\n" } else { "" }
 }

@@ -5,8 +5,8 @@ use jiff::Timestamp;
 use wire::RunOverride;
 
 use super::act::{decided, print_result, require_reviewed};
-use super::obstacles::{fetch, section};
-use super::show::{RunReport, shipped};
+use super::obstacles::{fetch, section, shipped};
+use super::show::RunReport;
 use crate::args::OverrideArgs;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};

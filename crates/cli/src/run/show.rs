@@ -16,10 +16,7 @@ use super::super::next_steps::{confirm_command, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
 use super::super::{progress, terminal, time};
-use super::obstacles;
-
-/// The length of an abbreviated commit hash.
-const SHORT_SHA: usize = 10;
+use super::obstacles::{self, SHORT_SHA, shipped};
 
 /// A run with the related records that `run show` displays.
 pub(crate) struct RunReport {
@@ -200,20 +197,6 @@ impl RunReport {
         }
         text
     }
-}
-
-/// Lists the commits that `action` ships.
-pub(super) fn shipped(
-    action: &str,
-    UnappliedCommits { commits, has_more, .. }: &UnappliedCommits,
-    paint: Paint,
-) -> String {
-    let mut text = paint.with(paint::HEADING, &format!("{action} ships these commits")) + "\n";
-    for commit in commits {
-        let _ =
-            writeln!(text, "  {}", terminal::line(&format!("{:.SHORT_SHA$} {}", commit.sha, commit.subject)));
-    }
-    text + if *has_more { "  and possibly older ones\n" } else { "" }
 }
 
 fn fields<'o>(
