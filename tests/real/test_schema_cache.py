@@ -169,6 +169,25 @@ def test_provider_upgrade(daemon, moto, engine_name):
 
 
 @pytest.mark.slow
+def test_a_targeted_run_after_a_provider_upgrade_names_a_remedy_that_works(daemon, moto):
+    # Version 6 removes an attribute of this type.
+    address = 'resource "aws_eip" "this" {}\n'
+    daemon.terraformrc(filesystem_mirror(OLDER))
+    declare(daemon, moto, "app", address)
+    daemon.start()
+    daemon.apply("app")
+    daemon.terraformrc(filesystem_mirror(PACKED))
+    declare(daemon, moto, "app", address + TOPIC)
+    targeted = ("app", "--target=aws_sns_topic.this")
+    failed = daemon.run(*targeted).expect("Plan Errored")
+    assert_served(failed)
+    remedy = ("--refresh-only", "--allow-empty-apply")
+    assert " ".join(remedy) in failed.finished()["error"]
+    daemon.run("app", *remedy).expect("Needs Confirmation").confirm().expect("Applied")
+    daemon.run(*targeted).expect("Needs Confirmation")
+
+
+@pytest.mark.slow
 def test_doubts_are_left_to_the_provider(daemon, moto):
     escaped = 'data "aws_p\\u0061rtition" "this" {}\n'
     declare(daemon, moto, "app", TOPIC)

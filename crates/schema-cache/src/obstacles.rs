@@ -15,7 +15,8 @@ pub(crate) fn is_obstacle_variable(name: &str) -> bool {
 /// Whether a failed plan's standard error could be due to the stub, or to the types that it has `omitted`.
 pub(crate) fn may_be_due_to_stub(errors: &[u8], omitted: &Types) -> bool {
     // "Unsupported argument" and the like concern a schema that the engine has.
-    let text = String::from_utf8_lossy(errors).replace("Unsupported", "");
+    let text =
+        String::from_utf8_lossy(errors).replace("Unsupported", "").replace("unsupported attribute", "");
     let mut named = Types::new();
     ["schema", "support"].iter().any(|word| text.contains(word))
         || types::scan(errors, &mut named).is_err()
@@ -39,6 +40,7 @@ mod tests {
         assert!(is_suspect("Error: Failed to load plugin schemas"));
         assert!(is_suspect("The provider hashicorp/aws does not\nsupport resource type \"aws_vpcc\"."));
         assert!(is_suspect("Error: any other wording for aws_vpc.main"));
+        assert!(!is_suspect("error marshaling prior state: unsupported attribute \"vpc\""));
         assert!(!is_suspect("Error: Unsupported argument\n in resource \"aws_vpc_endpoint\" \"s3\""));
     }
 }

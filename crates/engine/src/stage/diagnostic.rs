@@ -15,6 +15,12 @@ use crate::context::Context;
 use crate::logs::log;
 
 const ERROR: &str = "Error: ";
+/// How `show -json` starts an error, which is one line without [`ERROR`].
+const NO_JSON: &str = "Failed to marshal ";
+/// Terraform upgrades the state only of the resources that it plans, and cannot print the others.
+const OLD_STATE: &str = "error marshaling prior state";
+const UPGRADE_HINT: &str = "The state may be from another version of a provider. Upgrade it with \
+    `signalbox run start WORKSPACE --refresh-only --allow-empty-apply`, without targets, and plan again.";
 const LOCKED: &str = "Error acquiring the state lock";
 const UNLOCK_HINT: &str = "If the lock is stale, release it with `signalbox state force-unlock WORKSPACE LOCK_ID`; the log shows the ID.";
 /// What providers and backends say when they find no credentials, and the variables that they would read.
@@ -86,6 +92,9 @@ impl Diagnostic {
         if self.summary == LOCKED {
             return Some(UNLOCK_HINT.to_owned());
         }
+        if self.summary.contains(OLD_STATE) {
+            return Some(UPGRADE_HINT.to_owned());
+        }
         let text = format!("{} {}", self.summary, self.detail.as_deref().unwrap_or_default()).to_lowercase();
         let (_, pattern) = NO_CREDENTIALS.iter().find(|(phrase, _)| text.contains(phrase))?;
         Some(format!(
@@ -119,7 +128,10 @@ fn first(log: &str) -> Option<Diagnostic> {
         // Skip the generic preamble of `terraform init`.
         line.strip_prefix(ERROR).is_some_and(|summary| !summary.starts_with(PREAMBLE))
     };
-    let others = lines.iter().filter(|line| is_error(line)).count().checked_sub(1)?;
+    let Some(others) = lines.iter().filter(|line| is_error(line)).count().checked_sub(1) else {
+        let summary = lines.into_iter().find(|line| line.starts_with(NO_JSON))?;
+        return Some(Diagnostic { summary, location: None, detail: None, others: 0 });
+    };
     let mut lines = lines.iter().skip_while(|line| !is_error(line)).peekable();
     let mut summary = lines.next()?.strip_prefix(ERROR)?.to_owned();
     // Join a wrapped summary.
@@ -188,6 +200,15 @@ mod tests {
              The root module input variable \"x\" is not set, and has no default value. Use a -var or -var-file command line \
              argument to provide a value for this variable."
         );
+    }
+
+    #[test]
+    fn explains_a_plan_that_cannot_be_printed() {
+        let error =
+            "Failed to marshal plan to json: error marshaling prior state: unsupported attribute \"vpc\"";
+        let found =
+            first(&format!("Plan: 1 to add\n{error}\nsignalbox: terraform show exited with 1\n")).unwrap();
+        assert_eq!((found.summary.as_str(), found.hint().as_deref()), (error, Some(UPGRADE_HINT)));
     }
 
     #[test]
