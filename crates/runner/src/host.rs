@@ -20,7 +20,7 @@ const CA_VARIABLES: [&str; 8] = [
 ];
 
 /// Whether the variable selects a proxy or certificate authorities.
-pub(crate) fn is_network_variable(name: &str) -> bool {
+pub fn is_network_variable(name: &str) -> bool {
     CA_VARIABLES.contains(&name) || PROXY_VARIABLES.iter().any(|proxy| proxy.eq_ignore_ascii_case(name))
 }
 

@@ -43,7 +43,7 @@ mod workdir;
 mod workdirs;
 
 pub use ended::Ended;
-pub use host::HostEnvironment;
+pub use host::{HostEnvironment, is_network_variable};
 pub use log::{Log, StoredLog};
 pub use machine::{MachineSettings, Runner};
 pub use mask::Mask;

@@ -89,7 +89,8 @@ async fn check(
 ) -> Result<&'static str, Error> {
     let forge = forge.map(|forge| forge as &dyn ForgeApi);
     let access = usage.remote.access(forge, host, Duration::from_secs(30)).await?;
-    Mirror::new(PathBuf::from("/nonexistent"), host.path.clone()).default_branch(&access).await?;
+    let mirror = Mirror::new(PathBuf::from("/nonexistent"), host.path.clone());
+    mirror.default_branch(&access).await.map_err(|error| usage.remote.explain(error))?;
     match permissions {
         Permissions { can_report: Some(false), .. } => Err(Error::Other(
             "the connection's user cannot set commit statuses; give it write access".to_owned(),

@@ -126,7 +126,8 @@ async fn fetch(
     if let (Err(_), Some(forge)) = (&fetched, forge) {
         forge.forget_git_login().await;
     }
-    pushes::follow(context, repository, Arc::new(fetched?)).await
+    let refs = fetched.map_err(|error| repository.remote.explain(error))?;
+    pushes::follow(context, repository, Arc::new(refs)).await
 }
 
 /// Publishes module versions in a separate loop, so that a long tag history does not delay runs.

@@ -167,6 +167,19 @@ impl Remote {
         Ok(added.map_or_else(|()| url.to_owned(), |()| parsed.into()))
     }
 
+    /// Adds the network settings that git took from one workspace to the error of a fetch, which affects all.
+    pub fn explain(&self, error: git_mirror::Error) -> Error {
+        let names =
+            Vec::from_iter(self.environment.keys().filter(|name| runner::is_network_variable(name)).cloned());
+        if names.is_empty() {
+            return error.into();
+        }
+        let names = text::listed(&names, "and");
+        Error::Other(format!(
+            "{error}; git ran with {names} of the repository's first workspace in the config file"
+        ))
+    }
+
     /// The URL and environment with which git reaches the repository.
     pub async fn access(
         &self,
