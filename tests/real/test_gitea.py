@@ -230,6 +230,7 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     await_comment(repository.comments, number, "not refreshed")
     quick = run_of(daemon, "prod", head)
     assert "without refresh" in quick.text()
+    assert "Not refreshed" in quick.log()
     assert "[not refreshed]" in daemon.cli("run", "list").stdout
     assert "Not refreshed" in daemon.cli("change", "show", "latest").stdout
     retried = daemon.json("run", "retry", quick.id)["id"]
@@ -298,3 +299,30 @@ def test_a_rotated_secret_key_stays_off_the_forge(daemon, repository):
     daemon.start()
     comment = await_comment(repository.comments, number, "is no longer planned")
     assert "-secret" not in comment + str(run_of(daemon, "prod", merged).show()["vcs"])
+
+
+def test_the_comment_warns_of_unapplied_changes_only_while_the_pull_request_is_open(daemon, repository):
+    watch(daemon, "prod", repository.url)
+    start(daemon, repository)
+    run_of(daemon, "prod", repository.clone.push({"envs/prod/main.tf": root("medium")})).expect(
+        "Needs Confirmation"
+    )
+    repository.clone.push({"envs/prod/main.tf": root("large")}, "topic")
+    number = repository.open("topic")
+    warning = "have not been applied yet"
+    await_comment(repository.comments, number, warning)
+    repository.api(f"pulls/{number}", {"state": "closed"}, "PATCH")
+    wait_for("the last comment", lambda: warning not in repository.comments(number)[0])
+
+
+def test_a_failed_fetch_names_the_proxy_variable_that_it_used(daemon, repository):
+    watch(daemon, "prod", repository.url)
+    start(daemon, repository)
+    with socket.socket() as refusing:
+        refusing.bind(("127.0.0.1", 0))
+        proxy = {"HTTP_PROXY": f"http://127.0.0.1:{refusing.getsockname()[1]}", "NO_PROXY": ""}
+        watch(daemon, "prod", repository.url, environment=proxy)
+        daemon.reload()
+        for command in (("vcs", "sync"), ("doctor", "--config", daemon.config)):
+            result = daemon.cli(*command, status=None)
+            assert "git ran with HTTP_PROXY" in result.stdout + result.stderr

@@ -108,7 +108,6 @@ impl PullRequest {
             };
             planning.name.clone_into(&mut entry.workspace);
             entry.has_unapplied_base = planning.has_unapplied_base;
-            entry.needs_refresh |= self.refreshed.contains(id);
             for retry in observed
                 .retries
                 .iter()
@@ -281,8 +280,14 @@ impl PullRequest {
             format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
         (entry.commit, entry.inputs, entry.is_requested) = (None, None, true);
         entry.is_approved |= approves;
-        entry.needs_refresh |= refreshes || self.refreshed.contains(&workspace);
+        entry.needs_refresh |= refreshes;
         self.dormant = false;
+    }
+
+    /// Whether a user has requested a refresh at any head. The request lasts, so that no later plan hides the drift.
+    pub fn needs_refresh(&self, workspace: WorkspaceId) -> bool {
+        self.refreshed.contains(&workspace)
+            || self.plans.get(&workspace).is_some_and(|entry| entry.needs_refresh)
     }
 
     /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
@@ -365,11 +370,12 @@ impl PullRequest {
         }
         for entry in self.plans.values_mut() {
             self.outdated.extend(entry.progress.active_run());
+            // Nothing updates it from now on.
+            entry.has_unapplied_base = false;
             match entry.progress {
                 Progress::Started(Followed { ended: true, .. }) => {}
                 _ if closed.merged_as.is_some() && !entry.earlier.is_empty() => {
-                    (entry.progress, entry.has_unapplied_base) =
-                        (Progress::Started(entry.earlier.remove(0)), false);
+                    entry.progress = Progress::Started(entry.earlier.remove(0));
                 }
                 Progress::Held(_) if entry.is_affected() => entry.progress = Progress::Held(Hold::Closed),
                 _ => {}

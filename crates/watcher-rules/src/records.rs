@@ -251,7 +251,7 @@ pub struct Entry {
     /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
     #[serde(default)]
     pub is_requested: bool,
-    /// Whether a user has requested a refresh. It lasts for the pull request, so that no later plan hides the drift.
+    /// Whether a user has requested a refresh at this head. See [`PullRequest::needs_refresh`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_refresh: bool,
     /// Whether a user approved the head.

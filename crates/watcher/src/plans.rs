@@ -66,7 +66,6 @@ impl PullRequests<'_> {
                     record,
                     workspace,
                     merge,
-                    entry.needs_refresh,
                     Submission {
                         by: Principal::parse(by),
                         priority,
@@ -95,7 +94,6 @@ impl PullRequests<'_> {
         record: &PullRequest,
         id: WorkspaceId,
         mut merge: PlannedMerge,
-        needs_refresh: bool,
         submission: Submission<'_>,
     ) -> Result<(Run, Option<u64>), Refusal> {
         let workspace = self.context.store().workspace(id).await?;
@@ -121,7 +119,7 @@ impl PullRequests<'_> {
         let mut commit =
             self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
         commit.merge = Some(merge);
-        let refresh = config.refresh || needs_refresh;
+        let refresh = config.refresh || record.needs_refresh(id);
         let label = if refresh { "" } else { "[not refreshed] " };
         let message = format!("Pull request #{}: {label}{}", record.link.number, record.link.title);
         let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));

@@ -195,8 +195,8 @@ impl Draft<'_> {
         })?;
         let record =
             self.context.store.tracked_named::<PullRequest>(&commit.repository, &number.to_string()).await?;
-        let entry = record.as_ref().and_then(|record| record.plans.get(&self.workspace.id));
-        let must_refresh = config.refresh || entry.is_some_and(|entry| entry.needs_refresh);
+        let must_refresh =
+            config.refresh || record.as_ref().is_some_and(|record| record.needs_refresh(self.workspace.id));
         let proposal = record.and_then(|mut record| record.roots.workspaces.remove(name));
         if proposal.is_some() {
             self.settings = Box::pin(self.context.settings_for(self.workspace, proposal.as_ref())).await?;

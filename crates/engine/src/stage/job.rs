@@ -77,6 +77,9 @@ pub(crate) async fn plan(
     if let Target::Agent(name) = target {
         notes += &note(name);
     }
+    if !run.options.plan.refresh {
+        notes += "Not refreshed: changes made outside Terraform are not shown\n";
+    }
     let module_login = Box::pin(module_login::offer(context, run, &settings, &mut notes)).await?;
     let state = context.store.current_state(workspace.id).await?;
     let may_create_workspace = setup.access.environment.contains_key(TERRAFORM_WORKSPACE)
