@@ -217,7 +217,11 @@ impl Context {
         if let Some(reason) = workspace.hold_reason() {
             return Err(Refusal::Conflict(reason.to_owned()));
         }
-        let name = &workspace.name;
+        let (name, config) = (&workspace.name, self.config());
+        // Discovery has followed this root from another directory, so it is not the deleted one.
+        if config.names_of(name).nth(1).is_some() && config.retired.contains_key(&before) {
+            return Ok(());
+        }
         Err(Refusal::Conflict(format!(
             "the workspace {before} used this source, and is no longer in the config file: {name} has no state, and \
              would create everything a second time. If it is the same workspace, add `renamed_from = \"{before}\"` \

@@ -77,6 +77,20 @@ fn root_can_move_to_where_a_deleted_one_was() {
 }
 
 #[test]
+fn root_without_a_state_is_planned_where_a_deleted_one_still_has_resources() {
+    applied(&[Vpn])
+        .after(&[Control(StartFreeze), Git(PushLayout(Delete(Vpn)))])
+        .after(&[Git(PushLayout(Write(Cdn)))])
+        .after(&[CONFIRM, Git(PushLayout(Move(Cdn, Vpn)))])
+        .after(&[Control(Day), Control(EndFreezes), Ticks(3)])
+        // The confirmation carries over to the matching plan.
+        .expect_layout(&[(Cdn, Vpn)], &[Cdn, Vpn])
+        .after(&[DESTROY])
+        .expect_layout(&[(Cdn, Vpn)], &[Cdn])
+        .recover_and_verify();
+}
+
+#[test]
 fn destroy_of_a_deleted_root_is_repeated_after_a_long_freeze() {
     applied(&[Dns])
         .after(&[Control(StartFreeze), Git(PushLayout(Delete(Dns)))])
