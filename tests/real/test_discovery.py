@@ -122,6 +122,9 @@ def test_add_move_and_delete_by_pull_request(daemon, repository, scratch, kind):
     assert marker.read_text() == "created\n"
     run.confirm().expect("Applied")
     assert not marker.exists()
+    comment = await_comment(repository.comments, number, "Applied")
+    assert run.id in comment
+    assert "No workspace is affected" not in comment
     assert daemon.config.read_text() == config
 
 
@@ -145,6 +148,21 @@ def test_deleted_root_without_a_destroy_run(daemon, repository, scratch, setting
     assert destroys == ([True] if "push" in setting else [])
     assert "cannot queue" not in daemon.log()
     assert marker.exists()
+
+
+def test_the_comment_masks_the_secrets_of_a_deleted_root(daemon, repository):
+    secrets = ["secret-of-the-block", "secret-of-pull-requests"]
+    keyed = f'resource "terraform_data" "x" {{ for_each = toset(["{secrets[0]}", "{secrets[1]}"]) }}'
+    repository.clone.push({"live/base/main.tf": keyed, "live/dns/main.tf": keyed})
+    for_plans = f'sensitive_environment = {{ KEY = "{secrets[1]}" }}'
+    start(daemon, repository, for_plans, sensitive_environment={"KEY": secrets[0]})
+    await_confirmation(daemon.run("prod-dns")).confirm().expect("Applied")
+    _, number = propose(repository, "delete", {}, "rm", "-r", "live/dns")
+    await_comment(repository.comments, number, "2 to destroy")
+    repository.merge(number)
+    comment = await_comment(repository.comments, number, "Waiting for confirmation")
+    assert "terraform_data.x" in comment
+    assert "secret-of" not in comment
 
 
 def test_the_repository_chooses_no_commands_and_leaves_nothing_behind(daemon, repository, scratch):

@@ -92,7 +92,13 @@ pub(crate) async fn of_workspace(
     context: &Context,
     workspace: &Workspace,
 ) -> Result<Option<Arc<Mask>>, store::Error> {
-    let settings = context.settings(workspace).await?;
+    let config = context.config();
+    let retired =
+        config.retired.get(&workspace.name).filter(|_| workspace.origin == store::Origin::ConfigFile);
+    let settings = match retired {
+        Some(block) => Some(context.settings_of_block(workspace, block).await?),
+        None => context.settings(workspace).await?,
+    };
     mask_of(Vec::from_iter(with_former(settings.as_ref(), in_state(context, workspace.id).await?))).await
 }
 

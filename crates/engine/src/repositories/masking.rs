@@ -16,9 +16,8 @@ impl Context {
             return Ok(());
         }
         let registry = self.registry().await?;
-        let environment = registry
-            .watch_of(run.workspace)
-            .and_then(|(_, watch)| watch.pull_requests.as_ref()?.environment.as_ref());
+        let config = registry.repositories.values().find_map(|one| one.reporting_settings(run.workspace));
+        let environment = config.and_then(|config| config.environment.as_ref());
         let for_pull_requests: Vec<String> = environment
             .iter()
             .flat_map(|(_, sensitive)| sensitive.values())

@@ -155,13 +155,17 @@ impl Builder<'_> {
         let removed =
             stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_some());
         let removed: HashMap<_, _> = removed.map(|one| (one.name.as_str(), one.id)).collect();
+        self.add_derived(config);
         for (name, block) in &config.retired {
             let id_of =
                 |name: &String| ids.get(name.as_str()).or_else(|| removed.get(name.as_str())).copied();
             let upstream = block.depends_on.iter().filter_map(id_of);
             self.edges.extend(upstream.filter_map(|upstream| Some((id_of(name)?, upstream))));
+            if let (Some(config::Source::Git(git)), Some(vcs)) = (&block.source, &block.vcs) {
+                let repository = self.repository(Remote::of_config(config, git, Some(block)), &git.reference);
+                repository.retired.extend(id_of(name).zip(vcs.pull_requests.clone()));
+            }
         }
-        self.add_derived(config);
         for set in config.policy_sets.values() {
             if let PolicySource::Git { repository, .. } = &set.source {
                 let key = self
@@ -328,6 +332,7 @@ impl Builder<'_> {
             key,
             remote,
             watches: [].into(),
+            retired: [].into(),
             modules: [].into(),
             blocks: Vec::new(),
             units: Vec::new(),

@@ -118,6 +118,8 @@ pub struct Repository {
     pub forge: Option<Arc<dyn ForgeApi>>,
     /// The workspaces that follow it.
     pub watches: BTreeMap<WorkspaceId, Watch>,
+    /// The settings of its deleted roots, whose plans and destroy runs pull requests still report.
+    pub retired: BTreeMap<WorkspaceId, PullRequestConfig>,
     /// The registry modules that its tags publish, by name.
     pub modules: BTreeMap<String, ModuleConfig>,
     /// The blocks that discover workspaces in it.
@@ -171,6 +173,11 @@ impl Repository {
     pub fn planning_workspace(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
         let watch = self.watches.get(&workspace)?;
         Some((watch, watch.pull_requests.as_ref()?))
+    }
+
+    /// The settings with which pull requests report a workspace, even after its root was deleted.
+    pub fn reporting_settings(&self, workspace: WorkspaceId) -> Option<&PullRequestConfig> {
+        self.planning_workspace(workspace).map(|(_, config)| config).or_else(|| self.retired.get(&workspace))
     }
 }
 

@@ -40,7 +40,7 @@ impl Context {
         Ok(self.settings_of_block(workspace, &block).await?)
     }
 
-    async fn settings_of_block(
+    pub(crate) async fn settings_of_block(
         &self,
         workspace: &Workspace,
         block: &WorkspaceConfig,
