@@ -240,6 +240,7 @@ def test_a_plan_without_a_refresh_is_labelled_and_vouches_for_no_drift(daemon, r
     daemon.cli("vcs", "plan", "prod", str(number), "--refresh")
     await_status(repository, head, "success", "signalbox/prod", "1 to add, 1 to change")
     assert "refreshed" not in repository.statuses(head)["signalbox/prod"][1]
+    assert "refreshed" not in daemon.cli("change", "list").stdout
 
     # Neither a retry nor a push hides the drift again.
     retried = daemon.json("run", "retry", quick.id)["id"]

@@ -36,6 +36,7 @@ mod trust;
 
 pub use dependencies::Dependencies;
 pub use last_read::LastRead;
+pub use outcome::NOT_REFRESHED_TAG;
 pub use posted::{PostedComment, PostedStatus};
 pub use pull_requests::{Analysis, Observed, PlanRequest, PlanningWorkspace};
 pub use pushes::{Cursor, Impact, Push};

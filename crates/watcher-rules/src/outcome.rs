@@ -15,6 +15,8 @@ use crate::records::{
 
 const MATCHES_REVIEW: &str = "; matches the reviewed plan";
 pub(crate) const NOT_REFRESHED: &str = "; not refreshed";
+/// Marks the message of a run without a refresh.
+pub const NOT_REFRESHED_TAG: &str = "[not refreshed] ";
 
 impl Followed {
     /// A run that has just been queued.
@@ -122,17 +124,16 @@ impl Entry {
     /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
     pub fn outcome(&self) -> Outcome {
         let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
+        let label = if self.is_unrefreshed() { NOT_REFRESHED } else { "" };
         let mut own = plan.outcome.clone();
-        if self.is_unrefreshed() {
-            own.description += NOT_REFRESHED;
-        }
+        own.description += label;
         let mut outcome = match (self.provisional, plan.failure) {
             (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
                 Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
             }
             (Some(Provisional::UpstreamChanges), Some(Excusable::Evaluation)) => Outcome::new(
                 Success,
-                "Provisional: the plan failed, and needs outputs that the merge changes",
+                format!("Provisional: the plan failed, and needs outputs that the merge changes{label}"),
             ),
             (Some(Provisional::UpstreamChanges), _) if plan.outcome.state == Success => Outcome::new(
                 Success,

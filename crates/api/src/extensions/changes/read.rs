@@ -202,7 +202,8 @@ fn summary<'a>(
             (.., Some(_)) => ChangeCause::Other,
             _ => ChangeCause::Command,
         },
-        title: first_line(&first.options.message),
+        // The change's other plans may be refreshed.
+        title: first_line(&first.options.message.replacen(watcher_rules::NOT_REFRESHED_TAG, "", 1)),
         created_by: first.created_by.clone(),
         created_at: first.created_at,
         commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
