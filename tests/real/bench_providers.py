@@ -2,7 +2,6 @@
 
 import argparse
 import os
-import re
 import shutil
 import threading
 import time
@@ -74,8 +73,7 @@ class Reference:
         reference.prepare(moto, "dev")
 
     def files(self, name: str, revision: int) -> dict[str, str]:
-        files = reference.files(self.moto, "dev")
-        files["moto_override.tf"] = re.sub("endpoints {.*", "", files["moto_override.tf"])
+        files = reference.without_endpoints(reference.files(self.moto, "dev"))
         if revision:
             files["main.tf"] = files["main.tf"].replace('"platform"', f'"{name}-{revision}"')
         return files

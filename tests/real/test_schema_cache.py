@@ -7,20 +7,14 @@ from contextlib import closing
 
 import pytest
 
-from harness import reference
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
+from harness.schema_cache import BYPASSED, FILLED, REPEATED, USED, assert_served, comparable, set_cache
 from harness.terragrunt import INCLUDE, repository
 from harness.tools import ENGINES, OLDER, PACKED, filesystem_mirror
 from harness.util import execute, wait_for
 
-USED = "- Using the schema cache"
-FILLED = "- Reading the provider's schemas"
-BYPASSED = "Not using the schema cache"
-REPEATED = "Repeating the command without the schema cache"
 TESTED = ["terraform-1.11", "terraform-1.15", "tofu"]
-# The engine lists these in random order, with or without the cache.
-UNORDERED = ("references", "relevant_attributes", "sensitive_attributes")
 
 PROVIDERS = """
 terraform {
@@ -80,34 +74,11 @@ def declare(daemon, moto, name, main, environment=None, **settings):
     )
 
 
-def comparable(document):
-    """A plan or a state, without what differs between any two runs."""
-
-    def in_order(fields):
-        lists = [name for name in UNORDERED if name in fields]
-        return fields | {name: sorted(fields[name], key=json.dumps) for name in lists}
-
-    unique = dict.fromkeys(("timestamp", "lineage", "serial"))
-    return json.loads(json.dumps(document), object_hook=in_order) | unique
-
-
 def peak_memory(data_dir, run):
     """The largest process of each engine command, in bytes. All schemas need more memory than some."""
     files = (data_dir / "runs" / run.id).glob("*/result.json")
     steps = [step for file in files for step in json.loads(file.read_text())["steps"]]
     return {step["name"]: step["peak_memory_bytes"] for step in steps}
-
-
-def assert_served(run):
-    log = run.log()
-    assert USED in log, log
-    assert BYPASSED not in log, log
-    assert REPEATED not in log, log
-
-
-def set_cache(daemon, is_on):
-    daemon.server["schema_cache"] = is_on
-    daemon.reload()
 
 
 @pytest.mark.parametrize(
@@ -299,32 +270,3 @@ def test_cancel_reaches_the_engine(daemon, moto, scratch):
     log = run.expect("Canceled").log()
     assert REPEATED not in log
     assert not moto.client("s3").list_objects_v2(Bucket=STATE_BUCKET, Prefix="app.tflock")["KeyCount"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("engine_name", ["terraform-1.11", "tofu"])
-def test_every_edit_of_the_reference_configuration(daemon, moto, engine_name):
-    environment = moto.env | {"NO_PROXY": "127.0.0.1"}
-    settings = {"environment": environment, "terraform": ENGINES[engine_name], "parallelism": 30}
-    source = daemon.workspace("dev", reference.files(moto, "dev"), **settings)
-    reference.prepare(moto, "dev")
-    daemon.start()
-    assert_served(daemon.apply("dev"))
-
-    def plan(is_on, options):
-        set_cache(daemon, is_on)
-        run = daemon.run("dev", "--plan-only", *(f"-{option}" for option in options))
-        assert wait_for("the plan", run.settled)["error"] is None, run.log()
-        if is_on:
-            assert_served(run)
-        return comparable(run.plan_json())
-
-    for name, edit in reference.EDITS.items():
-        if (edit.tofu_only and engine_name != "tofu") or "dev" not in edit.environments:
-            continue
-        shutil.rmtree(source)
-        reference.write(source, moto, "dev", name)
-        edit.prepare(moto, "dev")
-        assert plan(False, edit.plan_options) == plan(True, edit.plan_options), name
-        edit.restore(moto, "dev")
-        print(f"{name}: equal")

@@ -14,6 +14,8 @@ STATE_BUCKET = "acme-terraform-state"
 
 
 class Moto:
+    MODULE = "moto.server"
+
     def __init__(self, log_file):
         self._port = unused_port()
         self.log_file = log_file
@@ -30,8 +32,8 @@ class Moto:
             "HTTPS_PROXY": self.url,
         }
         with log_file.open("w") as log:
-            command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(self._port)]
-            self._process = subprocess.Popen(command, stdout=log, stderr=log)
+            command = [sys.executable, "-m", self.MODULE, "-H", "127.0.0.1", "-p", str(self._port)]
+            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=log, stderr=log)
         wait_for("moto to start", self._is_listening)
 
     def _is_listening(self):
@@ -45,7 +47,7 @@ class Moto:
 
     def close(self):
         self._process.kill()
-        self._process.wait()
+        self._process.communicate()
 
     def reset(self):
         """Deletes every resource, then creates the state bucket."""

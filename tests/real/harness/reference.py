@@ -88,6 +88,11 @@ def files(moto: Moto, environment: str, edit: str = "none") -> dict[str, str]:
     return result | dict(EDITS[edit].files)
 
 
+def without_endpoints(module: dict[str, str]) -> dict[str, str]:
+    """Removes the provider's `endpoints` block from `files`, because it takes seconds to validate."""
+    return module | {"moto_override.tf": re.sub("endpoints {.*", "", module["moto_override.tf"])}
+
+
 def prepare(moto: Moto, environment: str) -> None:
     """Gives the buckets their default tags. Call it before the first apply.
 
