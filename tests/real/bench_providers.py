@@ -81,6 +81,14 @@ class Reference:
     def verify(self, name: str, revision: int) -> None:
         tagged = [{"Name": "tag:Team", "Values": [f"{name}-{revision}"]}]
         assert self.moto.client("ec2").describe_vpcs(Filters=tagged)["Vpcs"]
+        self._keep_only_tag(f"{name}-{revision}")
+
+    def _keep_only_tag(self, team: str) -> None:
+        """moto keeps the earlier values of a table's tag, and cannot list them once they fill a page."""
+        dynamodb = self.moto.client("dynamodb")
+        table = dynamodb.describe_table(TableName="shop-dev-orders")["Table"]["TableArn"]
+        dynamodb.untag_resource(ResourceArn=table, TagKeys=["Team"])
+        dynamodb.tag_resource(ResourceArn=table, Tags=[{"Key": "Team", "Value": team}])
 
 
 class Benchmark:
