@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use config::Config;
 use lifecycle::id::TokenId;
-use store::Records;
+use store::{Extent, Records};
 use tokio::sync::{Mutex, watch};
 
 use crate::Authorizer;
@@ -41,7 +41,16 @@ impl AuthorizerCache {
 
     /// Replaces the configuration, keeping the stored grants.
     pub fn set_config(&self, config: Arc<Config>) {
-        self.current.send_modify(|old| *old = Arc::new(Authorizer::new(config, old.stored.clone())));
+        self.replace(|old| Authorizer::new(config, old.stored.clone()));
+    }
+
+    /// Replaces the configuration or the grants. The consent to every waiting apply depends on both.
+    fn replace(&self, new: impl FnOnce(&Authorizer) -> Authorizer) {
+        self.current.send_modify(|old| {
+            *old = Arc::new(new(old));
+            // Readers wait for this lock, so none gets the new revision with the old snapshot.
+            self.store.consent_inputs().changed(&[Extent::All]);
+        });
     }
 
     /// Reloads all tokens and grants. Call it after changing them, and before responding to the request.
@@ -49,7 +58,7 @@ impl AuthorizerCache {
         let _guard = self.reloading.lock().await;
         let granted =
             Arc::new(Box::pin(StoredGrants::read(&self.store)).await.inspect_err(|_| self.mark_stale())?);
-        self.current.send_modify(|old| *old = Arc::new(Authorizer::new(old.config.clone(), granted)));
+        self.replace(|old| Authorizer::new(old.config.clone(), granted));
         self.is_stale.store(false, Ordering::Release);
         Ok(())
     }

@@ -11,7 +11,7 @@
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
 //!     let (auto_apply, by, at) = (lifecycle::consent::Decision::OFF, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
-//!     store.record(RunEvent { controls: Default::default(), run: run.id, event: Event::Cancel, auto_apply, by, why: None, at, update }).await
+//!     store.record(RunEvent { controls: Default::default(), checked_at: None, run: run.id, event: Event::Cancel, auto_apply, by, why: None, at, update }).await
 //! }
 //! ```
 //!
@@ -22,7 +22,7 @@
 //! async fn change(store: &Store, run: &Run) -> Result<Run, RecordError> {
 //!     let (auto_apply, by, at) = (lifecycle::consent::Decision::OFF, Actor::System, jiff::Timestamp::UNIX_EPOCH);
 //!     let update = RunUpdate::default();
-//!     store.record(RunEvent { controls: Default::default(), run: run.id, event: State::Applied, auto_apply, by, why: None, at, update }).await
+//!     store.record(RunEvent { controls: Default::default(), checked_at: None, run: run.id, event: State::Applied, auto_apply, by, why: None, at, update }).await
 //! }
 //! ```
 //!

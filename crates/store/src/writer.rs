@@ -19,6 +19,7 @@ use tokio::task::JoinError;
 
 use crate::Error;
 use crate::change::Change;
+use crate::consent_inputs::{ConsentInputs, ConsentRevision};
 use crate::data_dir::DataDir;
 use crate::db::Db;
 use crate::revision::{Extent, Revisions};
@@ -41,6 +42,9 @@ pub(crate) struct Tx {
     extent: Option<Extent>,
     /// The IDs of the records that the current write has created.
     created: Vec<String>,
+    consent: ConsentInputs,
+    /// The inputs of consent that the transaction has changed so far.
+    changed_consent: Vec<Extent>,
 }
 
 impl Tx {
@@ -63,6 +67,18 @@ impl Tx {
     /// the audit log.
     pub(crate) fn invalidate_nothing(&mut self) {
         self.extent = None;
+    }
+
+    /// Declares that the write changes something that consent depends on.
+    pub(crate) fn affects_consent(&mut self, extent: Extent) {
+        self.changed_consent.push(extent);
+    }
+
+    /// Like [`ConsentInputs::is_unchanged`], including the transaction's earlier writes.
+    pub(crate) fn is_consent_unchanged(&self, workspace: WorkspaceId, since: ConsentRevision) -> bool {
+        let extents = [Extent::All, Extent::Workspace(workspace)];
+        self.consent.is_unchanged(workspace, since)
+            && !extents.iter().any(|one| self.changed_consent.contains(one))
     }
 
     /// Names a new record in this write's audit entry, if it has one.
@@ -132,11 +148,12 @@ impl Writer {
         primary: Arc<Primary>,
         changes: broadcast::Sender<Change>,
         revisions: Revisions,
+        consent: ConsentInputs,
         data_dir: Arc<DataDir>,
     ) -> Self {
         let (queue, requests) = mpsc::channel(QUEUE_CAPACITY);
         let (close, closing) = watch::channel(false);
-        let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
+        let shared = Arc::new(Shared { primary, changes, revisions, consent, _data_dir: data_dir, closing });
         async_util::spawn(async move {
             tokio::select! {
                 () = serve(db, requests, &shared) => {}
@@ -171,6 +188,7 @@ struct Shared {
     primary: Arc<Primary>,
     changes: broadcast::Sender<Change>,
     revisions: Revisions,
+    consent: ConsentInputs,
     _data_dir: Arc<DataDir>,
     /// Last, because [`Writer::close`] returns when this is dropped.
     closing: watch::Receiver<bool>,
@@ -237,8 +255,14 @@ async fn transact(
     batch: &mut [Box<dyn Write>],
     shared: &Shared,
 ) -> Result<(Option<Db>, Vec<Change>), Error> {
-    let mut tx =
-        Tx { db: shared.primary.begin(db).await?, changes: Vec::new(), extent: None, created: Vec::new() };
+    let mut tx = Tx {
+        db: shared.primary.begin(db).await?,
+        changes: Vec::new(),
+        extent: None,
+        created: Vec::new(),
+        consent: shared.consent.clone(),
+        changed_consent: Vec::new(),
+    };
     let mut extents = Vec::new();
     for write in batch {
         let published = tx.changes.len();
@@ -254,7 +278,10 @@ async fn transact(
         }
     }
     let _committing = shared.revisions.committing(&extents);
-    Ok((shared.primary.commit(tx.db, &shared.closing).await?, tx.changes))
+    let committed = shared.primary.commit(tx.db, &shared.closing).await;
+    // A commit that reports an error may still have succeeded.
+    shared.consent.changed(&tx.changed_consent);
+    Ok((committed?, tx.changes))
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ pub struct Cursor {
 
 impl Tracked for Cursor {
     const KIND: &'static str = "cursor";
+    const AFFECTS_CONSENT: bool = true;
 }
 
 /// Whether a change affects a workspace.

@@ -72,18 +72,28 @@ impl Engine {
         let log_start = save(context, &run_dir, &record, &grant).await?;
         let paths = vec![run_dir.job(ticket.stage), run_dir.log(ticket.stage), run_dir.planned_on()];
         shared_files::share(context, &run_dir, paths).await?;
-        let launch = RunEvent {
-            run: run.id,
-            event: Event::Launch,
-            auto_apply: context.auto_apply(&run, run.plan.as_ref()).await?,
-            controls: context.controls_of(&run).await?,
-            by: store::Actor::System,
-            why: Some(format!("on agent {name}")),
-            at: context.now(),
-            update: RunUpdate::default(),
+        let consent = context.store.consent_inputs();
+        let started = loop {
+            let checked_at = consent.revision();
+            let launch = RunEvent {
+                run: run.id,
+                event: Event::Launch,
+                auto_apply: context.auto_apply(&run, run.plan.as_ref()).await?,
+                controls: context.controls_of(&run).await?,
+                checked_at: Some(checked_at),
+                by: store::Actor::System,
+                why: Some(format!("on agent {name}")),
+                at: context.now(),
+                update: RunUpdate::default(),
+            };
+            let update =
+                JobUpdate { log_start: Some(log_start), launch: Some(launch), ..JobUpdate::default() };
+            let started = change(JobEvent::Start(claim), update).await?;
+            if started.is_some() || consent.is_unchanged(run.workspace, checked_at) {
+                break started;
+            }
         };
-        let update = JobUpdate { log_start: Some(log_start), launch: Some(launch), ..JobUpdate::default() };
-        if change(JobEvent::Start(claim), update).await?.is_none() {
+        if started.is_none() {
             // The run may have been canceled and cleaned up while its secrets were written.
             let run = context.store.run(run.id).await?;
             if run.state.is_final() {

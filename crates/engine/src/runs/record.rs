@@ -53,8 +53,19 @@ impl Context {
         let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
         let auto_apply =
             if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
+        let checked_at = Some(self.store.consent_inputs().revision());
         let controls = self.controls_for(run, event).await?;
-        let happened = RunEvent { run: run.id, event, auto_apply, controls, by, why, at: self.now(), update };
+        let happened = RunEvent {
+            run: run.id,
+            event,
+            auto_apply,
+            controls,
+            checked_at,
+            by,
+            why,
+            at: self.now(),
+            update,
+        };
         self.commit_event(run.state, Some(run.state), happened).await
     }
 
@@ -68,8 +79,19 @@ impl Context {
         update: RunUpdate,
         auto_apply: Decision,
     ) -> Result<Run, RecordError> {
+        let checked_at = Some(self.store.consent_inputs().revision());
         let controls = self.controls_for(run, event).await?;
-        let happened = RunEvent { run: run.id, event, auto_apply, controls, by, why, at: self.now(), update };
+        let happened = RunEvent {
+            run: run.id,
+            event,
+            auto_apply,
+            controls,
+            checked_at,
+            by,
+            why,
+            at: self.now(),
+            update,
+        };
         self.commit_event(run.state, None, happened).await
     }
 

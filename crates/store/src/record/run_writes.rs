@@ -10,7 +10,7 @@ use lifecycle::{Event, Facts, Stage};
 use super::run::RunOptions;
 use super::run_results::{PlanSummary, PolicyCheckRecord};
 use super::{Actor, Comment, Object};
-use crate::Digest;
+use crate::{ConsentRevision, Digest};
 
 /// A run to be queued.
 #[derive(Debug, Clone, PartialEq)]
@@ -44,6 +44,8 @@ pub struct RunEvent {
     pub auto_apply: Decision,
     /// What binds a confirmation or the launch of an apply. The store adds the freezes that users have started.
     pub controls: Controls,
+    /// The revision that was read before `controls`. The launch of an apply is refused if that is outdated.
+    pub checked_at: Option<ConsentRevision>,
     /// The event's initiator.
     pub by: Actor,
     /// A user's comment or the daemon's explanation.

@@ -7,6 +7,8 @@ use serde::de::DeserializeOwned;
 pub trait Tracked: Serialize + DeserializeOwned + Send {
     /// Identifies the type in the database. It must never change.
     const KIND: &'static str;
+    /// Whether a change can make consent lapse in the workspace that owns it.
+    const AFFECTS_CONSENT: bool = false;
 
     /// Its name among those of its owner; empty if the owner has only one.
     fn name(&self) -> String {
@@ -21,7 +23,13 @@ pub trait Tracked: Serialize + DeserializeOwned + Send {
 
     /// The write that deletes it.
     fn removed(&self, owner: impl ToString) -> TrackedWrite {
-        TrackedWrite { kind: Self::KIND, owner: owner.to_string(), name: self.name(), data: None }
+        TrackedWrite {
+            kind: Self::KIND,
+            owner: owner.to_string(),
+            name: self.name(),
+            data: None,
+            affects_consent: Self::AFFECTS_CONSENT,
+        }
     }
 }
 
@@ -32,4 +40,5 @@ pub struct TrackedWrite {
     pub(crate) owner: String,
     pub(crate) name: String,
     pub(crate) data: Option<String>,
+    pub(crate) affects_consent: bool,
 }

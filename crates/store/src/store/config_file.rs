@@ -198,6 +198,7 @@ async fn cancel_unapplied(
         }
         let cancel = RunEvent {
             controls: Default::default(),
+            checked_at: None,
             run: entry.run,
             event: Event::Cancel,
             auto_apply: Decision::OFF,

@@ -36,7 +36,7 @@ impl Store {
                     sql::follow_up::insert(tx.sql(), message).await?;
                 }
                 changed.iter().for_each(|id| tx.changed(Change::Workspace { id: *id }));
-                sql::tracked::write(tx.sql(), &writes).await
+                super::tracked::write(tx, &writes).await
             })
         })
         .await

@@ -38,6 +38,7 @@ use tokio::sync::broadcast;
 use crate::audit_scope::Pending;
 use crate::blobs::{BlobStore, Blobs};
 use crate::change::Change;
+use crate::consent_inputs::ConsentInputs;
 use crate::db::{Db, Readers};
 use crate::disk_probe::DiskProbe;
 use crate::revision::{Extent, Revision, Revisions};
@@ -61,6 +62,7 @@ pub struct Records {
     readers: Readers,
     changes: broadcast::Sender<Change>,
     revisions: Revisions,
+    consent: ConsentInputs,
     blobs: Blobs,
     path: Arc<Path>,
     disk: DiskProbe,
@@ -150,14 +152,21 @@ impl Store {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
         let disk = DiskProbe::new(data_dir.path());
         let (changes, _) = broadcast::channel(CHANGES_CAPACITY);
-        let revisions = Revisions::default();
-        let writer =
-            Writer::start(connection, Arc::clone(&primary), changes.clone(), revisions.clone(), data_dir);
+        let (revisions, consent) = (Revisions::default(), ConsentInputs::default());
+        let writer = Writer::start(
+            connection,
+            Arc::clone(&primary),
+            changes.clone(),
+            revisions.clone(),
+            consent.clone(),
+            data_dir,
+        );
         let blobs_reader = blobs.reader().clone();
         let records = Records {
             readers,
             changes,
             revisions,
+            consent,
             blobs: blobs_reader,
             path,
             disk,
@@ -295,6 +304,11 @@ impl Records {
     /// announced.
     pub fn is_unchanged(&self, extent: Extent, since: Revision) -> bool {
         self.revisions.is_unchanged(extent, since)
+    }
+
+    /// The changes that can make the consent to an apply lapse.
+    pub fn consent_inputs(&self) -> &ConsentInputs {
+        &self.consent
     }
 
     /// Acquires a connection for a single query.

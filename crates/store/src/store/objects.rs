@@ -3,14 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
-use lifecycle::id::{Id, OrganizationId, ProjectId, WorkspaceId};
+use lifecycle::id::{Id, OrganizationId, ProjectId, VariableId, VariableSetId, WorkspaceId};
 
 use super::{Records, Store};
 use crate::record::{
     Link, Links, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project,
     Relink, TagKind, Team,
 };
-use crate::{Error, sql};
+use crate::writer::Tx;
+use crate::{Error, Extent, sql};
+
+/// Declares that a write affects consent, if it changes a variable or a variable set.
+fn track_variables(tx: &mut Tx, id: &str) {
+    if id.parse::<VariableId>().is_ok() || id.parse::<VariableSetId>().is_ok() {
+        tx.affects_consent(Extent::All);
+    }
+}
 
 impl Store {
     /// Creates an object.
@@ -31,6 +39,7 @@ impl Store {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
                 sql::objects::replace_links(tx.sql(), &new.id.to_string(), &links).await?;
+                track_variables(tx, &new.id.to_string());
                 tx.created(new.id);
                 sql::objects::by_id(tx.sql(), new.id).await
             })
@@ -72,6 +81,7 @@ impl Store {
                 object.updated_at = now;
                 sql::objects::update(tx.sql(), &object).await?;
                 sql::objects::replace_links(tx.sql(), &id.to_string(), &links).await?;
+                track_variables(tx, &id.to_string());
                 Ok(object)
             })
         })
@@ -81,7 +91,11 @@ impl Store {
     /// Deletes an object and its descendants, if it exists.
     pub async fn remove(&self, id: impl ToString) -> Result<(), Error> {
         let id = id.to_string();
-        self.write(move |tx| Box::pin(async move { sql::objects::remove(tx.sql(), &id).await })).await
+        self.write(move |tx| {
+            track_variables(tx, &id);
+            Box::pin(async move { sql::objects::remove(tx.sql(), &id).await })
+        })
+        .await
     }
 
     /// Removes the memberships of these handles in the organization.
@@ -175,6 +189,7 @@ impl Store {
     ) -> Result<(), Error> {
         let owner = owner.to_string();
         self.write(move |tx| {
+            track_variables(tx, &owner);
             Box::pin(async move { sql::objects::relink(tx.sql(), link, &owner, &others, how).await })
         })
         .await

@@ -46,7 +46,7 @@ impl Store {
                 }
                 let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
                 tx.created(run.id);
-                sql::tracked::write(tx.sql(), &progress).await?;
+                super::tracked::write(tx, &progress).await?;
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
                 sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
@@ -124,6 +124,9 @@ pub(super) async fn record(
     let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
     let mut permit = None;
     if transition::launches_apply(from, happened.event) {
+        if happened.checked_at.is_some_and(|since| !tx.is_consent_unchanged(run.workspace, since)) {
+            return Err(RecordError::Held("the consent to the apply must be checked again".to_owned()));
+        }
         let controls = controls::with_freezes(tx.sql(), &run, &happened).await?;
         match gate::check(tx.sql(), &run, gate::approval(&run, &happened.auto_apply), &controls).await? {
             Ok(granted) => permit = Some(granted),

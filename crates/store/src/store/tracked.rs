@@ -2,7 +2,8 @@
 
 use super::{Change, Records, Store};
 use crate::record::{Tracked, TrackedWrite};
-use crate::{Error, sql};
+use crate::writer::Tx;
+use crate::{Error, Extent, sql};
 
 impl Store {
     /// Stores and deletes progress records in one transaction.
@@ -28,7 +29,7 @@ impl Store {
                     }
                     None => tx.invalidate_nothing(),
                 }
-                sql::tracked::write(tx.sql(), &writes).await
+                write(tx, &writes).await
             })
         })
         .await
@@ -46,6 +47,14 @@ impl Store {
         })
         .await
     }
+}
+
+/// Stores or deletes records within a write.
+pub(super) async fn write(tx: &mut Tx, writes: &[TrackedWrite]) -> Result<(), Error> {
+    for write in writes.iter().filter(|write| write.affects_consent) {
+        tx.affects_consent(write.owner.parse().map_or(Extent::All, Extent::Workspace));
+    }
+    sql::tracked::write(tx.sql(), writes).await
 }
 
 impl Records {

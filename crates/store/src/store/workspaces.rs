@@ -12,7 +12,7 @@ use crate::record::{
     Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateStorage,
     TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
-use crate::{Digest, Error, LockError, sql};
+use crate::{Digest, Error, Extent, LockError, sql};
 
 /// A removed workspace keeps its name while it has resources, so that users can still find it.
 async fn refuse_orphaned_name(db: &mut Db, organization: OrganizationId, name: &str) -> Result<(), Error> {
@@ -80,6 +80,7 @@ impl Store {
                 sql::objects::by_id::<Project>(tx.sql(), workspace.project).await?;
                 refuse_orphaned_name(tx.sql(), workspace.organization, &workspace.name).await?;
                 sql::workspaces::update(tx.sql(), &workspace, &settings, now).await?;
+                tx.affects_consent(Extent::Workspace(id));
                 if let Some(tags) = tags {
                     sql::tags::change(tx.sql(), TagKind::Binding, &id.to_string(), &tags, Relink::Replace)
                         .await?;
@@ -128,6 +129,7 @@ impl Store {
             Box::pin(async move {
                 sql::objects::by_id::<Project>(tx.sql(), project).await?;
                 sql::workspaces::set_project(tx.sql(), &ids, project).await?;
+                tx.affects_consent(Extent::All);
                 ids.into_iter().for_each(|id| tx.changed(Change::Workspace { id }));
                 Ok(())
             })

@@ -3,6 +3,7 @@
 pub(crate) mod across_workspaces;
 pub(crate) mod audit;
 pub(crate) mod configurations;
+pub(crate) mod consent_inputs;
 pub(crate) mod deliveries;
 pub(crate) mod lists;
 pub(crate) mod objects;
@@ -68,6 +69,9 @@ macro_rules! conformance_of {
                 dropped_write_still_commits
                 changes_are_published_after_commit
                 lagging_subscriber_catches_up_from_journal;
+            consent_inputs:
+                change_after_the_check_holds_the_launch
+                other_work_does_not_hold_the_launch;
             lists:
                 concurrent_runs_have_consistent_order
                 large_history_paginates_correctly
@@ -161,6 +165,7 @@ pub(crate) async fn queued_plan_only(store: &Store, workspace: &Workspace) -> Ru
 pub(crate) fn event(run: &Run, event: Event) -> RunEvent {
     RunEvent {
         controls: Default::default(),
+        checked_at: None,
         run: run.id,
         event,
         auto_apply: Decision::Allowed,

@@ -129,6 +129,7 @@ async fn record(
     let by = if event.is_action() { Actor::User("grace".into()) } else { Actor::System };
     let happened = RunEvent {
         controls: Default::default(),
+        checked_at: None,
         run: run.id,
         event,
         auto_apply: Decision::Allowed,

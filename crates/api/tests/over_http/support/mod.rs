@@ -343,6 +343,7 @@ fn copy(from: &[PathBuf], to: &Path) {
 fn system_event(run: RunId, event: Event, update: RunUpdate) -> RunEvent {
     RunEvent {
         controls: Default::default(),
+        checked_at: None,
         run,
         event,
         auto_apply: Decision::OFF,

@@ -24,7 +24,7 @@ impl Oracle {
         let was_told = |time| record.confirmations.iter().any(|one| one.at > time);
         let is_replaced = self.replacement(outside, run).is_some_and(|push| {
             // A user who confirms old code in advance knows of the pushes before.
-            push.queued_at < at && push.queued_at > run.queued_at && !was_told(push.queued_at)
+            push.is_recorded && push.queued_at > run.queued_at && !was_told(push.queued_at)
         });
         let uses_variable = !run.workspace.is_discovered() && run.workspace != Workspace::Local;
         let rotation =

@@ -28,6 +28,8 @@ pub struct SeenRun {
     pub deleted_in: Option<Commit>,
     pub creator: Option<Person>,
     pub queued_at: Timestamp,
+    /// Whether the journal has reached its first entry. Concurrent writes need not commit in the order of their timestamps.
+    pub is_recorded: bool,
     pub state: State,
     /// Whether a user ended it.
     pub is_stopped: bool,
@@ -104,6 +106,7 @@ impl Oracle {
                 .map(|(_, hash)| Commit::parse(&hash[..10])),
             creator: Person::ALL.into_iter().find(|person| person.name() == run.created_by),
             queued_at: run.created_at,
+            is_recorded: false,
             state: State::Pending,
             is_stopped: false,
             switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
@@ -114,7 +117,7 @@ impl Oracle {
         self.journal_position = entry.seq;
         // The runs of a proposed workspace are deleted with it.
         let Some(run) = self.seen.iter_mut().find(|run| run.id == entry.run) else { return Ok(()) };
-        run.state = entry.to;
+        (run.state, run.is_recorded) = (entry.to, true);
         run.is_stopped |= matches!(entry.by, Actor::User(_))
             && entry.from.is_some()
             && (entry.to.is_final() || entry.to.execution().is_some());

@@ -1,0 +1,34 @@
+//! Orders the launch of an apply with the changes that can make its consent lapse.
+//!
+//! Consent depends on the watched commit, variables, settings and permissions, which the engine reads before the launch's
+//! transaction. That transaction refuses the launch if any of them may have changed since. They have their own revisions,
+//! because a busy daemon's other writes would keep refusing it.
+
+use lifecycle::id::WorkspaceId;
+
+use crate::revision::{Extent, Revision, Revisions};
+
+/// A point in the sequence of changes that consent depends on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ConsentRevision(Revision);
+
+/// Tracks the changes that consent depends on. Clones share their state.
+#[derive(Clone, Default)]
+pub struct ConsentInputs(Revisions);
+
+impl ConsentInputs {
+    /// The current revision. Read it before the inputs.
+    pub fn revision(&self) -> ConsentRevision {
+        ConsentRevision(self.0.current())
+    }
+
+    /// Whether the workspace's inputs are certainly unchanged since a revision.
+    pub fn is_unchanged(&self, workspace: WorkspaceId, since: ConsentRevision) -> bool {
+        self.0.is_unchanged(Extent::Workspace(workspace), since.0)
+    }
+
+    /// Records a change that readers can already see. The store does this for its own records.
+    pub fn changed(&self, extents: &[Extent]) {
+        drop(self.0.committing(extents));
+    }
+}

@@ -1,0 +1,65 @@
+//! Changes between the check of an apply's consent and its launch.
+
+use lifecycle::Event;
+use serde::{Deserialize, Serialize};
+use store::{
+    Error, Link, Object, RecordError, Relink, Run, RunEvent, Store, Tracked, VariableSet, Workspace,
+};
+
+use super::{TO_CONFIRMATION, at, event, finished, new_run, queued, queued_plan_only, through, workspace};
+
+#[derive(Serialize, Deserialize)]
+struct Push {}
+
+impl Tracked for Push {
+    const KIND: &'static str = "push";
+    const AFFECTS_CONSENT: bool = true;
+}
+
+async fn confirmed(store: &Store, workspace: &Workspace) -> Run {
+    let planned = through(store, &queued(store, workspace).await, &TO_CONFIRMATION).await;
+    through(store, &planned, &[Event::Confirm]).await
+}
+
+fn checked_launch(store: &Store, run: &Run) -> RunEvent {
+    RunEvent { checked_at: Some(store.consent_inputs().revision()), ..event(run, Event::Launch) }
+}
+
+async fn is_held_by<T>(store: &Store, run: &Run, change: impl Future<Output = Result<T, Error>>) -> bool {
+    let launch = checked_launch(store, run);
+    change.await.unwrap();
+    matches!(store.record(launch).await, Err(RecordError::Held(_)))
+}
+
+pub(crate) async fn change_after_the_check_holds_the_launch(store: Store) {
+    let network = workspace(&store, "network").await;
+    let run = confirmed(&store, &network).await;
+    let push = || vec![Push {}.saved(network.id)];
+    let set = Object::new(network.organization, network.organization, None, VariableSet::default(), at(0));
+    let (id, targets) = (set.id, vec![network.id.to_string()]);
+
+    assert!(is_held_by(&store, &run, store.create_tracked_run(new_run(&network, run.facts), push())).await);
+    assert!(is_held_by(&store, &run, store.track(push())).await);
+    assert!(is_held_by(&store, &run, store.create(set)).await);
+    assert!(is_held_by(&store, &run, store.change(id, at(1), |_: &mut Object<VariableSet>| Ok(()))).await);
+    assert!(is_held_by(&store, &run, store.relink(Link::VariableSet, id, targets, Relink::Add)).await);
+    assert!(is_held_by(&store, &run, store.remove(id)).await);
+    assert!(is_held_by(&store, &run, store.change_workspace(network.id, None, at(1), |_, _| Ok(()))).await);
+
+    // Writes that are queued together share a transaction.
+    let launch = checked_launch(&store, &run);
+    let (pushed, launched) = tokio::join!(store.track(push()), store.record(launch));
+    assert!(matches!((pushed, launched), (Ok(()), Err(RecordError::Held(_)))));
+
+    assert_eq!(store.run(run.id).await.unwrap(), run);
+    assert!(store.record(checked_launch(&store, &run)).await.unwrap().state.execution().is_some());
+}
+
+pub(crate) async fn other_work_does_not_hold_the_launch(store: Store) {
+    let (network, app) = (workspace(&store, "network").await, workspace(&store, "app").await);
+    let launch = checked_launch(&store, &confirmed(&store, &network).await);
+    queued_plan_only(&store, &network).await;
+    finished(&store, &app).await;
+    store.track(vec![Push {}.saved(app.id)]).await.unwrap();
+    assert!(store.record(launch).await.unwrap().state.execution().is_some());
+}
