@@ -120,6 +120,21 @@ fn raising_limit_starts_waiting_runs() {
 }
 
 #[test]
+fn reload_outdates_checks_of_consent_but_other_runs_do_not() {
+    let world = World::new();
+    let daemon = world.start_daemon();
+    let run = daemon.queue("net", &plain());
+    daemon.reaches(run, State::NeedsConfirmation);
+    let (workspace, inputs) = (daemon.run(run).workspace, daemon.store().consent_inputs());
+    let checked_at = inputs.revision();
+    daemon.reaches(daemon.queue("other", &auto()), State::Applied);
+    daemon.advance(Duration::from_secs(5));
+    assert!(inputs.is_unchanged(workspace, checked_at));
+    daemon.reconfigure(world.config(&TestConfig { operator_writes: false, ..TestConfig::default() }));
+    assert!(!inputs.is_unchanged(workspace, checked_at));
+}
+
+#[test]
 fn revoked_permission_prevents_auto_apply() {
     let world = World::new();
     world.executor().script(Stage::Plan, Script::gated());
