@@ -44,3 +44,12 @@ def test_pages_show_a_hold_and_the_ways_out(daemon, tmp_path):
     page(f"workspaces/prod/runs/{hotfix}/override", b"code=earlier-run-held&reason=hotfix")
     held.expect("Discarded")
     assert daemon.json("run", "show", hotfix)["state"] != "Pending"
+    wait_for("the hotfix", lambda: daemon.json("run", "show", hotfix)["state"] == "No Changes")
+
+    daemon.cli("freeze", "start", "prod", "--reason", "weekend")
+    fixed = {"staging/main.tf": "", "prod/b.tf": 'resource "terraform_data" "b" {}\n'}
+    fix = clone.push(fixed, message="Fix staging")
+    daemon.cli("vcs", "sync")
+    frozen = run_of(daemon, "prod", fix).expect("Needs Confirmation")
+    form = page(f"workspaces/prod/runs/{frozen.id}")
+    assert "Fix staging" in re.search('<ul[^>]* id="confirmed-commits">(.*?)</ul>', form)[1]
