@@ -76,8 +76,10 @@ def applied(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("edits")
     daemon = Daemon(directory / "daemon")
     with closing(ForkingMoto(directory / "moto.log")) as moto:
-        yield Applied(daemon, moto, request.param)
-        daemon.kill()
+        try:
+            yield Applied(daemon, moto, request.param)
+        finally:
+            daemon.kill()
 
 
 @pytest.mark.parametrize("edit", reference.EDITS)
