@@ -53,19 +53,7 @@ impl Context {
         let ends_run = matches!(event, Event::Discard | Event::Cancel | Event::ForceCancel { .. });
         let auto_apply =
             if ends_run { Decision::OFF } else { self.auto_apply(run, run.plan.as_ref()).await? };
-        let checked_at = Some(self.store.consent_inputs().revision());
-        let controls = self.controls_for(run, event).await?;
-        let happened = RunEvent {
-            run: run.id,
-            event,
-            auto_apply,
-            controls,
-            checked_at,
-            by,
-            why,
-            at: self.now(),
-            update,
-        };
+        let happened = self.checked_event(run, event, by, why, update, auto_apply).await?;
         self.commit_event(run.state, Some(run.state), happened).await
     }
 
@@ -79,31 +67,29 @@ impl Context {
         update: RunUpdate,
         auto_apply: Decision,
     ) -> Result<Run, RecordError> {
-        let checked_at = Some(self.store.consent_inputs().revision());
-        let controls = self.controls_for(run, event).await?;
-        let happened = RunEvent {
-            run: run.id,
-            event,
-            auto_apply,
-            controls,
-            checked_at,
-            by,
-            why,
-            at: self.now(),
-            update,
-        };
+        let happened = self.checked_event(run, event, by, why, update, auto_apply).await?;
         self.commit_event(run.state, None, happened).await
     }
 
-    /// Only these events pass the gate.
-    async fn controls_for(&self, run: &Run, event: Event) -> Result<Controls, store::Error> {
-        match event {
-            Event::Launch => Box::pin(self.controls_of(run)).await,
+    /// Builds the event, with what binds it if it passes the gate.
+    async fn checked_event(
+        &self,
+        run: &Run,
+        event: Event,
+        by: store::Actor,
+        why: Option<String>,
+        update: RunUpdate,
+        auto_apply: Decision,
+    ) -> Result<RunEvent, store::Error> {
+        let checked_at = Some(self.store.consent_inputs().revision());
+        let controls = match event {
+            Event::Launch => Box::pin(self.controls_of(run)).await?,
             Event::Confirm => {
-                self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await
+                self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await?
             }
-            _ => Ok(Controls::default()),
-        }
+            _ => Controls::default(),
+        };
+        Ok(RunEvent { run: run.id, event, auto_apply, controls, checked_at, by, why, at: self.now(), update })
     }
 
     async fn commit_event(
