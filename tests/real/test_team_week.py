@@ -405,6 +405,10 @@ def check_green_statuses(team: Team) -> None:
             # Git can show the merge before Gitea's API does. Then the plan's status must come back.
             assert team.repository.statuses(team.heads[title])[context][1] != description
             continue
+        if context == "signalbox (apply)":
+            statuses = team.repository.statuses(team.merges[title])
+            assert {state for state, _ in statuses.values()} == {"success"}, (title, statuses)
+            continue
         workspace, run = every_run[run_id]
         assert context.removesuffix(" (apply)") == f"signalbox/{workspace}"
         if description.startswith("Provisional: the plan failed"):
