@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
-use lifecycle::{Event, Execution, Stage, StageError};
+use lifecycle::{Execution, Stage, StageError};
 use runner::protocol::{
     FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_REVISIONS,
     FIRST_WITH_TERRAGRUNT, Grant, Ticket,
@@ -12,7 +12,7 @@ use runner::protocol::{
 use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
-use store::{Blob, JobRecord, JobUpdate, Run, RunEvent, RunUpdate};
+use store::{Blob, JobRecord, JobUpdate, Run};
 
 use super::caller::{AgentCaller, AgentError};
 use super::result;
@@ -75,17 +75,7 @@ impl Engine {
         let consent = context.store.consent_inputs();
         let started = loop {
             let checked_at = consent.revision();
-            let launch = RunEvent {
-                run: run.id,
-                event: Event::Launch,
-                auto_apply: context.auto_apply(&run, run.plan.as_ref()).await?,
-                controls: context.controls_of(&run).await?,
-                checked_at: Some(checked_at),
-                by: store::Actor::System,
-                why: Some(format!("on agent {name}")),
-                at: context.now(),
-                update: RunUpdate::default(),
-            };
+            let launch = context.launch_event(&run, Some(format!("on agent {name}"))).await?;
             let update =
                 JobUpdate { log_start: Some(log_start), launch: Some(launch), ..JobUpdate::default() };
             let started = change(JobEvent::Start(claim), update).await?;

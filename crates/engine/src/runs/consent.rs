@@ -3,10 +3,9 @@
 use authz::Principal;
 use lifecycle::confirmation::Reason;
 use lifecycle::consent::Decision;
-use lifecycle::controls::Controls;
 use lifecycle::readiness::Readiness;
-use lifecycle::{Consent, Event, Rule, State, step};
-use store::{PlanSummary, Run, Workspace};
+use lifecycle::{Consent, Event, Facts, Rule, State, step};
+use store::{PlanSummary, Run, RunEvent, RunUpdate, Workspace};
 
 use super::readiness::Subject;
 use crate::context::Context;
@@ -18,21 +17,38 @@ impl Context {
         run: &Run,
         plan: Option<&PlanSummary>,
     ) -> Result<Decision, store::Error> {
-        let facts = run.facts;
-        let Some(plan) =
-            plan.filter(|_| facts.consent != Consent::None && !facts.plan_only && !facts.save_plan)
-        else {
+        let Some(plan) = plan.filter(|_| wants_auto_apply(run.facts)) else {
             return Ok(Decision::OFF);
         };
         let workspace = self.store.workspace(run.workspace).await?;
         Ok(self.readiness_with(run, &workspace, plan, None).await?.auto_apply)
     }
 
-    /// What binds the launch of the run's stage. An apply waits while its run is about to be ended.
-    pub(crate) async fn controls_of(&self, run: &Run) -> Result<Controls, store::Error> {
-        let Some(plan) = &run.plan else { return Ok(Controls::default()) };
-        let workspace = self.store.workspace(run.workspace).await?;
-        Ok(self.readiness_with(run, &workspace, plan, None).await?.controls)
+    /// Builds the launch of the run's stage, with what binds it. An apply waits while its run is about to be ended.
+    pub(crate) async fn launch_event(
+        &self,
+        run: &Run,
+        why: Option<String>,
+    ) -> Result<RunEvent, store::Error> {
+        let checked_at = Some(self.store.consent_inputs().revision());
+        let Readiness { auto_apply, controls, .. } = match &run.plan {
+            Some(plan) => {
+                let workspace = self.store.workspace(run.workspace).await?;
+                Box::pin(self.readiness_with(run, &workspace, plan, None)).await?
+            }
+            None => Readiness::default(),
+        };
+        Ok(RunEvent {
+            run: run.id,
+            event: Event::Launch,
+            auto_apply: if wants_auto_apply(run.facts) { auto_apply } else { Decision::OFF },
+            controls,
+            checked_at,
+            by: store::Actor::System,
+            why,
+            at: self.now(),
+            update: RunUpdate::default(),
+        })
     }
 
     /// Says why a new plan unexpectedly needs confirmation, and how to give it. Terraform shows only the log, and with
@@ -93,6 +109,10 @@ impl Context {
         let readiness = self.examine(&subject, Some(&[]), viewer).await?.pop();
         Ok(readiness.unwrap_or_default())
     }
+}
+
+fn wants_auto_apply(facts: Facts) -> bool {
+    facts.consent != Consent::None && !facts.plan_only && !facts.save_plan
 }
 
 /// For the run's timeline: who authorized the apply that `event` starts, or why the run waits in spite of its consent.

@@ -29,6 +29,10 @@ impl Context {
         why: Option<String>,
         update: RunUpdate,
     ) -> Result<Run, RecordError> {
+        if event == Event::Launch {
+            let launch = RunEvent { by, update, ..self.launch_event(run, why).await? };
+            return self.commit_event(run.state, None, launch).await;
+        }
         let plan = update.plan.as_ref().or(run.plan.as_ref());
         let decision = self.auto_apply(run, plan).await?;
         let why = why.or_else(|| consent::note(&decision, run, plan, event));
@@ -81,15 +85,17 @@ impl Context {
         update: RunUpdate,
         auto_apply: Decision,
     ) -> Result<RunEvent, store::Error> {
-        let checked_at = Some(self.store.consent_inputs().revision());
         let controls = match event {
-            Event::Launch => Box::pin(self.controls_of(run)).await?,
+            Event::Launch => {
+                return Ok(RunEvent { auto_apply, by, update, ..self.launch_event(run, why).await? });
+            }
             Event::Confirm => {
                 self.controls(run, &self.store.workspace(run.workspace).await?, run.plan.as_ref()).await?
             }
             _ => Controls::default(),
         };
-        Ok(RunEvent { run: run.id, event, auto_apply, controls, checked_at, by, why, at: self.now(), update })
+        let at = self.now();
+        Ok(RunEvent { run: run.id, event, auto_apply, controls, checked_at: None, by, why, at, update })
     }
 
     async fn commit_event(
