@@ -71,6 +71,11 @@ impl Doubts {
         self.proven.as_deref()
     }
 
+    /// Whether these have a setback that `earlier` lacks.
+    pub fn has_new_setback(&self, earlier: &Self) -> bool {
+        self.all.iter().any(|doubt| doubt.until.is_none() && !earlier.all.contains(doubt))
+    }
+
     /// Records a run of the whole configuration that did not succeed.
     pub fn record_failure(&mut self, run: RunId, seq: i64, code: Code, setback: Setback) {
         let is_same = |doubt: &&mut Doubt| doubt.code.revision == code.revision && doubt.until.is_none();

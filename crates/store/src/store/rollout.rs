@@ -12,7 +12,8 @@ use lifecycle::{Consent, Event, State};
 use super::Records;
 use crate::db::Db;
 use crate::record::{Run, RunEvent};
-use crate::{Error, sql};
+use crate::writer::Tx;
+use crate::{Error, Extent, sql};
 
 impl Records {
     /// Returns what the runs of other workspaces wait for in these. One snapshot covers all, because an apply in one
@@ -63,15 +64,15 @@ async fn code(db: &mut Db, run: &Run) -> Result<Option<Code>, Error> {
 }
 
 /// `run` is the record after the event.
-pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Result<(), Error> {
+pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Result<(), Error> {
     let is_rejected =
         run.cancel.is_some() || (happened.event == Event::Discard && happened.by.user().is_some());
     if run.facts.plan_only || !(is_rejected || run.state.is_final()) {
         return Ok(());
     }
-    let before = sql::baselines::of(db, run.workspace).await?;
+    let before = sql::baselines::of(tx.sql(), run.workspace).await?;
     let mut baseline = before.clone();
-    let code = if run.facts.destroy || run.is_partial() { None } else { code(db, run).await? };
+    let code = if run.facts.destroy || run.is_partial() { None } else { code(tx.sql(), run).await? };
     if let Some(code) = &code {
         record_verdict(&mut baseline, run, &code.revision, is_rejected);
     }
@@ -112,7 +113,11 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
         }
         _ => {}
     }
-    if baseline == before { Ok(()) } else { sql::baselines::set(db, run.workspace, &baseline).await }
+    if baseline.rollout.doubts.has_new_setback(&before.rollout.doubts) {
+        // The store does not know which workspaces are downstream.
+        tx.affects_consent(Extent::All);
+    }
+    if baseline == before { Ok(()) } else { sql::baselines::set(tx.sql(), run.workspace, &baseline).await }
 }
 
 fn record_verdict(baseline: &mut Baseline, run: &Run, revision: &str, is_rejected: bool) {

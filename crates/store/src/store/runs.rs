@@ -169,7 +169,7 @@ pub(super) async fn record(
         sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
-    rollout::update(tx.sql(), &run, &happened).await?;
+    rollout::update(tx, &run, &happened).await?;
     // No other transition changes the workspace's current run.
     if matches!(rule, Rule::Started | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;

@@ -3,9 +3,10 @@
 use lifecycle::Event;
 use serde::{Deserialize, Serialize};
 use store::{
-    Error, Link, Object, RecordError, Relink, Run, RunEvent, Store, Tracked, VariableSet, Workspace,
+    Error, Link, NewRun, Object, RecordError, Relink, Run, RunEvent, Store, Tracked, VariableSet, Workspace,
 };
 
+use super::lists::configuration;
 use super::{TO_CONFIRMATION, at, event, finished, new_run, queued, queued_plan_only, through, workspace};
 
 #[derive(Serialize, Deserialize)]
@@ -52,6 +53,19 @@ pub(crate) async fn change_after_the_check_holds_the_launch(store: Store) {
     assert!(matches!((pushed, launched), (Ok(()), Err(RecordError::Held(_)))));
 
     assert_eq!(store.run(run.id).await.unwrap(), run);
+    assert!(store.record(checked_launch(&store, &run)).await.unwrap().state.execution().is_some());
+}
+
+pub(crate) async fn rejection_elsewhere_holds_the_launch(store: Store) {
+    let (staging, production) = (workspace(&store, "staging").await, workspace(&store, "production").await);
+    let run = confirmed(&store, &production).await;
+    let configuration_version = Some(configuration(&store, &staging, "c0ffee12").await);
+    let new = NewRun { configuration_version, ..new_run(&staging, run.facts) };
+    let upstream = through(&store, &store.create_run(new).await.unwrap(), &TO_CONFIRMATION).await;
+
+    let launch = checked_launch(&store, &run);
+    through(&store, &upstream, &[Event::Discard]).await;
+    assert!(matches!(store.record(launch).await, Err(RecordError::Held(_))));
     assert!(store.record(checked_launch(&store, &run)).await.unwrap().state.execution().is_some());
 }
 

@@ -85,7 +85,7 @@ pub(crate) async fn current_run_is_unfinished_or_newest_finished(store: Store) {
     assert_eq!(all, HashMap::from([(network.id, third.id), (other.workspace, other.id)]));
 }
 
-async fn configuration(store: &Store, workspace: &Workspace, sha: &str) -> ConfigurationVersionId {
+pub(super) async fn configuration(store: &Store, workspace: &Workspace, sha: &str) -> ConfigurationVersionId {
     let id = ConfigurationVersionId::generate();
     let (source, created_at) = ("git".into(), at(0));
     let new = NewConfigurationVersion {

@@ -71,6 +71,7 @@ macro_rules! conformance_of {
                 lagging_subscriber_catches_up_from_journal;
             consent_inputs:
                 change_after_the_check_holds_the_launch
+                rejection_elsewhere_holds_the_launch
                 other_work_does_not_hold_the_launch;
             lists:
                 concurrent_runs_have_consistent_order
