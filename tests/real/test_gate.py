@@ -168,12 +168,20 @@ def test_external_state_must_be_the_expected_one(site, scratch):
     site.push().expect("Applied")
     newest = path.read_text()
     unrelated = newest.replace('"lineage": "', '"lineage": "other-')
-    for state, code in [("", "empty-state"), (unrelated, "unrelated-state"), (older, "older-state")]:
+    # Each later plan also creates the resource of a discarded push.
+    for state, *codes in [
+        ("", "empty-state"),
+        (unrelated, "unrelated-state", "rejected-plan"),
+        (older, "older-state", "rejected-plan"),
+    ]:
         path.write_text(state)
         run = site.push()
-        held(run, code)
+        held(run, *codes)
         discard(run)
     path.write_text(newest)
+    run = site.push()
+    held(run, "rejected-plan")
+    run.confirm().expect("Applied")
     site.push().expect("Applied")
 
 
@@ -233,7 +241,7 @@ def test_withdrawn_auto_apply_cancels_a_queued_apply(site, daemon, scratch):
     wait_for("the apply to be queued", lambda: run.status() == "apply_queued")
     daemon.extra_config = ""
     site.configure(auto_apply=False)
-    assert "auto-apply is off" in run.expect("Canceled").show()["error"]
+    assert "auto-apply is off" in run.expect("Canceled").show()["events"][-1]["description"]
 
 
 @pytest.mark.slow
