@@ -1,6 +1,6 @@
 //! Follows a run: shows its states and logs in order, and prompts for decisions.
 //!
-//! [`LogOrder`](log_order::LogOrder) selects the next log, a [`View`] displays it, and the driver connects the two.
+//! `LogOrder` selects the next log, a `View` displays it, and the driver connects the two.
 
 mod driver;
 mod human;
