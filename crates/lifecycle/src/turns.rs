@@ -48,7 +48,7 @@ pub enum Urgency {
 }
 
 impl Urgency {
-    /// Ranks an execution. For the flag, see [`Entry::bypasses_queue`].
+    /// Ranks an execution. For the flag, see [`crate::queue::Entry::bypasses_queue`].
     pub const fn of(stage: Stage, beside: bool, priority: Priority) -> Self {
         match (stage, beside, priority) {
             (Stage::Apply, false, _) => Self::Apply,
