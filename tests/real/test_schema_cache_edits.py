@@ -6,6 +6,7 @@ import shutil
 from contextlib import closing
 
 import pytest
+from botocore.exceptions import ClientError
 
 from harness import reference
 from harness.daemon import Daemon
@@ -80,6 +81,20 @@ def applied(request, tmp_path_factory):
             yield Applied(daemon, moto, request.param)
         finally:
             daemon.kill()
+
+
+def test_the_local_aws_does_not_repeat_a_retried_call(tmp_path):
+    def create(invocation):
+        ec2 = moto.client("ec2")
+        header = {"amz-sdk-invocation-id": invocation}
+        ec2.meta.events.register("before-send", lambda request, **_: request.headers.update(header))
+        created = ec2.create_launch_template(LaunchTemplateName="app", LaunchTemplateData={"KeyName": "key"})
+        return created["LaunchTemplate"]["LaunchTemplateId"]
+
+    with closing(ForkingMoto(tmp_path / "moto.log")) as moto:
+        assert create("first") == create("first")
+        with pytest.raises(ClientError, match="AlreadyExists"):
+            create("second")
 
 
 @pytest.mark.parametrize("edit", reference.EDITS)

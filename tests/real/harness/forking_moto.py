@@ -11,6 +11,7 @@ from moto.server import DomainDispatcherApplication, MotoRequestHandler, create_
 from werkzeug.serving import make_server
 
 from .aws import Moto
+from .reliable_aws import reliable
 from .util import wait_for
 
 FORK = b"f"
@@ -36,7 +37,7 @@ class ForkingMoto(Moto):
 
 def serve(port: int) -> None:
     os.environ["MOTO_PORT"] = str(port)
-    application = DomainDispatcherApplication(create_backend_app)
+    application = reliable(DomainDispatcherApplication(create_backend_app))
     server = make_server("127.0.0.1", port, application, threaded=True, request_handler=MotoRequestHandler)
     while True:
         ready, _, _ = select.select([sys.stdin, server], [], [])
