@@ -1,18 +1,8 @@
 //! A plan that may not match its workspace's resources requires confirmation and reports the reason.
 
-use client::{NewRun, Run, RunAction};
+use client::{NewRun, RunAction};
 
-use crate::hooks::hook;
-use crate::support::{Setup, World, auto_apply, terraform};
-
-/// Queues a run in `net`, which must wait for this reason.
-pub async fn waits_for_review(world: &World, run: NewRun, reason: &str) -> Run {
-    let run = world.queue_as("operator", "net", run).await;
-    let run = world.reaches(&run, "Needs Confirmation").await;
-    assert!(run.waits_for().is_some_and(|found| found.contains(reason)), "{:?}", run.waits_for());
-    assert!(world.log(&run, client::Stage::Plan).await.lines().last().unwrap().contains(reason));
-    run
-}
+use crate::support::{Setup, auto_apply, hook, terraform};
 
 fn resource(name: &str) -> String {
     format!("resource \"terraform_data\" {name:?} {{}}\n")
@@ -33,11 +23,11 @@ async fn reused_name_with_new_source_needs_confirmation() {
     world.change_config(|file| file.replace("workspace \"unused\"", "workspace \"net\"")).await;
 
     // Neither a discarded plan nor a restart accepts the change.
-    let first = waits_for_review(&world, NewRun::default(), "source").await;
+    let first = world.waits_for_review(NewRun::default(), "source").await;
     world.act("operator", &first, RunAction::Discard).await.unwrap();
     world.kill_daemon();
     world.start_daemon();
-    let second = waits_for_review(&world, auto_apply(), "source").await;
+    let second = world.waits_for_review(auto_apply(), "source").await;
     assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
     world.confirm(&second).await;
     world.reaches(&second, "Applied").await;
@@ -63,7 +53,7 @@ async fn unexpected_backend_state_blocks_auto_apply() {
         [("", "an empty state"), (&unrelated, "an unrelated state"), (&states[0], "an older state")]
     {
         std::fs::write(&path, state).unwrap();
-        let run = waits_for_review(&world, auto_apply(), reason).await;
+        let run = world.waits_for_review(auto_apply(), reason).await;
         world.act("operator", &run, RunAction::Discard).await.unwrap();
     }
     std::fs::write(&path, &states[1]).unwrap();

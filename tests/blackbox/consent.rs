@@ -3,8 +3,7 @@
 use client::{NewRun, Run, RunAction, RunVariable};
 use serde_json::json;
 
-use crate::support::{Setup, World, auto_apply, terraform, wait_for};
-use crate::terraform_cli::{Block, TerraformClient, newest};
+use crate::support::{Block, Setup, TerraformClient, World, auto_apply, newest, terraform, wait_for};
 
 const CHANGED: &str = "resource \"terraform_data\" \"changed\" {}";
 

@@ -2,7 +2,7 @@
 
 use client::{ClientError, NewRun, RunAction};
 
-use crate::policies::SOFT;
+use crate::support::policies::SOFT;
 use crate::support::{Setup, auto_apply, terraform};
 
 fn not_found<T: std::fmt::Debug>(result: Result<T, ClientError>) -> bool {

@@ -338,7 +338,7 @@ async fn backup_with_api_secrets(server: &str) -> String {
     use serde_json::json;
     let main = "variable \"a\" { sensitive = true }\nvariable \"b\" {}\nvariable \"c\" {}\noutput \"b\" { value = var.b }";
     let world = Setup::new().server(server).workspace("net", main).start();
-    let (hook, _requests) = crate::follow_up::receiver(&[200]);
+    let (hook, _requests) = crate::support::receiver(&[200]);
     let variable = |category: &str, key: &str, value: &str| json!({ "category": category, "key": key, "value": value, "sensitive": true });
     let organization =
         async |kind: &str, attributes| world.create(&format!("organizations/acme/{kind}"), attributes).await;

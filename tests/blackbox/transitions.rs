@@ -4,7 +4,7 @@
 
 use client::{NewRun, RunAction, Stage};
 
-use crate::policies::{ADVISORY, HARD, PASSING, SOFT};
+use crate::support::policies::{ADVISORY, HARD, PASSING, SOFT};
 use crate::support::{Setup, World, auto_apply, terraform};
 
 fn simple() -> World {

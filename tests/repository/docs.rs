@@ -236,7 +236,7 @@ fn every_page_is_in_the_summary() {
 #[test]
 fn terraform_command_table_matches_tests() {
     let mut shown = BTreeSet::new();
-    for Page { text, .. } in files("tests/blackbox/terraform_cli", &[".rs"]) {
+    for Page { text, .. } in files("tests/extended/terraform_cli", &[".rs"]) {
         for (_, tests) in between(&text, "\nshows! {", "\n}") {
             for test in tests.split(';') {
                 let blocks = test.split(']').next().unwrap();

@@ -2,9 +2,8 @@
 
 use client::{Run, RunAction, Stage};
 
-use super::support::{Agent, IN_POOL, Network, gated, setup};
-use crate::maintenance::run_with_config_ok;
-use crate::support::{World, auto_apply, processes, terraform, wait_for};
+use crate::support::agents::{Agent, IN_POOL, Network, gated, setup};
+use crate::support::{World, auto_apply, processes, run_with_config_ok, terraform, wait_for};
 
 pub const BOTH: [&str; 2] = ["terraform_data.first", "terraform_data.second"];
 
@@ -104,7 +103,7 @@ async fn expired_lease_reassigns_plan_and_fences_agent() {
     .await;
     network.cut();
     let _second =
-        Agent::spawn(&world, "second", "other", &world.daemon().address, super::support::POOL_TOKEN);
+        Agent::spawn(&world, "second", "other", &world.daemon().address, crate::support::agents::POOL_TOKEN);
     world.reaches(&run, "Applied").await;
     let log = world.log(&run, Stage::Plan).await;
     assert!(log.contains("Planning again") && log.contains("Agent: second"), "{log}");
@@ -127,7 +126,8 @@ async fn late_state_is_stored_after_force_cancel() {
     force_cancel(&world, &run).await;
     assert!(world.workspace("net").await.locked_by.is_some() && world.state("net").await.is_none());
     assert!(world.cli("admin").args(["workspace", "unlock", "net", "--force"]).status().unwrap().success());
-    let _other = Agent::spawn(&world, "second", "other", &world.daemon().address, super::support::POOL_TOKEN);
+    let _other =
+        Agent::spawn(&world, "second", "other", &world.daemon().address, crate::support::agents::POOL_TOKEN);
     let outdated = world.queue("net").await;
     world.reaches(&outdated, "Needs Confirmation").await;
 

@@ -1,10 +1,4 @@
-//! Plans and applies on agents.
+//! Applies on agents, when the agent, the daemon or the network fails.
 
-mod access;
 mod faults;
-mod held;
-mod kubernetes;
-mod module_cache;
 mod recovery;
-mod runs;
-mod support;

@@ -3,11 +3,8 @@
 use client::Run;
 
 use super::faults::{BOTH, force_cancel};
-use super::support::{Agent, Network, POOL_TOKEN, gated};
-use crate::apply_gate::waits_for_review;
-use crate::maintenance::run_with_config_ok;
-use crate::monitoring::metrics_url;
-use crate::support::{World, auto_apply, http, processes, wait_for};
+use crate::support::agents::{Agent, Network, POOL_TOKEN, gated};
+use crate::support::{World, auto_apply, http, metrics_url, processes, run_with_config_ok, wait_for};
 
 /// Asserts that the run, `doctor` and the metrics all name the agent `one` and `cause`.
 async fn assert_stalled(world: &World, run: &Run, cause: &str) {
@@ -86,7 +83,7 @@ async fn lost_agent_state_is_recovered_from_checkpoint() {
     unlock(&world);
     gate.open();
     let _replacement = Agent::start(&world, "two").await;
-    let next = waits_for_review(&world, auto_apply(), &format!("{} was incomplete", run.id)).await;
+    let next = world.waits_for_review(auto_apply(), &format!("{} was incomplete", run.id)).await;
     world.confirm(&next).await;
     world.reaches(&next, "Applied").await;
     assert_eq!(world.resources("net").await, BOTH);

@@ -1,25 +1,33 @@
 //! The black-box test harness: a config file, sources, a daemon and clients.
 
+mod admin;
+pub mod agents;
 mod daemon;
 mod forge;
 mod gate;
 mod obstacles;
+pub mod policies;
 pub mod processes;
+mod receiver;
 pub mod replay;
 mod setup;
 mod tampering;
 mod terminal;
 pub mod terraform;
+mod terraform_client;
 mod world;
 
 use std::time::{Duration, Instant};
 
+pub use admin::{metrics_url, run_with_config, run_with_config_ok};
 pub use daemon::{Daemon, binary, command};
 pub use forge::Forge;
 pub use gate::Gate;
 pub use obstacles::Obstacle;
-pub use setup::{Setup, Workspace};
+pub use receiver::{next_request, receiver};
+pub use setup::{Setup, Workspace, hook};
 pub use terminal::Terminal;
+pub use terraform_client::{Block, TerraformClient, newest};
 pub use world::{World, auto_apply, token};
 
 /// Returns a builder for raw HTTP clients, after installing the crypto provider that they need. They trust no

@@ -245,3 +245,8 @@ fn workspace_block(workspace: &Workspace) -> String {
          readers = \"read\"\n    admins = \"admin\"\n  }}\n}}"
     )
 }
+
+/// A workspace's `hook` block, named after its moment.
+pub fn hook(when: &str, command: &str) -> String {
+    format!("hook {when:?} {{\nwhen = {when:?}\ncommand = {command:?}\n}}\n")
+}

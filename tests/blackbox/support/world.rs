@@ -133,6 +133,15 @@ impl World {
         self.reaches(&self.queue_as("operator", workspace, auto_apply()).await, state).await
     }
 
+    /// Queues a run in `net`, which must wait for this reason.
+    pub async fn waits_for_review(&self, run: NewRun, reason: &str) -> Run {
+        let run = self.queue_as("operator", "net", run).await;
+        let run = self.reaches(&run, "Needs Confirmation").await;
+        assert!(run.waits_for().is_some_and(|found| found.contains(reason)), "{:?}", run.waits_for());
+        assert!(self.log(&run, Stage::Plan).await.lines().last().unwrap().contains(reason));
+        run
+    }
+
     /// Fetches the run's current record.
     pub async fn run(&self, run: &Run) -> Run {
         self.client("owner").run(&run.id).await.expect("the run can be read")
