@@ -1,5 +1,6 @@
 """Fixtures. `tmp_path` is outside the system's temporary directory, so runs cannot write to it."""
 
+import itertools
 import json
 import tempfile
 import threading
@@ -11,8 +12,11 @@ import pytest
 
 from harness.aws import Moto
 from harness.daemon import Daemon
+from harness.gitea import Gitea, Repository
 from harness.registry import Keys, Registry
 from harness.tools import ENGINES, Engine
+
+_repository_names = (f"infra-{number}" for number in itertools.count(1))
 
 
 @pytest.fixture
@@ -87,6 +91,19 @@ def keys(tmp_path_factory):
 def registry(keys):
     with closing(Registry(keys)) as server:
         yield server
+
+
+@pytest.fixture(scope="session")
+def gitea(tmp_path_factory):
+    """Tests share this server, so one that stops it must start its own."""
+    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
+        yield server
+
+
+@pytest.fixture
+def repository(gitea, tmp_path):
+    """An empty repository on Gitea."""
+    return Repository(gitea, next(_repository_names), tmp_path / "clone")
 
 
 @pytest.fixture

@@ -7,7 +7,6 @@ from contextlib import closing
 import pytest
 
 from harness.forge_stubs import SERVER, GitHub, GitLab, Signature
-from harness.gitea import Gitea, Repository
 from harness.util import wait_for
 from harness.workflow import connect, monorepo, root, run_of, watch
 
@@ -32,12 +31,10 @@ def require_approval(daemon, url, connection, names=("prod",)):
 
 
 @pytest.fixture
-def repository(daemon, tmp_path):
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        repository = Repository(gitea, "infra", tmp_path / "clone")
-        repository.clone.push(monorepo("prod"))
-        require_approval(daemon, repository.url, {"kind": "gitea", "url": gitea.url, "token": gitea.token})
-        yield repository
+def repository(daemon, gitea, repository):
+    repository.clone.push(monorepo("prod"))
+    require_approval(daemon, repository.url, {"kind": "gitea", "url": gitea.url, "token": gitea.token})
+    return repository
 
 
 def merge(repository, size, committer, style):

@@ -2,13 +2,11 @@
 
 import json
 import re
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from harness.daemon import Daemon
-from harness.gitea import Gitea, Repository
 from harness.tools import Engine
 from harness.util import wait_for, write_files
 from harness.workflow import await_comment, await_status, connect, run_of, runs, watch
@@ -90,27 +88,25 @@ def await_applies(daemon: Daemon, commit: str) -> None:
 
 
 @pytest.fixture
-def repository(daemon, tmp_path):
+def repository(daemon, gitea, repository):
     """A repository whose diamond is applied."""
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        repository = Repository(gitea, "busy", tmp_path / "clone")
-        repository.clone.push({"README.md": "Infrastructure\n"})
-        for name, upstream in DIAMOND.items():
-            watch(
-                daemon,
-                name,
-                repository.url,
-                auto_apply=True,
-                depends_on=upstream,
-                remote_state_consumers=["*"],
-            )
-        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-        daemon.start()
-        daemon.cli("vcs", "sync")
-        remote = {"hostname": daemon.host, "organization": "acme", "workspaces": {"name": "${each.key}"}}
-        files = {f"envs/{name}/main.tf": ROOT for name in DIAMOND} | upstream_states("remote", remote)
-        await_applies(daemon, repository.clone.push(files | release("v1") | resource("app", "legacy")))
-        yield repository
+    repository.clone.push({"README.md": "Infrastructure\n"})
+    for name, upstream in DIAMOND.items():
+        watch(
+            daemon,
+            name,
+            repository.url,
+            auto_apply=True,
+            depends_on=upstream,
+            remote_state_consumers=["*"],
+        )
+    connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    remote = {"hostname": daemon.host, "organization": "acme", "workspaces": {"name": "${each.key}"}}
+    files = {f"envs/{name}/main.tf": ROOT for name in DIAMOND} | upstream_states("remote", remote)
+    await_applies(daemon, repository.clone.push(files | release("v1") | resource("app", "legacy")))
+    return repository
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 
 import re
 import time
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -10,7 +9,6 @@ import pytest
 from harness.console import Console, suggested
 from harness.daemon import Daemon, Run
 from harness.git import Clone, local_repository
-from harness.gitea import Gitea, Repository
 from harness.util import wait_for, write_files
 from harness.workflow import (
     SCHEDULE,
@@ -124,6 +122,7 @@ def test_restoring_a_root_ends_its_frozen_destroy_even_without_a_poll(daemon, si
     run.ends("Discarded")
 
 
+@pytest.mark.slow
 def test_discarding_a_change_stops_its_frozen_runs(daemon, signalbox, clone):
     clone.push({"README.md": "Infrastructure\n"})
     watch(daemon, "automatic", clone.url, PUSH, auto_apply=True)
@@ -314,28 +313,27 @@ def test_bulk_confirmation_leaves_out_the_first_plans_after_init(daemon, signalb
     assert states == {"app": "Applied", "db": "Needs Confirmation"}
 
 
-def test_two_reviewed_merges_in_a_freeze_stay_reviewed(daemon, signalbox, tmp_path):
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        repository = Repository(gitea, "infra", tmp_path / "clone")
-        repository.clone.push({"envs/app/main.tf": server("1")})
-        watch(daemon, "app", repository.url, "push = true\nauto_apply_reviewed = true\npull_requests {}")
-        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-        start(daemon)
-        daemon.apply("app")
-        end = freeze(signalbox)
+@pytest.mark.slow
+def test_two_reviewed_merges_in_a_freeze_stay_reviewed(daemon, signalbox, gitea, repository):
+    repository.clone.push({"envs/app/main.tf": server("1")})
+    watch(daemon, "app", repository.url, "push = true\nauto_apply_reviewed = true\npull_requests {}")
+    connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+    start(daemon)
+    daemon.apply("app")
+    end = freeze(signalbox)
 
-        merged = []
-        for name in ("first", "second"):
-            files = {f"envs/app/{name}.tf": f'output "{name}" {{ value = true }}\n'}
-            head = repository.clone.reset().push(files, name)
-            number = repository.open(name)
-            await_status(repository, head, "success", "signalbox/app", "applies are frozen")
-            commit = repository.merge(number)
-            merged.append(await_frozen(run_of(daemon, "app", commit)))
-        merged[0].ends("Canceled")
-        assert named_runs(signalbox(*end)) == [merged[1].id]
-        await_status(repository, commit, "success", "signalbox/app (apply)", "matches the reviewed plan")
-        assert daemon.outputs("app") == {"size": 1, "first": True, "second": True}
+    merged = []
+    for name in ("first", "second"):
+        files = {f"envs/app/{name}.tf": f'output "{name}" {{ value = true }}\n'}
+        head = repository.clone.reset().push(files, name)
+        number = repository.open(name)
+        await_status(repository, head, "success", "signalbox/app", "applies are frozen")
+        commit = repository.merge(number)
+        merged.append(await_frozen(run_of(daemon, "app", commit)))
+    merged[0].ends("Canceled")
+    assert named_runs(signalbox(*end)) == [merged[1].id]
+    await_status(repository, commit, "success", "signalbox/app (apply)", "matches the reviewed plan")
+    assert daemon.outputs("app") == {"size": 1, "first": True, "second": True}
 
 
 def test_a_new_policy_set_checks_a_frozen_plan(daemon, signalbox, clone, tmp_path):

@@ -1,29 +1,14 @@
 """Workspaces that follow a repository on a real Gitea, without an edit of the config file."""
 
-import itertools
 from contextlib import closing
 
 import pytest
 
 from harness.daemon import Run
-from harness.gitea import Gitea, Repository
 from harness.hcp import Reply, Server
 from harness.terragrunt import INCLUDE
 from harness.util import wait_for
 from harness.workflow import await_comment, await_status, connect, run_of, runs
-
-_names = (f"infra-{number}" for number in itertools.count(1))
-
-
-@pytest.fixture(scope="module")
-def gitea(tmp_path_factory):
-    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
-        yield server
-
-
-@pytest.fixture
-def repository(gitea, tmp_path):
-    return Repository(gitea, next(_names), tmp_path / "clone")
 
 
 def start(daemon, repository, pull_requests="", push="true", **settings):

@@ -1,15 +1,12 @@
 """The git workflow against a real Gitea."""
 
 import hashlib
-import itertools
 import socket
-from contextlib import closing
 
 import pytest
 
 from harness.daemon import Run
 from harness.git import Clone
-from harness.gitea import Gitea, Repository
 from harness.recordings import recorded_plans
 from harness.util import wait_for, write_files
 from harness.workflow import (
@@ -32,18 +29,10 @@ POLICY = {
         main = rule { all tfplan.resource_changes as _, change { change.change.after.input is not "huge" } }
     """,
 }
-_names = (f"infra-{number}" for number in itertools.count(1))
-
-
-@pytest.fixture(scope="module")
-def gitea(tmp_path_factory):
-    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
-        yield server
 
 
 @pytest.fixture
-def repository(gitea, tmp_path):
-    repository = Repository(gitea, next(_names), tmp_path / "clone")
+def repository(repository):
     repository.clone.push(monorepo("prod", "staging"))
     return repository
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from harness.daemon import Daemon, Run
-from harness.gitea import Gitea, Repository
+from harness.gitea import Repository
 from harness.hcp import (
     SIGNATURE,
     TOKEN,
@@ -507,22 +507,21 @@ def test_repository(daemon, hcp):
 
 
 @pytest.mark.slow
-def test_pushes(daemon, hcp, tmp_path):
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        clone = Repository(gitea, "infra", tmp_path / "clone").clone
-        prepare_repository(daemon, hcp, gitea.url, gitea.token)
-        hcp.blobs["sv-app"] = empty_state("app", size="app")
-        clone.push({"main.tf": 'output "size" { value = terraform.workspace }'})
-        run_import(daemon, hcp, *MOVE)
-        daemon.cli("vcs", "sync")
-        assert listed(daemon, "app", "runs") == []
-        daemon.run("app", "--auto-apply=false").expect("No Changes")
-        clone.push({"main.tf": 'output "size" { value = "large" }'})
-        daemon.cli("vcs", "sync")
-        assert len(listed(daemon, "app", "runs")) == 1
-        clone.push({"lib/release": "promoted"})
-        daemon.cli("vcs", "sync")
-        wait_for("the push to apply", lambda: daemon.outputs("app") == {"size": "large"})
+def test_pushes(daemon, hcp, gitea, tmp_path):
+    clone = Repository(gitea, "infra", tmp_path / "clone").clone
+    prepare_repository(daemon, hcp, gitea.url, gitea.token)
+    hcp.blobs["sv-app"] = empty_state("app", size="app")
+    clone.push({"main.tf": 'output "size" { value = terraform.workspace }'})
+    run_import(daemon, hcp, *MOVE)
+    daemon.cli("vcs", "sync")
+    assert listed(daemon, "app", "runs") == []
+    daemon.run("app", "--auto-apply=false").expect("No Changes")
+    clone.push({"main.tf": 'output "size" { value = "large" }'})
+    daemon.cli("vcs", "sync")
+    assert len(listed(daemon, "app", "runs")) == 1
+    clone.push({"lib/release": "promoted"})
+    daemon.cli("vcs", "sync")
+    wait_for("the push to apply", lambda: daemon.outputs("app") == {"size": "large"})
 
 
 def test_rate_limit(daemon, hcp):

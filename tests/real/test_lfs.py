@@ -34,12 +34,6 @@ def git_lfs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         yield directory
 
 
-@pytest.fixture(scope="module")
-def gitea(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gitea]:
-    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
-        yield server
-
-
 class LfsServer(ThreadingHTTPServer):
     """Serves `content` for every object, once `released` is set."""
 

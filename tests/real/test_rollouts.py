@@ -1,17 +1,15 @@
 """Dependent workspaces through failures, reverts and teardown. See also test_team_week.py."""
 
 import hashlib
-import itertools
 import json
 import re
-from contextlib import closing
 
 import pytest
 
 from harness.console import Console, suggested, suggested_override
 from harness.daemon import Daemon, Run
 from harness.git import Clone, local_repository
-from harness.gitea import Gitea, Repository
+from harness.gitea import Repository
 from harness.util import wait_for
 from harness.workflow import (
     SCHEDULE,
@@ -28,7 +26,6 @@ from harness.workflow import (
 
 PUSH = "push = true"
 REVIEWED = "push = true\nauto_apply_reviewed = true\npull_requests {}"
-_names = (f"infra-{number}" for number in itertools.count(1))
 
 
 def resource(name: str, value: str, body: str = "") -> str:
@@ -68,16 +65,10 @@ def clone(tmp_path):
     return local_repository(tmp_path)
 
 
-@pytest.fixture(scope="module")
-def gitea(tmp_path_factory):
-    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
-        yield server
-
-
 @pytest.fixture
-def repository(daemon, gitea, tmp_path):
+def repository(daemon, gitea, repository):
     connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-    return Repository(gitea, next(_names), tmp_path / "clone")
+    return repository
 
 
 def start(daemon: Daemon, *workspaces: str) -> None:

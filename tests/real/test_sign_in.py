@@ -9,14 +9,13 @@ import re
 import threading
 import time
 import urllib.request
-from contextlib import closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.error import HTTPError
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 import pytest
 
-from harness.gitea import PASSWORD, Gitea
+from harness.gitea import PASSWORD
 from harness.util import TIMEOUT_SECONDS, hcl_attributes
 
 USER_TOKEN = "token-of-the-user"
@@ -57,36 +56,33 @@ class Browser:
         return self.open(url, {name: html.unescape(value) for name, value in hidden} | fields)
 
 
-def test_gitea_groups_give_and_take_team_membership(daemon, tmp_path):
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        application = {"name": "signalbox", "redirect_uris": [f"{daemon.url}/app/account/back"]}
-        client = gitea.api("user/applications/oauth2", application | {"confidential_client": True})
-        team = gitea.api(
-            "orgs/acme/teams", {"name": "platform", "units": ["repo.code"], "permission": "read"}
-        )
-        gitea.api(f"teams/{team['id']}/members/outsider", method="PUT")
-        issuer = json.load(urllib.request.urlopen(f"{gitea.url}/.well-known/openid-configuration"))["issuer"]
-        oidc = {name: client[name] for name in ("client_id", "client_secret")} | {"scopes": ["groups"]}
-        configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
-        assert not has_access(daemon)
+def test_gitea_groups_give_and_take_team_membership(daemon, gitea):
+    application = {"name": "signalbox", "redirect_uris": [f"{daemon.url}/app/account/back"]}
+    client = gitea.api("user/applications/oauth2", application | {"confidential_client": True})
+    team = gitea.api("orgs/acme/teams", {"name": "platform", "units": ["repo.code"], "permission": "read"})
+    gitea.api(f"teams/{team['id']}/members/outsider", method="PUT")
+    issuer = json.load(urllib.request.urlopen(f"{gitea.url}/.well-known/openid-configuration"))["issuer"]
+    oidc = {name: client[name] for name in ("client_id", "client_secret")} | {"scopes": ["groups"]}
+    configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
+    assert not has_access(daemon)
 
-        browser = Browser()
-        browser.open(f"{daemon.url}/app/account")
-        browser.submit(f"{gitea.url}/user/login", user_name="outsider", password=PASSWORD)
-        assert browser.submit(f"{gitea.url}/login/oauth/grant", granted="true") == 200, browser.page
-        assert browser.url.startswith(daemon.url)
-        assert has_access(daemon)
-        daemon.kill()
-        daemon.start()
-        assert has_access(daemon)
-        configure(daemon, ["acme:platform"], issuer="https://other.example.com", **oidc)
-        assert not has_access(daemon)
-        configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
-        assert has_access(daemon)
+    browser = Browser()
+    browser.open(f"{daemon.url}/app/account")
+    browser.submit(f"{gitea.url}/user/login", user_name="outsider", password=PASSWORD)
+    assert browser.submit(f"{gitea.url}/login/oauth/grant", granted="true") == 200, browser.page
+    assert browser.url.startswith(daemon.url)
+    assert has_access(daemon)
+    daemon.kill()
+    daemon.start()
+    assert has_access(daemon)
+    configure(daemon, ["acme:platform"], issuer="https://other.example.com", **oidc)
+    assert not has_access(daemon)
+    configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
+    assert has_access(daemon)
 
-        gitea.api(f"teams/{team['id']}/members/outsider", method="DELETE")
-        assert browser.open(f"{daemon.url}/app/account") == 200
-        assert not has_access(daemon)
+    gitea.api(f"teams/{team['id']}/members/outsider", method="DELETE")
+    assert browser.open(f"{daemon.url}/app/account") == 200
+    assert not has_access(daemon)
 
 
 def encode(data):

@@ -11,7 +11,6 @@ import json
 import re
 import shutil
 from collections.abc import Callable
-from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -19,7 +18,7 @@ import pytest
 from harness.console import Console, suggested, suggested_override
 from harness.daemon import Daemon, Run
 from harness.git import Clone
-from harness.gitea import Gitea, Repository
+from harness.gitea import Repository
 from harness.guides import blocks
 from harness.tools import UNPACKED, Engine, filesystem_mirror
 from harness.util import hcl_attributes, wait_for, write_files
@@ -239,36 +238,34 @@ class Team:
 
 
 @pytest.fixture
-def team(daemon, terraform, tmp_path):
+def team(daemon, terraform, gitea, repository, tmp_path):
     # The tools have one build of each provider, so the mirror also offers it under an older version.
     random = "registry.terraform.io/hashicorp/random"
     for version in (OLD_PROVIDER, NEW_PROVIDER):
         shutil.copytree(UNPACKED / random / NEW_PROVIDER, tmp_path / "mirror" / random / version)
     for account in (daemon, terraform):
         account.terraformrc(filesystem_mirror(tmp_path / "mirror"))
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        repository = Repository(gitea, "infra", tmp_path / "clone")
-        repository.clone.push({"README.md": "Infrastructure\n"})
-        repository.protect()
-        for name in WORKSPACES:
-            stage, layer = name.split("-")
-            watch(
-                daemon,
-                name,
-                repository.url,
-                vcs="push = true\nauto_apply_reviewed = true\npull_requests {}",
-                blocks=SMOKE_TEST if name == "staging-app" else "",
-                auto_apply=True,
-                run_triggers=[f"{stage}-{upstream}" for upstream in LAYERS[layer]],
-                depends_on=["staging-app"] if name == "prod-net" else [],
-                remote_state_consumers=[f"{stage}-*"],
-            )
-        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-        daemon.start()
-        daemon.cli("vcs", "sync")
-        team = Team(daemon, repository)
-        yield team
-        team.print_forge()
+    repository.clone.push({"README.md": "Infrastructure\n"})
+    repository.protect()
+    for name in WORKSPACES:
+        stage, layer = name.split("-")
+        watch(
+            daemon,
+            name,
+            repository.url,
+            vcs="push = true\nauto_apply_reviewed = true\npull_requests {}",
+            blocks=SMOKE_TEST if name == "staging-app" else "",
+            auto_apply=True,
+            run_triggers=[f"{stage}-{upstream}" for upstream in LAYERS[layer]],
+            depends_on=["staging-app"] if name == "prod-net" else [],
+            remote_state_consumers=[f"{stage}-*"],
+        )
+    connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    team = Team(daemon, repository)
+    yield team
+    team.print_forge()
 
 
 CREATE = "Create staging and production"
@@ -440,7 +437,6 @@ def check_guide(transcript: str) -> None:
         assert normalized(part) in real
 
 
-@pytest.mark.slow
 def test_one_week_of_a_team(team, terraform, tmp_path):
     roll_out(team)
     databases = [team.resource(f"{stage}-db", "database") for stage in STAGES]
@@ -567,26 +563,26 @@ class Pair(Team):
 
 
 @pytest.fixture
-def pair(daemon, tmp_path):
-    with closing(Gitea(tmp_path / "gitea", PEOPLE)) as gitea:
-        repository = Repository(gitea, "infra", tmp_path / "clone")
-        repository.clone.push({"README.md": "Infrastructure\n"})
-        repository.protect()
-        for name in PEOPLE:
-            daemon.user(name, vcs_accounts={"forge": name})
-        daemon.owners.append("ada")
-        daemon.extra_config = RULE
-        blocks = f'source "git" {{ url = "{repository.url}" }}\n'
-        blocks += "vcs {\npush = true\nauto_apply_reviewed = true\npull_requests {}\n}\n"
-        for stage, upstream in (("staging", []), ("prod", ["staging-*"])):
-            settings = {"discover": [f"live/{stage}/**"], "depends_on": upstream, "access": {"ops": "write"}}
-            daemon.workspace(stage, blocks=blocks, **settings)
-        connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
-        daemon.start()
-        daemon.cli("vcs", "sync")
-        pair = Pair(daemon, repository, tmp_path)
-        yield pair
-        pair.print_forge()
+def pair(daemon, gitea, repository, tmp_path):
+    for name in PEOPLE:
+        gitea.add_user(name)
+    repository.clone.push({"README.md": "Infrastructure\n"})
+    repository.protect()
+    for name in PEOPLE:
+        daemon.user(name, vcs_accounts={"forge": name})
+    daemon.owners.append("ada")
+    daemon.extra_config = RULE
+    blocks = f'source "git" {{ url = "{repository.url}" }}\n'
+    blocks += "vcs {\npush = true\nauto_apply_reviewed = true\npull_requests {}\n}\n"
+    for stage, upstream in (("staging", []), ("prod", ["staging-*"])):
+        settings = {"discover": [f"live/{stage}/**"], "depends_on": upstream, "access": {"ops": "write"}}
+        daemon.workspace(stage, blocks=blocks, **settings)
+    connect(daemon, {"kind": "gitea", "url": gitea.url, "token": gitea.token, "poll_interval": "1s"})
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    pair = Pair(daemon, repository, tmp_path)
+    yield pair
+    pair.print_forge()
 
 
 LAUNCH = "Create the database and the app"
@@ -725,7 +721,6 @@ def weekend(pair: Pair) -> None:
     pair.await_status(SCALE_DOWN, "prod-app", "success", "Applied")
 
 
-@pytest.mark.slow
 def test_one_week_of_two_people(pair, terraform, scratch, tmp_path):
     launch(pair)
     original = pair.resource("prod-db", "database")

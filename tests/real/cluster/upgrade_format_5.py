@@ -1,24 +1,16 @@
 """Upgrades from format 5. .ci/tests/upgrade builds that release, and names this file."""
 
 import hashlib
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from harness.daemon import Daemon
-from harness.gitea import Gitea, Repository
 from harness.util import wait_for
 from harness.workflow import connect
 from test_discovery import await_confirmation, names, resource
 
 OLD = Path.home().parent / "format-5"
-
-
-@pytest.fixture
-def repository(tmp_path):
-    with closing(Gitea(tmp_path / "gitea")) as gitea:
-        yield Repository(gitea, "infra", tmp_path / "clone")
 
 
 def configure(daemon, repository):

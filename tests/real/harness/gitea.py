@@ -49,19 +49,23 @@ class Gitea:
         gitea = (TOOLS / "gitea/bin/gitea", "--config", directory / "app.ini")
         env = {"PATH": os.environ["PATH"], "USER": os.environ["USER"], "HOME": str(directory)}
         execute(*gitea, "migrate", env=env)
+        self._command, self._env, self._log = gitea, env, directory / "log"
         for user in ("maintainer", "signalbox", "outsider", *more_users):
-            account = (f"--username={user}", f"--password={PASSWORD}", f"--email={user}@example.com")
-            execute(*gitea, "admin", "user", "create", *account, "--must-change-password=false", env=env)
-        self._command, self._env, self._log = (*gitea, "web"), env, directory / "log"
+            self.add_user(user)
         self.serve()
         self.api("orgs", {"username": "acme"})
         scopes = {"name": "reports", "scopes": ["write:repository", "write:issue", "read:user"]}
         self.token = self.api("users/signalbox/tokens", scopes, user="signalbox")["sha1"]
 
+    def add_user(self, user: str) -> None:
+        account = (f"--username={user}", f"--password={PASSWORD}", f"--email={user}@example.com")
+        create = ("admin", "user", "create", "--must-change-password=false")
+        execute(*self._command, *create, *account, env=self._env)
+
     def serve(self) -> None:
         """Starts the server, also after `close`."""
         with self._log.open("a") as log:
-            self._process = subprocess.Popen(self._command, env=self._env, stdout=log, stderr=log)
+            self._process = subprocess.Popen((*self._command, "web"), env=self._env, stdout=log, stderr=log)
         wait_for("Gitea to start", self._is_ready)
 
     def _is_ready(self):
