@@ -1,10 +1,14 @@
-# Formatting, lints, and the tests of the crates that differ from BASE: by default, where this branch left its upstream.
+# Formatting, lints, and the tests that cover the files that differ from BASE: by default, where this branch left its upstream.
 check BASE="": fmt-check lint
-    .ci/tests/changed {{BASE}}
+    .ci/tests/changed.py {{BASE}}
 
 # Everything that a change has to pass, as CI runs it. Takes step names, or `--resume` after a failure.
 verify *STEPS:
     .ci/run {{STEPS}}
+
+# The process tests that `verify` omits. Takes the same kind of arguments.
+extended *STEPS:
+    .ci/extended {{STEPS}}
 
 # Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages, the image and slow tests.
 release-check *STEPS:
@@ -64,14 +68,26 @@ test-quick:
 test:
     cargo test --workspace
 
+# The black-box tests of features, which `test` omits.
+test-features *TESTS:
+    cargo test -p signalbox --test extended -- {{TESTS}}
+
 # The black-box tests as an ordinary user, as the shipped unit runs the daemon. Needs root, to become that user.
 test-as-ordinary-user *TESTS:
     .ci/tests/as-ordinary-user {{TESTS}}
 
 # Installs Chromium, its driver and axe-core if they are missing.
-# Tests the web UI in a browser, and saves screenshots in target/pictures.
+# Tests the web UI in a browser.
 test-browser *TESTS:
     .ci/tests/browser {{TESTS}}
+
+# Runs the browser tests, and saves screenshots of the audited pages in target/pictures.
+pictures *TESTS:
+    SIGNALBOX_PICTURES=target/pictures .ci/tests/browser {{TESTS}}
+
+# Upgrades running installations of earlier data formats, such as 6. Builds each of those releases once. Needs micromamba.
+test-upgrade *FORMATS:
+    .ci/tests/upgrade {{FORMATS}}
 
 # Tests with real engines, providers and a local AWS. Needs micromamba. Arguments go to pytest.
 [positional-arguments]
@@ -123,7 +139,7 @@ bench *PARTS:
 
 # Kills daemons, executors and terraforms at random, and checks that every run ends as it should. A seed repeats a run.
 chaos KILLS="100" SEED="":
-    {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test blackbox -- chaos --nocapture
+    {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test extended -- chaos --nocapture
 
 # Random histories with a simulated Terraform. FEATURES, such as `rules,discovery`, are on in all of them.
 histories COUNT="1000" SEED="1" FEATURES="":
