@@ -1,4 +1,4 @@
-"""Upgrades from formats 3, 4 and 5. .ci/tests/upgrade builds those releases, and names this file."""
+"""Upgrades from formats 3 to 6. .ci/tests/upgrade builds those releases, and names this file."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from harness.samples import FIRST, SIMPLE, gated
 from harness.util import wait_for
 
 
-@pytest.fixture(params=["format-3", "format-4", "format-5"])
+@pytest.fixture(params=["format-3", "format-4", "format-5", "format-6"])
 def old(request):
     """The directory of an earlier release's binary."""
     directory = Path.home().parent / request.param
@@ -82,6 +82,6 @@ def test_rolling_upgrade_with_an_older_agent(old, cluster, scratch):
         use_new(old, node)
         node.serve()
     cluster.leader()
-    # Format 5 has the current schema.
-    wait_for("the migration", lambda: old.name == "format-5" or cluster.sql(migrations) != before)
+    has_current_schema = old.name in ("format-5", "format-6")
+    wait_for("the migration", lambda: has_current_schema or cluster.sql(migrations) != before)
     finish_runs(cluster, scratch, *runs)
