@@ -3,6 +3,7 @@
 #![allow(clippy::expect_used, clippy::unwrap_used, reason = "tests")]
 
 mod import_cycles;
+mod invariants;
 mod layers;
 
 use std::collections::BTreeSet;
