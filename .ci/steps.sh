@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by run and release-check, whose arguments it reads: the names of some steps, or --resume for those that have not passed
+# Sourced by run, extended and release-check, whose arguments it reads: the names of some steps, or --resume for those that have not passed
 # since the last full run began. Each step's output and times are kept in target/ci.
 
 target=${CARGO_TARGET_DIR:-target}
@@ -55,6 +55,23 @@ prerequisite() {
   if [ "${#wanted[@]}" != 0 ]; then wanted[$1]=1; fi
   step "$@"
 }
+
+install_tools() { .ci/tools/install-real-tools && .ci/tools/install-browser; }
+
+# Gives the steps outside cargo the binary of the test build, and a terraform. Cargo locks the target directory while it compiles,
+# so they cannot always ask for it themselves.
+use_test_build() {
+  local terraform
+  SIGNALBOX=$(.ci/tests/binary)
+  export SIGNALBOX
+  if ! command -v terraform >/dev/null; then
+    terraform=$("$SIGNALBOX" terraform install "$(sed -n 's/^version=//p' .cargo/with-terraform)")
+    PATH=${terraform%/*}:$PATH
+  fi
+}
+
+# `with_runner COMMAND...` has cargo start its tests through .ci/tests/runner.
+with_runner() { env "CARGO_TARGET_$(rustc --print host-tuple | tr a-z- A-Z_)_RUNNER=.ci/tests/runner" "$@"; }
 
 begin() {
   [ -n "${wanted[$1]:-}" ] || return 1

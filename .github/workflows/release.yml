@@ -20,7 +20,7 @@ jobs:
     needs: version
     strategy:
       matrix:
-        script: [.ci/run, .ci/release-check]
+        script: [.ci/run, .ci/extended, .ci/release-check]
     uses: ./.github/workflows/checks.yml
     with:
       script: ${{ matrix.script }}

@@ -1,4 +1,4 @@
-# Runs the tests that .ci/run leaves out.
+# Runs the checks that .ci/run and .ci/extended leave out.
 name: Weekly
 on:
   schedule:

@@ -1,5 +1,7 @@
 """A short cycle on each supported engine, both inside the daemon and as its client."""
 
+import pytest
+
 from harness.util import write_files
 
 MAIN = """
@@ -16,6 +18,7 @@ output "name" { value = random_pet.name.id }
 RESOURCES = ["null_resource.deployment", "random_pet.name"]
 
 
+@pytest.mark.core
 def test_as_engine(daemon, engine, registry):
     registry.connect(daemon)
     source = daemon.workspace("app", {"main.tf": MAIN}, terraform=engine.path)

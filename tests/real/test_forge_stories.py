@@ -345,6 +345,7 @@ def set_up(kind, directory):
     return Stage(forge, daemon, old)
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(("kind", "story"), CASES)
 def test_story(stages, kind, story):
     stage = stages(kind)

@@ -1,5 +1,5 @@
 name: Set up the tests
-description: Installs what .ci/run and .ci/release-check need, in a privileged Debian container.
+description: Installs what the scripts in .ci need, in a privileged Debian container.
 runs:
   using: composite
   steps:
@@ -14,4 +14,4 @@ runs:
         git config --system --add safe.directory '*'
         # Tests run as an ordinary user, who needs user namespaces and a readable terraform.
         sysctl --ignore --write kernel.apparmor_restrict_unprivileged_userns=0
-        install "$(.ci/tools/install-real-tools)/terraform-1.11/bin/terraform" /usr/local/bin
+        install "$(SIGNALBOX_TEST_TOOLSET=core .ci/tools/install-real-tools)/terraform-1.11/bin/terraform" /usr/local/bin

@@ -31,6 +31,7 @@ def second(tmp_path):
     print(second.log())
 
 
+@pytest.mark.core
 def test_the_store_suite(postgres, minio):
     env = {
         "SIGNALBOX_TEST_POSTGRES": postgres.url,

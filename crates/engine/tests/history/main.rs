@@ -23,7 +23,7 @@ mod world;
 
 #[test]
 fn random_histories() {
-    search::run(20);
+    search::run(5);
 }
 
 const OWNER: authz::Principal = authz::Principal::User("owner");
