@@ -38,7 +38,10 @@ ORDER = (SCRIPTS, CRATES, HISTORY, BLACKBOX, EXTENDED, CLIENTS, REAL, CLUSTER, B
 
 RUST_SUITES = {"blackbox": BLACKBOX, "extended": EXTENDED, "browser": BROWSER}
 
-# The tests that a crate's own tests cannot replace, by the directory that they cover.
+# All of tests/real would take too long, and these two use most of its harness.
+HARNESS_USERS = [Tests(REAL, "test_engines.py"), Tests(REAL, "test_forge_stories.py")]
+
+# The tests that cover a file or directory, in addition to those of its crate.
 COVERAGE = {
     "crates/lifecycle": [Tests(HISTORY)],
     "crates/watcher": [Tests(HISTORY)],
@@ -55,7 +58,9 @@ COVERAGE = {
     "tests/clients": [Tests(CLIENTS)],
     "tests/interface": [Tests(BLACKBOX, "interface::")],
     "tests/kept": [Tests(BLACKBOX, "upgrade::")],
-    "tests/real/harness": [Tests(REAL, "test_engines.py"), Tests(REAL, "test_forge_stories.py")],
+    "tests/plans": [Tests(CRATES, "--package=review")],
+    "tests/real/conftest.py": HARNESS_USERS,
+    "tests/real/harness": HARNESS_USERS,
     ".ci/tests": [Tests(SCRIPTS)],
 }
 
@@ -80,10 +85,10 @@ def own_tests(path: PurePosixPath) -> Tests | None:
 
 
 def covering(path: PurePosixPath, packages: Mapping[str, str], exists: bool) -> Iterator[Tests]:
-    for directory in map(str, path.parents):
-        yield from COVERAGE.get(directory, ())
-        if directory in packages:
-            yield Tests(CRATES, f"--package={packages[directory]}")
+    for place in map(str, (path, *path.parents)):
+        yield from COVERAGE.get(place, ())
+        if place in packages:
+            yield Tests(CRATES, f"--package={packages[place]}")
     if exists and (tests := own_tests(path)):
         yield tests
 

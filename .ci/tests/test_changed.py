@@ -55,8 +55,8 @@ class Selection(unittest.TestCase):
         ]
 
     def test_the_table_names_existing_files(self):
-        for directory, covering in COVERAGE.items():
-            assert (ROOT / directory).is_dir(), directory
+        for place, covering in COVERAGE.items():
+            assert (ROOT / place).exists(), place
             for command, selector in covering:
                 if command == REAL:
                     assert (ROOT / "tests/real" / selector).exists(), selector
