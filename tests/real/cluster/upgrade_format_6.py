@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from upgrades import use_new, use_old
 
 from harness.daemon import Daemon, Run
 from harness.git import local_repository
@@ -22,7 +23,7 @@ def old(request):
     """A daemon of format 6, which has not been started."""
     daemon = request.getfixturevalue(request.param)
     assert (OLD / "signalbox").exists()
-    daemon.env["PATH"] = f"{OLD}:{daemon.env['PATH']}"
+    use_old(OLD, daemon)
     return daemon
 
 
@@ -37,7 +38,7 @@ def restored(tmp_path):
 
 def upgrade(daemon):
     daemon.kill()
-    daemon.env["PATH"] = daemon.env["PATH"].removeprefix(f"{OLD}:")
+    use_new(OLD, daemon)
     daemon.serve()
     return daemon
 

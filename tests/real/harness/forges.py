@@ -47,7 +47,8 @@ class OnGitea:
     kind = "gitea"
 
     def __init__(self, directory: Path):
-        self.gitea = Gitea(directory / "gitea", ("bot",))
+        self.gitea = Gitea(directory / "gitea")
+        self.gitea.add_user("bot")
         self.repository = repository = Repository(self.gitea, "infra", directory / "clone")
         repository.api("collaborators/bot", {"permission": "write"}, "PUT")
         repository.clone.user = "maintainer"

@@ -42,7 +42,7 @@ TYPE = channel
 class Gitea:
     """`maintainer` owns `acme`. `signalbox` can write to its repositories, and `outsider` can read them."""
 
-    def __init__(self, directory, more_users=()):
+    def __init__(self, directory):
         port = unused_port()
         self.url = f"http://127.0.0.1:{port}"
         write_files(directory, {"app.ini": SETTINGS.format(directory=directory, port=port)})
@@ -50,7 +50,7 @@ class Gitea:
         env = {"PATH": os.environ["PATH"], "USER": os.environ["USER"], "HOME": str(directory)}
         execute(*gitea, "migrate", env=env)
         self._command, self._env, self._log = gitea, env, directory / "log"
-        for user in ("maintainer", "signalbox", "outsider", *more_users):
+        for user in ("maintainer", "signalbox", "outsider"):
             self.add_user(user)
         self.serve()
         self.api("orgs", {"username": "acme"})
