@@ -172,7 +172,7 @@ def test_doubts_are_left_to_the_provider(daemon, moto):
     assert REPEATED not in log
     log = daemon.run("unseen").expect("No Changes").log()
     assert REPEATED in log
-    assert "Error" not in log
+    assert "First attempt: │ Error: Invalid data source" in log
 
     # The waiting run has a hard link to this file.
     (stored,) = daemon.data_dir.glob("providers/packages/*/schemas")
@@ -234,8 +234,8 @@ def test_external_backends_units_and_hooks(daemon, moto):
     daemon.start()
     for name in ("s3", "unit"):
         assert_served(daemon.run(name).expect("Needs Confirmation").confirm().expect("Applied"))
-    declare(daemon, moto, "s3", moto.backend(bucket=STATE_BUCKET, key="s3"))
-    (unit / "live/dns/main.tf").write_text(PROVIDERS)
+    declare(daemon, moto, "s3", moto.backend(bucket=STATE_BUCKET, key="s3") + CHILD)
+    (unit / "live/dns/main.tf").write_text(PROVIDERS + CHILD)
     for name in ("s3", "unit"):
         assert_served(daemon.apply(name))
     assert not moto.client("sns").list_topics()["Topics"]
@@ -252,8 +252,52 @@ def test_each_bypass_is_logged_once(daemon, moto):
         run = daemon.run(name, "--plan-only")
         assert run.finished()["error"] is None
         assert (run.log().count(BYPASSED), run.log().count(reason)) == (1, 1), run.log()
-    log = daemon.run("typo").expect("Plan Errored").log()
-    assert (log.count("Invalid resource type"), log.count("Did you mean")) == (1, 1), log
+    typo = daemon.run("typo").expect("Plan Errored")
+    assert typo.log().count("Did you mean") == 1, typo.log()
+    assert "more error" not in typo.finished()["error"]
+
+
+def test_a_failed_condition_does_not_repeat_the_plan(daemon, moto):
+    condition = 'condition = self.partition == ""\nerror_message = "This region is not supported: no schema for aws_vpc."'
+    declare(
+        daemon,
+        moto,
+        "app",
+        CHILD.replace("{}", f"{{\nlifecycle {{\npostcondition {{\n{condition}\n}}\n}}\n}}"),
+    )
+    daemon.start()
+
+    run = daemon.run("app").expect("Plan Errored")
+
+    assert_served(run)
+    assert run.log().count("Reading...") == 1
+    assert "This region is not supported" in run.finished()["error"]
+
+
+@pytest.mark.parametrize(
+    ("child", "hook", "reason"),
+    [
+        ("", "", "no resource or data source"),
+        # The provider is installed for a data source, which is gone when the engine starts.
+        pytest.param(CHILD, "rm child/data.tf", "first start of the provider", marks=pytest.mark.slow),
+    ],
+)
+def test_a_provider_that_only_a_module_calls_a_function_of(daemon, moto, child, hook, reason):
+    required = 'terraform {\nrequired_providers {\naws = { source = "hashicorp/aws" }\n}\n}\n'
+    call = (
+        'output "service" { value = provider::aws::arn_parse("arn:aws:iam::123456789012:role/a").service }\n'
+    )
+    root = MODULE + 'output "service" { value = module.child.service }\n'
+    files = {"main.tf": root, "child/main.tf": required + call, "child/data.tf": child}
+    blocks = hook and f'hook "edit" {{\nwhen = "before_plan"\ncommand = "{hook}"\n}}\n'
+    daemon.workspace("app", files, blocks, terraform=ENGINES["tofu"], environment=moto.env)
+    daemon.start()
+
+    run = daemon.apply("app")
+
+    assert daemon.outputs("app")["service"] == "iam"
+    assert reason in run.log()
+    assert (REPEATED in run.log()) == bool(hook)
 
 
 @pytest.mark.slow

@@ -110,8 +110,8 @@ impl<'r> Installer<'r> {
         let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
         let (sender, selections) = mpsc::channel();
         let worker = || {
-            while let Some((address, constraints)) = next() {
-                match self.install_one(address, constraints) {
+            while let Some((address, requirement)) = next() {
+                match self.install_one(address, &requirement.constraints) {
                     Ok(selection) => drop(sender.send(selection)),
                     Err(reason) => {
                         (self.log)(&format!("- Not using the provider cache for {address}: {reason}"))
@@ -179,8 +179,13 @@ impl<'r> Installer<'r> {
         install: impl FnOnce(&SchemaRequest) -> Result<PathBuf, Bypass>,
     ) -> Option<PathBuf> {
         let how = self.request.schemas.as_ref().filter(|_| schemas::covers(address))?;
+        let has_resource = self.requirements.get(address).is_some_and(|requirement| requirement.has_resource);
         // A run has one launcher.
         let installed = match self.requirements.keys().filter(|other| other.name == address.name).count() {
+            // Otherwise OpenTofu may first start the provider to call one of its functions.
+            _ if !has_resource => {
+                Err(Bypass::new("the configuration has no resource or data source of this provider"))
+            }
             1 => install(how),
             _ => Err(Bypass::new(format!("several providers are named {}", address.name))),
         };

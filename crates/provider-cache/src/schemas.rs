@@ -48,10 +48,7 @@ pub(crate) fn install(
     let package = request.packages_dir.join(&entry.digest);
     let (stored, own) = (entry.schemas(), schemas_file(&request.packages_dir));
     if !fs::read(&stored).is_ok_and(|bytes| Schemas::decode(bytes).is_ok()) {
-        log("- Reading the provider's schemas for the schema cache...");
-        let schemas = read(how, &package.join(provider));
-        let schemas = schemas.map_err(|error| Bypass::new(format!("cannot read the schemas: {error}")))?;
-        write(&stored, &schemas, 0o444).map_err(Error::file("write", &stored))?;
+        fill(how, &package.join(provider), &stored, log)?;
     }
     let directory = request.packages_dir.join("with-launcher");
     let swap = Swap {
@@ -85,8 +82,31 @@ fn check_root_module(request: &InstallRequest) -> Result<(), Bypass> {
     Ok(())
 }
 
-/// Runs the provider in its sandbox, and returns the stored form of its schemas.
-fn read(how: &SchemaRequest, provider: &Path) -> io::Result<Vec<u8>> {
+/// Asks the provider for its schemas, and stores them. A refusal is stored too, so that the package is asked only once.
+fn fill(how: &SchemaRequest, provider: &Path, stored: &Path, log: &dyn Fn(&str)) -> Result<(), Bypass> {
+    let refusal = stored.with_extension("refused");
+    if let Ok(reason) = fs::read_to_string(&refusal) {
+        return Err(Bypass::new(reason));
+    }
+    log("- Reading the provider's schemas for the schema cache...");
+    match read(how, provider).map_err(|error| Bypass::new(format!("cannot read the schemas: {error}")))? {
+        Answer::Schemas(schemas) => Ok(write(stored, &schemas, 0o444).map_err(Error::file("write", stored))?),
+        Answer::Refusal(reason) => {
+            write(&refusal, reason.as_bytes(), 0o444).map_err(Error::file("write", &refusal))?;
+            Err(Bypass::new(reason))
+        }
+    }
+}
+
+enum Answer {
+    /// In their stored form.
+    Schemas(Vec<u8>),
+    /// Why the package's schemas can never be served.
+    Refusal(String),
+}
+
+/// Runs the provider in its sandbox.
+fn read(how: &SchemaRequest, provider: &Path) -> io::Result<Answer> {
     fs::create_dir_all(&how.directory)?;
     let prepare = |command: &mut Command| {
         command.arg(schema_cache::READ).arg(provider).current_dir(&how.directory);
@@ -108,11 +128,12 @@ fn read(how: &SchemaRequest, provider: &Path) -> io::Result<Vec<u8>> {
         let errors = errors.and_then(Result::ok).filter(|errors| !errors.is_empty());
         let reason =
             errors.map_or_else(|| status.to_string(), |errors| String::from_utf8_lossy(&errors).into_owned());
-        return Err(io::Error::other(reason));
+        let is_refusal = status.code() == Some(schema_cache::REFUSED.into());
+        return if is_refusal { Ok(Answer::Refusal(reason)) } else { Err(io::Error::other(reason)) };
     }
     let schemas = schemas.transpose()?.unwrap_or_default();
     Schemas::decode(schemas.clone()).map_err(io::Error::other)?;
-    Ok(schemas)
+    Ok(Answer::Schemas(schemas))
 }
 
 fn write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
@@ -120,4 +141,36 @@ fn write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     replacement.file().write_all(content)?;
     replacement.file().set_permissions(fs::Permissions::from_mode(mode))?;
     replacement.commit_durably()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[test]
+    fn only_a_refusal_is_remembered() {
+        for (status, expected_reads) in [(schema_cache::REFUSED, 1), (1, 2)] {
+            let directory = tempfile::tempdir().unwrap();
+            let directory = directory.path();
+            // The shell takes the subcommand for the name of a script.
+            fs::write(directory.join(schema_cache::READ), format!("printf 'too old' >&2; exit {status}"))
+                .unwrap();
+            let how = SchemaRequest {
+                is_engine_tested: true,
+                program: launcher::INTERPRETER.into(),
+                directory: directory.to_owned(),
+                confinement: None,
+            };
+            let reads = Cell::new(0);
+            for _ in 0..2 {
+                let filled = fill(&how, Path::new("provider"), &directory.join("schemas"), &|_| {
+                    reads.set(reads.get() + 1)
+                });
+                assert!(filled.unwrap_err().to_string().ends_with("too old"));
+            }
+            assert_eq!(reads.get(), expected_reads);
+        }
+    }
 }

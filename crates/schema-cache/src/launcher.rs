@@ -25,6 +25,9 @@ pub(crate) const SCHEMAS_VARIABLE: &str = "SIGNALBOX_SCHEMAS";
 /// Names the file of the [`Swap`](crate::Swap) that the stub undoes.
 pub(crate) const SWAP_VARIABLE: &str = "SIGNALBOX_SCHEMA_SWAP";
 
+/// Names the file in which the stub records a call that only the provider could have answered.
+pub(crate) const REFUSAL_VARIABLE: &str = "SIGNALBOX_SCHEMA_REFUSAL";
+
 /// Names this binary.
 pub(crate) const STUB_VARIABLE: &str = "SIGNALBOX_SCHEMA_STUB";
 

@@ -13,9 +13,10 @@
 //!
 //! - The stub never forwards a call, and answers only with what the same package has returned.
 //! - Hooks, the configuration and the stored plan never see the launcher or its hash. See [`Swap`].
-//! - A plan that may have lacked a type is repeated without the launcher. An apply is never repeated.
+//! - A plan is repeated without the launcher only on evidence that the stub was not enough. An apply is never repeated.
 
 mod error;
+mod evidence;
 mod grpc;
 pub mod launcher;
 mod lock_file;
@@ -31,7 +32,7 @@ mod wrapper;
 
 pub use error::Error;
 pub use obstacles::obstacle_in_root_module;
-pub use reader::{READ, run_read};
+pub use reader::{READ, REFUSED, run_read};
 pub use schemas::{MAX_BYTES, Schemas};
 pub use stub::{SERVE, run_serve};
 pub use swap::{Package, Swap};

@@ -18,6 +18,9 @@ use crate::schemas::Schemas;
 /// The hidden subcommand: `read-schemas PROVIDER`.
 pub const READ: &str = "read-schemas";
 
+/// The exit status of [`READ`] if the package's schemas can never be served, so that asking again is useless.
+pub const REFUSED: u8 = 3;
+
 const TIME_LIMIT: Duration = Duration::from_mins(2);
 const MAX_HANDSHAKE_BYTES: u64 = 4096;
 
@@ -39,7 +42,7 @@ pub fn run_read(provider: &Path) -> ExitCode {
     written.map_or_else(
         |error| {
             let _ = write!(io::stderr(), "{error}");
-            ExitCode::FAILURE
+            if matches!(error, Error::Unsupported(_)) { REFUSED.into() } else { ExitCode::FAILURE }
         },
         |()| ExitCode::SUCCESS,
     )
@@ -58,6 +61,9 @@ async fn ask(provider: &mut Child) -> Result<Schemas, Error> {
     let mut handshake = String::new();
     if let Some(output) = &mut provider.stdout {
         BufReader::new(output.take(MAX_HANDSHAKE_BYTES)).read_line(&mut handshake).await?;
+    }
+    if !handshake.contains('|') {
+        return Err(Error::other("the provider did not start"));
     }
     let ["1", "5", "unix", socket, "grpc", ..] = Vec::from_iter(handshake.trim_end().split('|'))[..] else {
         return Err(Error::Unsupported("the provider does not use plugin protocol 5".to_owned()));

@@ -20,7 +20,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::error::Error;
 use crate::grpc;
-use crate::launcher::{SCHEMAS_VARIABLE, SWAP_VARIABLE};
+use crate::launcher::{REFUSAL_VARIABLE, SCHEMAS_VARIABLE, SWAP_VARIABLE};
 use crate::schemas::Schemas;
 use crate::swap::Swap;
 
@@ -104,7 +104,13 @@ impl Stub {
                 grpc::GET_SCHEMA => Some(self.schemas.provider.clone()),
                 grpc::GET_IDENTITIES => Some(self.schemas.identities.clone()),
                 grpc::SHUTDOWN => Some(Bytes::new()),
-                _ => None,
+                path => {
+                    if let Some(method) = path.strip_prefix(grpc::PROVIDER).filter(|method| *method != "Stop")
+                    {
+                        fs::write(env::var_os(REFUSAL_VARIABLE).unwrap_or_default(), method)?;
+                    }
+                    None
+                }
             };
             tokio::spawn(answer(request, responder, message));
         }

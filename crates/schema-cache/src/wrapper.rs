@@ -14,12 +14,12 @@ use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
 use crate::error::Error;
-use crate::launcher::{SCHEMAS_VARIABLE, STUB_VARIABLE, SWAP_VARIABLE};
+use crate::launcher::{REFUSAL_VARIABLE, SCHEMAS_VARIABLE, STUB_VARIABLE, SWAP_VARIABLE};
 use crate::relay::{self, Relay};
 use crate::schemas::Schemas;
 use crate::swap::Swap;
 use crate::types::{self, Types};
-use crate::{grpc, obstacles};
+use crate::{evidence, grpc, obstacles};
 
 /// The hidden subcommand: `with-schemas WRAPPER PROGRAM ARGUMENTS…`, with a [`Wrapper`] in JSON.
 pub const WRAP: &str = "with-schemas";
@@ -105,11 +105,17 @@ struct Selection {
     omitted: Types,
     swap: Swap,
     swap_file: PathBuf,
+    refusal_file: PathBuf,
 }
 
 impl Selection {
-    fn variables(&self) -> [(&str, &Path); 3] {
-        [(SCHEMAS_VARIABLE, self.file.path()), (STUB_VARIABLE, &self.stub), (SWAP_VARIABLE, &self.swap_file)]
+    fn variables(&self) -> [(&str, &Path); 4] {
+        [
+            (SCHEMAS_VARIABLE, self.file.path()),
+            (STUB_VARIABLE, &self.stub),
+            (SWAP_VARIABLE, &self.swap_file),
+            (REFUSAL_VARIABLE, &self.refusal_file),
+        ]
     }
 }
 
@@ -147,7 +153,6 @@ impl Wrapper {
                 return relay.run(command()).await;
             }
         };
-        // The errors of an attempt that is repeated would mislead.
         let (mut held, mut errors) = (tempfile::tempfile_in(&self.temporary)?, Vec::new());
         let mut served = command();
         served.envs(selection.variables()).stderr(held.try_clone()?);
@@ -155,17 +160,34 @@ impl Wrapper {
         held.rewind()?;
         held.read_to_end(&mut errors)?;
         let doubt = self.remove_launcher(&selection.swap)?;
-        let doubt = doubt.or_else(|| self.doubt(status, &errors, &selection.omitted));
+        let doubt =
+            doubt.or_else(|| self.refusal()).or_else(|| self.doubt(status, &errors, &selection.omitted));
         let Some(doubt) = doubt.filter(|_| !relay.was_interrupted()) else {
             let _ = io::stderr().write_all(&errors);
             return Ok(status);
         };
+        // Quoted, so that the run's error message comes from the attempt that counts.
+        let errors = text::without_colours(&String::from_utf8_lossy(&errors));
+        errors.trim().lines().for_each(|line| log(&format!("First attempt: {line}")));
         log(&format!("Repeating the command without the schema cache: {doubt}"));
         if let Purpose::Plan { generated, .. } = &self.purpose {
             files::remove(generated)?;
             files::remove(&self.plan)?;
         }
         relay.run(command()).await
+    }
+
+    /// It outlasts the command, so that the rest of the run does without the stub. An apply could not be repeated.
+    fn refusal_file(&self) -> PathBuf {
+        self.temporary.join("refused-by-schema-cache")
+    }
+
+    /// Describes the call that the stub has refused in this run, if any.
+    fn refusal(&self) -> Option<String> {
+        let method = fs::read_to_string(self.refusal_file()).ok()?;
+        Some(format!(
+            "the engine's first start of the provider was for {method:.64}, and not only for schemas"
+        ))
     }
 
     fn undo_partial_swap(&self) -> io::Result<()> {
@@ -200,6 +222,9 @@ impl Wrapper {
         {
             return Err(Error::Unsupported(format!("{name} is set")));
         }
+        if let Some(refusal) = self.refusal() {
+            return Err(Error::Unsupported(refusal));
+        }
         let (selected, omitted) = Schemas::decode(fs::read(&self.schemas)?)?.select(used)?;
         let mut file = NamedTempFile::new_in(&self.temporary)?;
         file.write_all(&selected.encode())?;
@@ -210,6 +235,7 @@ impl Wrapper {
         Ok(Selection {
             swap: Swap::read(&swap_file)?,
             swap_file,
+            refusal_file: self.refusal_file(),
             file,
             stub: process.join(format!("fd/{}", binary.as_raw_fd())),
             _binary: binary,
@@ -231,8 +257,8 @@ impl Wrapper {
                     Err(error) => Some(error.to_string()),
                 }
             }
-            (_, Some(1)) if obstacles::may_be_due_to_stub(errors, omitted) => {
-                Some("the first attempt failed, possibly because a schema was missing".to_owned())
+            (_, Some(1)) if evidence::lacked_schema(errors, omitted) => {
+                Some("the engine reported a missing schema".to_owned())
             }
             _ => None,
         }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use module_cache::Manifest;
 
-use self::module::Module;
+use self::module::{Module, Use};
 use crate::address::Address;
 use crate::constraint::Constraints;
 use crate::error::{Bypass, Error};
@@ -18,15 +18,27 @@ const MAX_MODULE_CALLS: usize = 50_000;
 const MAX_MODULE_KEY_BYTES: usize = 2048;
 const MAX_PROVIDERS: usize = 256;
 
-pub(crate) type Requirements = BTreeMap<Address, Constraints>;
+pub(crate) type Requirements = BTreeMap<Address, Requirement>;
+
+/// How a configuration uses one provider.
+#[derive(Default)]
+pub(crate) struct Requirement {
+    pub(crate) constraints: Constraints,
+    /// Whether it has a `resource` or `data` block of the provider, apart from those in its tests.
+    pub(crate) has_resource: bool,
+}
 
 /// The external providers of the root module, its descendants and the modules of its tests.
 pub(crate) fn find(request: &InstallRequest) -> Result<Requirements, Bypass> {
     let mut requirements = Requirements::new();
-    for (source, version) in load_modules(request)?.values().flat_map(Module::providers) {
-        let address = Address::parse(source, request.engine)?;
-        if !address.is_builtin() {
-            requirements.entry(address).or_default().add(version.unwrap_or_default())?;
+    for (module, is_planned) in load_modules(request)?.values() {
+        for Use { source, version, is_resource } in module.providers() {
+            let address = Address::parse(source, request.engine)?;
+            if !address.is_builtin() {
+                let requirement = requirements.entry(address).or_default();
+                requirement.constraints.add(version.unwrap_or_default())?;
+                requirement.has_resource |= is_resource && *is_planned;
+            }
         }
     }
     if requirements.len() > MAX_PROVIDERS {
@@ -35,20 +47,22 @@ pub(crate) fn find(request: &InstallRequest) -> Result<Requirements, Bypass> {
     Ok(requirements)
 }
 
-/// Loads modules by following calls, because an uploaded manifest can list modules that are no longer called.
-fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, Module>, Bypass> {
+/// Loads modules by following calls, because an uploaded manifest can list modules that are no longer called. Each
+/// comes with whether a plan includes it, and not only a test.
+fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, (Module, bool)>, Bypass> {
     let installed = installed_modules(request)?;
-    let mut pending = vec![(String::new(), request.working_dir.clone())];
+    let mut pending = vec![(String::new(), request.working_dir.clone(), true)];
     let tests = installed.iter().filter(|(key, _)| key.starts_with("test."));
-    pending.extend(tests.map(|(key, directory)| (format!("{key}."), directory.clone())));
+    pending.extend(tests.map(|(key, directory)| (format!("{key}."), directory.clone(), false)));
     let mut modules = BTreeMap::new();
     let mut calls = 0;
-    while let Some((prefix, directory)) = pending.pop() {
+    while let Some((prefix, directory, is_planned)) = pending.pop() {
         let directory = request.scope.resolve(&directory).map_err(Error::file("read", &directory))?;
-        let module = match modules.entry(directory.clone()) {
+        let (module, is_ever_planned) = match modules.entry(directory.clone()) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(Module::load(request, &directory)?),
+            Entry::Vacant(entry) => entry.insert((Module::load(request, &directory)?, false)),
         };
+        *is_ever_planned |= is_planned;
         for (name, local) in &module.calls {
             let key = format!("{prefix}{name}");
             calls += 1;
@@ -58,7 +72,7 @@ fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, Module>, B
             let child =
                 local.as_ref().map(|path| directory.join(path)).or_else(|| installed.get(&key).cloned());
             let child = child.ok_or_else(|| Bypass::new(format!("module {key:?} is not installed")))?;
-            pending.push((key + ".", child));
+            pending.push((key + ".", child, is_planned));
         }
     }
     Ok(modules)

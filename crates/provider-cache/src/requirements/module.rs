@@ -23,6 +23,14 @@ pub(super) struct Module {
     pub(super) calls: BTreeMap<String, Option<String>>,
 }
 
+/// One use of a provider.
+pub(super) struct Use<'m> {
+    pub(super) source: &'m str,
+    pub(super) version: Option<&'m str>,
+    /// Whether it is a `resource` or `data` block.
+    pub(super) is_resource: bool,
+}
+
 struct Declaration {
     source: Option<String>,
     version: Option<String>,
@@ -101,17 +109,17 @@ impl Module {
         Ok(())
     }
 
-    /// The source address and version constraint of every use of a provider.
-    pub(super) fn providers(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
-        let declared = self.declared.iter().map(|(name, declared)| (name, declared.version.as_deref()));
-        let configured = self.configured.iter().map(|((name, _), version)| (name, version.as_deref()));
-        let implied = self.resources.values().map(|name| (name, None));
-        declared.chain(configured).chain(implied).map(|(name, version)| {
+    /// Every use of a provider.
+    pub(super) fn providers(&self) -> impl Iterator<Item = Use<'_>> {
+        let declared =
+            self.declared.iter().map(|(name, declared)| (name, declared.version.as_deref(), false));
+        let configured = self.configured.iter().map(|((name, _), version)| (name, version.as_deref(), false));
+        let is_resource = |address: &str| address.starts_with("resource.") || address.starts_with("data.");
+        let implied = self.resources.iter().map(move |(address, name)| (name, None, is_resource(address)));
+        declared.chain(configured).chain(implied).map(|(name, version, is_resource)| {
             let default = if name == "terraform" { "terraform.io/builtin/terraform" } else { name };
-            (
-                self.declared.get(name).and_then(|declared| declared.source.as_deref()).unwrap_or(default),
-                version,
-            )
+            let source = self.declared.get(name).and_then(|declared| declared.source.as_deref());
+            Use { source: source.unwrap_or(default), version, is_resource }
         })
     }
 }
