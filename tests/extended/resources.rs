@@ -62,7 +62,10 @@ async fn history_has_applies_moves_and_rollbacks() {
         (&Value::Null, &json!("terraform_data.main"))
     );
     assert_eq!(actions(&resource), ["added", "move", "update", "create"]);
-    assert_eq!(resource["attributes"]["input"], json!({ "size": "small", "url": "(sensitive value)" }));
+    assert_eq!(
+        resource["attributes"]["input"],
+        json!({ "size": "small", "url": "db://(sensitive value)@host" })
+    );
     let update = &resource["history"][2];
     assert_eq!((&update["run"], &update["origin"]["approvers"]), (&json!(grown.id), &json!(["operator"])));
     let text = cli(&world, &["state", "show", "net", "terraform_data.db"]).unwrap();
@@ -134,7 +137,7 @@ output "url" { value = terraform_data.copy.output }
     world.change_config(|config| config.replace("first-key", "other-key")).await;
     world.auto_applies("net", "Applied").await;
 
-    assert!(log.contains("url = \"*****") && !log.contains("pw-"), "{log}");
+    assert!(log.contains("url = \"db://*****") && !log.contains("pw-"), "{log}");
     assert_eq!(
         show(&world, "terraform_data.seed")["history"][0]["attributes"],
         json!(["id", "triggers_replace"])

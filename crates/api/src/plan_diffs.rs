@@ -1,11 +1,10 @@
 //! Reads the diffs of plans, with their warnings.
 
-use std::io::Read as _;
 use std::sync::Arc;
 
 use lifecycle::Stage;
 use lifecycle::id::RunId;
-use review::{Filter, PlanDiff, PlanSecrets, Review, Warning, stored_diff};
+use review::{Filter, PlanDiff, Warning, stored_diff};
 use store::{Digest, Run};
 
 use crate::jsonapi::{ApiError, Parameter, Result};
@@ -63,22 +62,9 @@ async fn compare(api: &ApiState, run: &Run, digest: Digest) -> Result<PlanDiff> 
     let (id, plan) = (run.id, Reviewed::open(api.store().blobs(), run, digest).await?);
     let fits = plan.size() <= PlanDiff::MAX_PLAN_BYTES;
     let share = api.budget().take(if fits { plan.size() } else { 0 }).await?;
-    let is_masked = run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some());
     let read = async_util::spawn_blocking(move || {
         let _share = share;
-        let diff = if fits {
-            let mut json = Vec::with_capacity(usize::try_from(plan.size()).unwrap_or_default());
-            plan.reader().read_to_end(&mut json).map_err(|error| broken(id, &error))?;
-            PlanDiff::read(&json, is_masked, PlanDiff::MAX_DIFF_BYTES)
-        } else {
-            Review::read(plan.reader()).and_then(|mut review| {
-                if review.free_texts_mut().next().is_some() {
-                    PlanSecrets::read(plan.reader())?.hide(review.free_texts_mut());
-                }
-                Ok(PlanDiff::outline(&review, is_masked))
-            })
-        };
-        diff.map_err(|error| broken(id, &error))
+        PlanDiff::of_stream(|| plan.diff_reader(), plan.size()).map_err(|error| broken(id, &error))
     });
     read.await.map_err(|error| broken(id, &error))?
 }

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, BufRead, Write};
 
-use review::Json;
+use review::{Json, PlanSecrets};
 use serde::Serialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
@@ -27,7 +27,7 @@ const PASSTHROUGH: [&str; 5] =
     ["terraform_version", "relevant_attributes", "applyable", "complete", "errored"];
 
 /// Writes the parts of a plan's JSON that are safe for any user who may read the run. Values marked by
-/// `before_sensitive` or `after_sensitive` are replaced (see [`Redactor`]).
+/// `before_sensitive` or `after_sensitive` are replaced (see [`Redactor`]), and copies of `secrets` are masked.
 ///
 /// `schemas` is the `provider_schemas` object, which Terraform needs to render the plan. Only saved plans have it.
 ///
@@ -35,9 +35,14 @@ const PASSTHROUGH: [&str; 5] =
 ///
 /// # Errors
 /// Fails on invalid plan JSON or an I/O error.
-pub(crate) fn redacted(plan: impl BufRead, schemas: Option<&[u8]>, into: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn redacted(
+    plan: impl BufRead,
+    schemas: Option<&[u8]>,
+    secrets: &PlanSecrets,
+    into: &mut dyn Write,
+) -> io::Result<()> {
     let mut plan = serde_json::Deserializer::from_reader(plan);
-    let redactor = &Redactor::new(schemas)?;
+    let redactor = &Redactor::new(schemas, secrets)?;
     let schemas = schemas.unwrap_or(b"{}");
     let mut fields = Fields { into, seen: BTreeSet::new(), failed: None };
     let read =
@@ -92,7 +97,7 @@ impl Fields<'_> {
 struct Plan<'f, 'w> {
     fields: &'f mut Fields<'w>,
     schemas: &'f [u8],
-    redactor: &'f Redactor,
+    redactor: &'f Redactor<'f>,
 }
 
 impl<'de> Visitor<'de> for Plan<'_, '_> {

@@ -249,6 +249,14 @@ fn masked_addresses_are_matched() {
 }
 
 #[test]
+fn name_that_only_the_log_masks_is_matched() {
+    let log = bold(&["a.********: Creating...", "a.********: Creation complete after 0s"])
+        + &framed(&["Error: no"]);
+    let progress = read(&plan(&[("a.app_user", "create"), ("b.app_user", "create")]), &log, Outcome::Errored);
+    assert_eq!((progress.counts.done, progress.has_gaps), (1, false));
+}
+
+#[test]
 fn overlapping_operations_at_one_address_are_not_called_failed() {
     let changes = plan(&[("a.b#01", "delete"), ("a.b#02", "delete")]);
     let log = bold(&[

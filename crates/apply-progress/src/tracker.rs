@@ -53,6 +53,20 @@ struct Seen {
     error: Option<Diagnostic>,
 }
 
+/// The resources at a logged address. A log masks a secret even in a resource's name, which a review shows.
+fn indexes<'i>(by_address: &'i HashMap<String, Vec<usize>>, logged: &str) -> Option<&'i Vec<usize>> {
+    let logged = without_mask_numbers(logged);
+    let fits = |planned: &str| {
+        planned.len() == logged.len()
+            && planned.bytes().zip(logged.bytes()).all(|(own, shown)| own == shown || shown == b'*')
+    };
+    by_address.get(&*logged).or_else(|| {
+        let mut all =
+            logged.contains(MASK).then(|| by_address.iter().filter(|(planned, _)| fits(planned)))?;
+        all.next().filter(|_| all.next().is_none()).map(|(_, indexes)| indexes)
+    })
+}
+
 impl Tracker {
     /// Creates a tracker for the changes of a review.
     #[must_use]
@@ -145,7 +159,7 @@ impl Tracker {
         let line = text::without_colours(raw);
         if let Some(progress) = ProgressLine::parse(&line) {
             let is_bold = raw.starts_with(BOLD);
-            if is_bold && self.by_address.contains_key(&*without_mask_numbers(progress.address)) {
+            if is_bold && indexes(&self.by_address, progress.address).is_some() {
                 self.expect_colors();
             }
             // Without colors, nothing marks the text that errors and outputs quote.
@@ -171,7 +185,7 @@ impl Tracker {
     fn without_hook_output<'a>(&self, raw: &'a str) -> &'a str {
         let is_of_provisioner = || {
             split_address(raw).is_some_and(|(address, rest)| {
-                rest.starts_with(" (") && self.by_address.contains_key(&*without_mask_numbers(address))
+                rest.starts_with(" (") && indexes(&self.by_address, address).is_some()
             })
         };
         match raw.find(BOLD) {
@@ -212,7 +226,7 @@ impl Tracker {
 
     fn progress(&mut self, line: ProgressLine<'_>, now: Moment) {
         let ProgressLine { address, deposed, operation, event } = line;
-        let Some(indexes) = self.by_address.get(&*without_mask_numbers(address)) else {
+        let Some(indexes) = indexes(&self.by_address, address) else {
             self.seen.has_unmatched |= address.contains(MASK);
             return;
         };
@@ -273,8 +287,10 @@ impl Tracker {
     /// Assigns the error that was being read to the resource that it names.
     fn end_error(&mut self) {
         let Some(error) = self.seen.error.take() else { return };
-        let address = error.address.as_deref().map(without_mask_numbers);
-        let Some(indexes) = address.and_then(|address| self.by_address.get(&*address)) else { return };
+        let Some(indexes) = error.address.as_deref().and_then(|address| indexes(&self.by_address, address))
+        else {
+            return;
+        };
         let likeliest = indexes.iter().min_by_key(|index| {
             let resource = &self.resources[**index];
             (resource.active.is_none(), resource.error.is_some(), resource.deposed.is_some())

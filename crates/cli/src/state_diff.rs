@@ -37,6 +37,11 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
             "All values are hidden, because the workspace may have or have had sensitive variables that the state does not mark. \
              --show-unmarked shows the unmarked ones.",
         );
+    } else if diff.hides_unmarked_resources && !diff.changes.is_empty() {
+        output.note(
+            "The state does not say which values of some resources are sensitive, so all their values are hidden until a plan \
+             does. --show-unmarked shows them.",
+        );
     }
     output.print(&text)
 }

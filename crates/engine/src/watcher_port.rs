@@ -15,7 +15,7 @@ use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::queue::Entry;
 use lifecycle::readiness::{Blocker, Readiness};
 use ractor::ActorCell;
-use review::Review;
+use review::{PlanDiff, Review};
 use runner::HostEnvironment;
 use store::{Delivery, Digest, JournalEntry, Notification, Object, Run, Settings, Store, Waiver, Workspace};
 use watcher_rules::discovery::Proposal;
@@ -300,6 +300,11 @@ impl WatcherPort {
     /// Returns the run's planned changes, with secrets masked.
     pub fn masked_review<'a>(&'a self, run: &'a Run) -> Reply<'a, Option<Review>> {
         Box::pin(self.context.masked_review(run))
+    }
+
+    /// Returns the diff of the run's plan, with secrets masked.
+    pub fn masked_diff<'a>(&'a self, run: &'a Run) -> Reply<'a, PlanDiff> {
+        Box::pin(self.context.masked_diff(run))
     }
 
     /// The end of the run's plan log, with secrets masked. Empty if it has none.

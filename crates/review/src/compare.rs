@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::document::is_document;
-use crate::finder::Finder;
 use crate::pairing::{Pair, pairs};
-use crate::secrets::Secrets;
+use crate::secrets::{Find, Secrets};
 use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::side::Side;
 use crate::tree::{Item, Leaf, Node};
 use crate::{Json, LineKind};
 
-/// Compares the sides of a `change` object with complete marks. The result is the member `root` of an object, if given.
-/// `shared` finds the secrets of other resources.
-pub(crate) fn change(change: &Json, root: Option<&str>, shared: &Finder) -> Node {
+/// Compares the sides of a `change` object. The result is the member `root` of an object, if given.
+/// `find` finds the secrets that are not marked.
+pub(crate) fn change(change: &Json, root: Option<&str>, find: Option<Find<'_>>) -> Node {
     let side = |value, sensitive, unknown| Side {
         value: change.get(value).filter(|value| **value != Json::Null),
         sensitive: change.member(sensitive),
@@ -21,7 +19,7 @@ pub(crate) fn change(change: &Json, root: Option<&str>, shared: &Finder) -> Node
     };
     let before = side("before", "before_sensitive", &Json::Null);
     let after = side("after", "after_sensitive", change.member("after_unknown"));
-    let secrets = Secrets::of(change, shared);
+    let secrets = Secrets::new(find);
     let replacing = change.member("replace_paths").items();
     let mut comparison = Comparison { secrets, replacing, path: Vec::new(), source: Source::Plan };
     match root {
@@ -109,7 +107,7 @@ impl Comparison<'_> {
             if !nulls_count || !is_document && (before.json() != after.json() || after.is_unknown()) {
                 (before, after) = (before.without_null(), after.without_null());
             }
-            let key = self.secrets.hide(key);
+            let key = self.secrets.hide_key(key);
             (key.clone(), self.below(Json::Text(key), before, after))
         };
         before.keys().chain(after.keys()).filter(|key| visited.insert(*key)).map(member).collect()
@@ -132,23 +130,11 @@ impl Comparison<'_> {
     }
 
     fn leaf(&self, before: Side<'_>, after: Side<'_>, only_sensitivity: bool) -> Node {
-        // If only one side has a known secret, the other may be nearly the same. A document is shown without its secrets
-        // in any case, or they would hide every other change in it.
-        let has_secret = |side: Side<'_>| match side.json() {
-            Json::Text(text) => self.secrets.are_in(text) && !is_document(text),
-            Json::Number(digits) => self.secrets.are_in(digits),
-            _ => false,
-        };
-        let is_secret =
-            before.is_sensitive() || after.is_sensitive() || has_secret(before) != has_secret(after);
-        let [old, new] = [before, after]
-            .map(|side| (side.value.is_some() || side.unknown.any_true()).then(|| self.redact(side)));
-        let only_secrets_differ =
-            old == new && matches!((before.json(), after.json()), (Json::Text(_), Json::Text(_)));
-        let [before, after] = [old, new].map(|side| match is_secret || only_secrets_differ {
-            true => side.map(|_| Json::Opaque(SENSITIVE.to_owned())),
-            false => side,
-        });
+        // Like Terraform, this hides both sides if either is marked.
+        let is_sensitive = before.is_sensitive() || after.is_sensitive();
+        let shown = |side| if is_sensitive { Json::Opaque(SENSITIVE.to_owned()) } else { self.redact(side) };
+        let [before, after] = [before, after]
+            .map(|side| (side.value.is_some() || side.unknown.any_true()).then(|| shown(side)));
         Node::Leaf(Leaf { before, after, forces_replacement: self.forces_replacement(), only_sensitivity })
     }
 
@@ -165,12 +151,14 @@ impl Comparison<'_> {
             _ if side.is_unknown() => Json::Opaque(UNKNOWN.to_owned()),
             Json::Null => Json::Null,
             _ if side.is_sensitive() => Json::Opaque(SENSITIVE.to_owned()),
-            Json::Number(digits) if self.secrets.are_in(digits) => Json::Opaque(SENSITIVE.to_owned()),
-            value @ (Json::Bool(_) | Json::Number(_)) => value.clone(),
+            value @ Json::Number(digits) => {
+                self.secrets.hidden(digits).map_or_else(|| value.clone(), Json::Text)
+            }
+            value @ Json::Bool(_) => value.clone(),
             Json::Text(text) | Json::Opaque(text) => Json::Text(self.secrets.hide(text)),
             Json::List(_) => Json::List(side.items().into_iter().map(|item| self.redact(item)).collect()),
             Json::Object(_) => Json::Object(
-                side.keys().map(|key| (self.secrets.hide(key), self.redact(side.member(key)))).collect(),
+                side.keys().map(|key| (self.secrets.hide_key(key), self.redact(side.member(key)))).collect(),
             ),
         }
     }

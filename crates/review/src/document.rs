@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use crate::Json;
-use crate::masked::{STARS, split_mask};
+use crate::masked::split_mask;
 
 /// A longer value is not shown beside its attribute's name.
 pub(crate) const MAX_INLINE_LEN: usize = 120;
@@ -32,17 +32,18 @@ pub(crate) fn decoded(text: &str) -> Option<String> {
 /// Decodes base64 that may contain masks. Each byte that depends on a masked character is masked too.
 pub(crate) fn decoded_bytes(text: &str) -> Option<Vec<u8>> {
     let (mut letters, mut masks, mut rest) = (String::new(), Vec::new(), text);
-    while let Some((before, stars, number, after)) = split_mask(rest) {
+    while let Some((before, mask, after)) = split_mask(rest) {
+        let stars = mask.len() - mask.trim_start_matches('*').len();
         letters += before;
-        masks.push((letters.len() * 6 / 8..((letters.len() + stars) * 6).div_ceil(8), number));
+        masks.push((letters.len() * 6 / 8..((letters.len() + stars) * 6).div_ceil(8), mask));
         letters += &"A".repeat(stars);
         rest = after;
     }
     let bytes = BASE64_STANDARD.decode(letters + rest).ok()?;
     let (mut plain, mut start) = (Vec::new(), 0);
-    for (hidden, number) in masks {
+    for (hidden, mask) in masks {
         plain.extend(bytes.get(start..hidden.start).unwrap_or_default());
-        plain.extend("*".repeat(hidden.len().max(STARS.len())).bytes().chain(number.bytes()));
+        plain.extend(mask.bytes());
         start = hidden.end;
     }
     plain.extend(bytes.get(start..).unwrap_or_default());
@@ -69,8 +70,9 @@ mod tests {
         for prefix in ["k\n", "ke\n", "key\n"] {
             let mut text = BASE64_STANDARD.encode(format!("{prefix}hunter2\nend"));
             let inside = (prefix.len() * 8).div_ceil(6)..(prefix.len() + 7) * 8 / 6;
-            text.replace_range(inside.clone(), &("*".repeat(inside.len()) + "(2)"));
-            assert_eq!(decoded(&text), Some(format!("{prefix}*******(2)\nend")));
+            let mask = "*".repeat(inside.len()) + "(2)";
+            text.replace_range(inside, &mask);
+            assert_eq!(decoded(&text), Some(format!("{prefix}{mask}\nend")));
         }
     }
 }

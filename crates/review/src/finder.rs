@@ -6,7 +6,8 @@ use std::ops::Range;
 use aho_corasick::AhoCorasick;
 
 use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD_NO_PAD;
+use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use text::word;
 
 use crate::Json;
 
@@ -14,13 +15,19 @@ use crate::Json;
 const FEW: usize = 16;
 /// The automaton holds only so many bytes of each text, because a secret can have megabytes.
 const PREFIX_BYTES: usize = 32;
-/// The base64 of a shorter secret would match by chance.
-const MIN_ENCODED_BYTES: usize = 6;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Spelling {
+    Plain,
+    /// An ordinary word or its base64, which counts only as a value of its own.
+    Word,
+    /// Letters inside base64.
+    Encoded,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Finder {
-    /// Each spelling, and whether it is base64.
-    texts: Vec<(String, bool)>,
+    texts: Vec<(String, Spelling)>,
     prefixes: Option<AhoCorasick>,
 }
 
@@ -28,12 +35,18 @@ impl Finder {
     /// Finds each secret also as it is escaped inside JSON, and inside base64.
     pub(crate) fn new<'s>(secrets: impl IntoIterator<Item = &'s String>) -> Self {
         let spellings = |text: &String| {
+            if word::is_ordinary(text.as_bytes()) {
+                return vec![(text.clone(), Spelling::Word), (BASE64_STANDARD.encode(text), Spelling::Word)];
+            }
             let quoted = Json::Text(text.clone()).to_string();
             let escaped = &quoted[1..quoted.len() - 1];
             let by_terraform =
                 escaped.replace('&', r"\u0026").replace('<', r"\u003c").replace('>', r"\u003e");
-            let plain = [text.clone(), escaped.to_owned(), by_terraform].map(|text| (text, false));
-            plain.into_iter().chain(encodings(text).into_iter().map(|text| (text, true)))
+            let plain = [text.clone(), escaped.to_owned(), by_terraform].map(|text| (text, Spelling::Plain));
+            plain
+                .into_iter()
+                .chain(encodings(text).into_iter().map(|text| (text, Spelling::Encoded)))
+                .collect()
         };
         let texts = Vec::from_iter(secrets.into_iter().flat_map(spellings).collect::<BTreeSet<_>>());
         let prefixes = texts.iter().map(|(text, _)| &text.as_bytes()[..text.len().min(PREFIX_BYTES)]);
@@ -47,25 +60,26 @@ impl Finder {
 
     /// The matches, which may overlap. A match in base64 covers the whole encoded word.
     pub(crate) fn matches(&self, text: &str) -> Vec<Range<usize>> {
-        let range = |start: usize, (secret, is_encoded): &(String, bool)| {
+        let range = |start: usize, (secret, spelling): &(String, Spelling)| {
             let end = start + secret.len();
-            if !is_encoded {
-                return start..end;
+            if *spelling != Spelling::Encoded {
+                return Some(start..end)
+                    .filter(|range| *spelling == Spelling::Plain || word::is_value(text.as_bytes(), range));
             }
             let is_letter = |char: char| char.is_ascii_alphanumeric() || matches!(char, '+' | '/');
             let rest = text[end..].trim_start_matches(is_letter).trim_start_matches('=');
-            text[..start].trim_end_matches(is_letter).len()..text.len() - rest.len()
+            Some(text[..start].trim_end_matches(is_letter).len()..text.len() - rest.len())
         };
         let Some(prefixes) = &self.prefixes else {
             let found = self
                 .texts
                 .iter()
-                .flat_map(|one| text.match_indices(&one.0).map(|(start, _)| range(start, one)));
+                .flat_map(|one| text.match_indices(&one.0).filter_map(|(start, _)| range(start, one)));
             return found.collect();
         };
         let whole = |found: aho_corasick::Match| {
             let (start, one) = (found.start(), &self.texts[found.pattern().as_usize()]);
-            text.as_bytes()[start..].starts_with(one.0.as_bytes()).then(|| range(start, one))
+            text.as_bytes()[start..].starts_with(one.0.as_bytes()).then(|| range(start, one))?
         };
         prefixes.find_overlapping_iter(text).filter_map(whole).collect()
     }
@@ -77,5 +91,5 @@ fn encodings(secret: &str) -> Vec<String> {
         let letters = BASE64_STANDARD_NO_PAD.encode(" ".repeat(offset) + secret);
         letters[(offset * 8).div_ceil(6)..(offset + secret.len()) * 8 / 6].to_owned()
     };
-    (0..3).filter(|_| secret.len() >= MIN_ENCODED_BYTES).map(at).collect()
+    (0..3).map(at).collect()
 }

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use crate::document::{self, MAX_INLINE_LEN, is_document};
 use crate::notation::{self, is_identifying, short};
 use crate::pairing::Move;
-use crate::seen::{SENSITIVE, UNKNOWN};
+use crate::seen::{UNKNOWN, has_placeholder};
 use crate::tree::{Item, Leaf, Node};
-use crate::{Json, Line, LineKind, compare, context, text_diff};
+use crate::{Json, Line, LineKind, compare, context, placeholder, text_diff};
 
 /// JSON that is inside more documents is compared as text, which bounds the recursion.
 const MAX_NESTED_DOCUMENTS: usize = 3;
@@ -25,13 +25,16 @@ const MAX_OUTDATED_LINES: usize = 3;
 const MAX_OUTDATED_BYTES: usize = 2 * MAX_INLINE_LEN;
 
 /// The change of one attribute, of one key of a map, or of one block.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Edit {
     /// Such as `tags_all.Team` or `ingress`.
     pub(crate) path: String,
     /// A hash of what the edit changes, and of what identifies the changed blocks, but not of other values.
     pub(crate) shape: u64,
     pub(crate) lines: Vec<Line>,
+    /// Whether it sets a value that Terraform shows, but that is masked. It may then differ from an edit with the same lines.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_new_secret: bool,
 }
 
 /// The edits of a resource or an output.
@@ -102,7 +105,7 @@ impl Layout {
         let mut edits: Vec<Edit> = Vec::new();
         for (line, shape) in self.lines {
             if line.depth == 0 {
-                edits.push(Edit { path: shape.path.clone(), shape: 0, lines: Vec::new() });
+                edits.push(Edit { path: shape.path.clone(), ..Edit::default() });
             }
             let Some(edit) = edits.last_mut() else { continue };
             if line.kind.is_change() {
@@ -114,6 +117,10 @@ impl Layout {
                 edit.shape = hasher.finish();
             }
             edit.lines.push(line);
+        }
+        for edit in &mut edits {
+            edit.has_new_secret = placeholder::replace_in_lines(&mut edit.lines);
+            placeholder::replace(&mut edit.path);
         }
         edits
     }
@@ -272,7 +279,7 @@ impl Layout {
             }
             // Placeholders stand for values that may differ.
             let is_moved = |text: &str| {
-                balance.get(text) == Some(&0) && !text.contains(SENSITIVE) && !text.contains(UNKNOWN)
+                balance.get(text) == Some(&0) && !has_placeholder(text) && !text.contains(UNKNOWN)
             };
             let line = |kind, text: String| {
                 let note = if is_moved(&text) { "moved" } else { "" }.to_owned();

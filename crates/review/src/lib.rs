@@ -9,7 +9,7 @@
 //! - The most destructive changes come first, following the order of [`Action`].
 //! - [`Review::counts`] matches Terraform's `Plan: 1 to add, …` line.
 //! - [`Review`] and [`Values`] hold one resource in memory at a time, apart from those whose values were requested.
-//! - A diff never contains a value that Terraform marks as sensitive, or a copy of one that is long enough to mask.
+//! - A diff never contains a value that Terraform marks as sensitive, or a copy of one that is a credential.
 //! - A diff contains every difference, including those of order. It folds only unchanged lines, empty values that become
 //!   `null` beside another change, and old values that become unknown.
 //!
@@ -21,6 +21,7 @@ mod check;
 mod compare;
 mod context;
 mod counts;
+mod credential;
 mod document;
 mod drift;
 pub mod edits;
@@ -39,7 +40,9 @@ mod maskable;
 mod masked;
 mod notation;
 mod pairing;
+mod placeholder;
 mod plan_diff;
+mod plan_marks;
 mod plan_secrets;
 mod read;
 mod relevance;
@@ -76,8 +79,10 @@ pub use line::{Line, LineKind, printable};
 pub use maskable::Maskable;
 pub use masked::MaskedPlan;
 pub use plan_diff::PlanDiff;
+pub use plan_marks::PlanMarks;
 pub use plan_secrets::PlanSecrets;
 pub use remote_state::RemoteState;
+pub use secrets::Find;
 pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
 pub use steps::{PlanSteps, Step, StepKind};

@@ -1,94 +1,128 @@
-//! Collects the strings that Terraform marks as sensitive, and the parts of those that are documents.
+//! Collects the credentials among the values that Terraform marks as sensitive, also from inside documents and URLs.
 
 use std::collections::BTreeSet;
 
+use crate::credential::{Name, is_credential};
 use crate::{Json, document};
 
-/// Words that suggest a secret in the name of an attribute or a key.
-pub(crate) const SECRET_NAMES: [&str; 6] =
-    ["password", "passphrase", "secret", "token", "private_key", "connection_string"];
+/// Keys that say nothing about their values. The name of the enclosing resource, variable or key counts instead.
+const GENERIC_KEYS: [&str; 10] = [
+    "content",
+    "data",
+    "input",
+    "key",
+    "output",
+    "plaintext",
+    "result",
+    "triggers_replace",
+    "value",
+    "values",
+];
 
-/// A shorter number is a port or a size, which other values contain by chance.
-const MIN_DIGITS: usize = 6;
+const ALL: &Json = &Json::Bool(true);
 
 #[derive(Debug, Default)]
 pub(crate) struct Marked {
-    /// The marked strings, and the parts whose keys or characters suggest a secret.
-    pub(crate) whole: BTreeSet<String>,
-    /// The other values in marked documents.
-    pub(crate) parts: BTreeSet<String>,
+    pub(crate) credentials: BTreeSet<String>,
+}
+
+/// What a resource's type, name and instance key say about its attributes with generic names.
+pub(crate) fn name_of_resource(kind: &str, name: &str, key: &Json) -> Name {
+    Name::of(kind).max(Name::of(name)).max(key.as_text().map_or(Name::Other, Name::of))
 }
 
 impl Marked {
-    pub(crate) fn add(&mut self, value: &Json, marks: &Json) {
+    pub(crate) fn add(&mut self, name: Name, value: &Json, marks: &Json) {
         if !marks.any_true() {
             return;
         }
-        let all = marks.covers(value).then_some(&Json::Bool(true));
+        let all = marks.covers(value).then_some(ALL);
         match value {
-            Json::Text(text) => {
-                self.whole.insert(text.clone());
-                match document::json(text) {
-                    Some(json) => self.add_json("", &json),
-                    None if text.contains('\n') => text.lines().for_each(|line| self.add_line(line)),
-                    None => {}
-                }
-            }
-            Json::Number(digits) => self.whole.extend((digits.len() >= MIN_DIGITS).then(|| digits.clone())),
+            Json::Text(text) | Json::Number(text) => self.add_text(name, text.trim()),
             Json::List(items) => {
                 for (index, item) in items.iter().enumerate() {
-                    self.add(item, all.unwrap_or(marks.item(index)));
+                    self.add(name, item, all.unwrap_or(marks.item(index)));
                 }
             }
             Json::Object(members) => {
+                // As in `{ name = "DB_PASSWORD", value = "…" }`.
+                let generic = value.member("name").as_text().map_or(name, |own| name.max(Name::of(own)));
                 for (key, member) in members {
-                    self.add(member, all.unwrap_or(marks.member(key)));
+                    if all.is_some() {
+                        self.add_candidate(Name::Other, key);
+                    }
+                    let name = if GENERIC_KEYS.contains(&key.as_str()) { generic } else { Name::of(key) };
+                    self.add(name, member, all.unwrap_or(marks.member(key)));
                 }
             }
             _ => {}
         }
     }
 
-    /// Adds a variable or an output. One secret makes a whole object sensitive, so its members count as parts.
-    pub(crate) fn add_named(&mut self, value: &Json, marks: &Json) {
-        match value {
-            Json::List(_) | Json::Object(_) if marks.any_true() => self.add_json("", value),
-            _ => self.add(value, marks),
+    fn add_text(&mut self, name: Name, text: &str) {
+        if let Some(json) = document::json(text) {
+            self.add(name, &json, ALL);
+        } else if let Some(plain) = document::decoded(text) {
+            self.add_text(name, plain.trim());
+        } else if text.contains('\n') {
+            self.add_lines(text);
+        } else {
+            self.add_value(name, text);
         }
     }
 
-    fn add_json(&mut self, key: &str, value: &Json) {
-        match value {
-            Json::Text(text) => self.add_part(key, text.clone()),
-            Json::List(items) => items.iter().for_each(|item| self.add_json(key, item)),
-            Json::Object(members) => members.iter().for_each(|(key, member)| self.add_json(key, member)),
-            _ => {}
+    /// Reads YAML, an environment file, a script or a private key.
+    fn add_lines(&mut self, text: &str) {
+        let begins_key = |line: &str| line.contains("-----BEGIN ") && line.contains("PRIVATE KEY");
+        if text.starts_with("-----") && text.lines().next().is_some_and(begins_key) {
+            self.credentials.insert(text.to_owned());
+        }
+        let (mut is_in_key, mut named) = (false, Name::Other);
+        for line in text.lines().map(|line| line.trim().trim_start_matches("- ")) {
+            if line.contains("-----") && !line.contains(r"\n") {
+                is_in_key = begins_key(line);
+            } else if is_in_key {
+                self.add_candidate(Name::Secret, line);
+            } else if !line.ends_with(':') {
+                let (key, value) =
+                    line.split_once(": ").or_else(|| line.split_once('=')).unwrap_or(("", line));
+                let (key, value) = (key.trim_matches([' ', '"', '\'']), value.trim());
+                let plain =
+                    serde_json::from_str(value).unwrap_or_else(|_| value.trim_matches('\'').to_owned());
+                self.add_text(if GENERIC_KEYS.contains(&key) { named } else { Name::of(key) }, plain.trim());
+                // What looks like a key can be a command, or base64 before its padding.
+                self.add_parts(Name::Other, key);
+                named = if key == "name" { Name::of(&plain) } else { Name::Other };
+            }
         }
     }
 
-    /// Reads a line of YAML, of an environment file, or of plain text.
-    fn add_line(&mut self, line: &str) {
-        let line = line.trim().trim_start_matches("- ");
-        if !line.ends_with(':') {
-            let (key, value) = line.split_once(": ").or_else(|| line.split_once('=')).unwrap_or(("", line));
-            let value = value.trim();
-            let plain = serde_json::from_str(value).unwrap_or_else(|_| value.trim_matches('\'').to_owned());
-            self.add_part(key.trim().trim_matches(['"', '\'']), plain);
+    fn add_value(&mut self, name: Name, value: &str) {
+        self.add_candidate(name, value);
+        if !value.starts_with("arn:") {
+            self.add_parts(name, value);
         }
     }
 
-    fn add_part(&mut self, key: &str, value: String) {
-        let key = key.to_lowercase();
-        let is_secret = SECRET_NAMES.iter().chain(&["_key", "apikey"]).any(|name| key.ends_with(name));
-        if is_secret || looks_generated(&value) { &mut self.whole } else { &mut self.parts }.insert(value);
+    /// Finds credentials in a URL, a connection string or a command.
+    fn add_parts(&mut self, name: Name, text: &str) {
+        // A secret's name describes all of it, and not each word.
+        let name = if name == Name::Secret { Name::Other } else { name };
+        for part in text.split([' ', ';', '&', '?', ',', '"', '\'']) {
+            let user = part.split_once("://").and_then(|(_, rest)| Some(rest.rsplit_once('@')?.0));
+            if let Some((_, password)) = user.and_then(|user| user.split_once(':')) {
+                self.add_candidate(Name::Secret, password);
+            }
+            if let Some((key, value)) = part.split_once('=') {
+                self.add_candidate(Name::of(key), value);
+            }
+            part.split(['/', ':', '@', '=']).for_each(|word| self.add_candidate(name, word));
+        }
     }
-}
 
-/// Whether the text has a long word that mixes both cases with digits, or a long hexadecimal one.
-fn looks_generated(text: &str) -> bool {
-    text.split(|char: char| !char.is_ascii_alphanumeric()).any(|word| {
-        let kinds = [u8::is_ascii_lowercase, u8::is_ascii_uppercase, u8::is_ascii_digit];
-        word.len() >= 8 && kinds.iter().all(|is| word.as_bytes().iter().any(is))
-            || word.len() >= 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
-    })
+    fn add_candidate(&mut self, name: Name, value: &str) {
+        if is_credential(name, value) {
+            self.credentials.insert(value.to_owned());
+        }
+    }
 }

@@ -1,16 +1,15 @@
-//! Selects the marked values of a plan and a state that can be masked in text, such as a log.
+//! Selects the credentials of a plan and a state that can be masked in text, such as a log.
 
 use std::collections::BTreeSet;
 
+use crate::PlanSecrets;
 use crate::finder::Finder;
-use crate::secrets::MIN_SHARED_LEN;
 use crate::state::State;
-use crate::{PlanSecrets, document};
 
 /// The longest values beyond this total are left out, because a mask that is too large withholds the whole log.
 const MAX_BYTES: usize = 1 << 20;
 
-/// Values that Terraform marks as sensitive. It prints their unmarked copies.
+/// Credentials that Terraform marks as sensitive. It prints their unmarked copies.
 #[derive(Debug, Default)]
 pub struct Maskable {
     /// Those of the plan and of the state.
@@ -28,14 +27,15 @@ impl Maskable {
         let mut json = serde_json::Deserializer::from_slice(plan);
         let planned = PlanSecrets::scan(&mut json, &mut |_, (address, _), _| addresses.push(address));
         let planned = planned.unwrap_or_default().texts;
-        let mut texts: BTreeSet<_> =
-            state.marked().union(&planned).filter(|text| can_be_masked(text)).cloned().collect();
+        let mut texts: BTreeSet<_> = &state.credentials() | &planned;
         // Addresses are public, and the progress of an apply is read from those in its log.
         let finder = Finder::new(&texts);
-        for address in &addresses {
-            for range in finder.matches(address) {
-                texts.remove(&address[range]);
-            }
+        let in_addresses = addresses
+            .iter()
+            .flat_map(|address| finder.matches(address).into_iter().map(|range| &address[range]));
+        // A mask spares an ordinary word there in any case.
+        for text in in_addresses.filter(|text| !text::word::is_ordinary(text.as_bytes())) {
+            texts.remove(text);
         }
         let (mut all, mut bytes) = (Vec::from_iter(texts), 0);
         all.sort_by_key(String::len);
@@ -43,15 +43,7 @@ impl Maskable {
             bytes += text.len();
             bytes <= MAX_BYTES
         });
-        // A plain word could be a part of the plan's own structure, such as an action.
-        let is_word = |text: &str| text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-        let former = all.iter().filter(|text| !planned.contains(*text) && !is_word(text)).cloned().collect();
+        let former = all.iter().filter(|text| !planned.contains(*text)).cloned().collect();
         Self { all, former }
     }
-}
-
-/// A mask also hides each line and each value of a document, and most of those are harmless. Private keys are the exception.
-fn can_be_masked(text: &str) -> bool {
-    let is_document = text.contains('\n') || document::json(text).is_some();
-    text.len() >= MIN_SHARED_LEN && (!is_document || text.starts_with("-----BEGIN "))
 }

@@ -6,31 +6,30 @@
 use std::collections::HashMap;
 use std::io::{self, BufRead, BufReader, Read};
 
-use crate::seen::SENSITIVE;
-
 /// The start of the string that replaces a masked number.
 pub(crate) const MASKED_NUMBER: &str = "(sensitive number ";
 
 /// The mask of the shortest secret.
 pub(crate) const STARS: &str = "****";
 
-/// Splits a text at its first mask: the text before it, its number of asterisks, its `(2)` if any, and the rest.
-pub(crate) fn split_mask(text: &str) -> Option<(&str, usize, &str, &str)> {
-    let (before, mask) = text.split_at(text.find(STARS)?);
-    let rest = mask.trim_start_matches('*');
-    let digits = rest.strip_prefix('(').and_then(|rest| rest.split_once(')')).map(|(digits, _)| digits);
-    let number = digits.filter(|digits| digits.parse::<usize>().is_ok()).map_or(0, |digits| digits.len() + 2);
-    Some((before, mask.len() - rest.len(), &rest[..number], &rest[number..]))
+/// Splits a text at its first numbered mask, such as `******(1)`. Asterisks without a number are the plan's own.
+pub(crate) fn split_mask(text: &str) -> Option<(&str, &str, &str)> {
+    let mut from = 0;
+    loop {
+        let start = from + text[from..].find(STARS)?;
+        let rest = text[start..].trim_start_matches('*');
+        let number = rest.strip_prefix('(').unwrap_or_default();
+        let after = number.trim_start_matches(|char: char| char.is_ascii_digit());
+        if let Some(after) = after.strip_prefix(')').filter(|_| after.len() < number.len()) {
+            return Some((&text[..start], &text[start..text.len() - after.len()], after));
+        }
+        from = text.len() - rest.len();
+    }
 }
 
-/// Replaces each mask of a [`MaskedPlan`], whose length and number would show that two secrets differ.
-pub(crate) fn without_stars(mut text: &str) -> String {
-    let mut plain = String::new();
-    while let Some((before, _, _, after)) = split_mask(text) {
-        plain.extend([before, SENSITIVE]);
-        text = after;
-    }
-    plain + text
+/// An address in the same form, whether or not its plan was read [for a diff](MaskedPlan::for_diff).
+pub(crate) fn without_first_numbers(address: &str) -> String {
+    address.replace("*(1)", "*")
 }
 
 /// Reads a masked plan, in which the second distinct secret of a length is followed by `(2)`, and so on.
@@ -43,13 +42,21 @@ pub struct MaskedPlan<R> {
     /// Distinct secrets in order of appearance, by length. Numbers are listed under length 0.
     seen: HashMap<usize, Vec<Vec<u8>>>,
     pending: io::Cursor<Vec<u8>>,
+    is_for_diff: bool,
 }
 
 impl<R: Read> MaskedPlan<R> {
     /// Creates a reader over a plan and its masked copy, which must have the same length.
     pub fn new(original: R, masked: R) -> Self {
         let (original, masked) = (BufReader::new(original), BufReader::new(masked));
-        Self { original, masked, seen: HashMap::new(), pending: io::Cursor::default() }
+        Self { original, masked, seen: HashMap::new(), pending: io::Cursor::default(), is_for_diff: false }
+    }
+
+    /// Numbers the first secret of a length too, which tells masks from the plan's own asterisks.
+    /// [`PlanDiff`](crate::PlanDiff) and [`Values`](crate::Values) need that.
+    #[must_use]
+    pub fn for_diff(self) -> Self {
+        Self { is_for_diff: true, ..self }
     }
 
     /// Consumes bytes while `matches(original, masked)`, and returns those of the original.
@@ -84,19 +91,22 @@ impl<R: Read> MaskedPlan<R> {
 
     fn stars(&mut self) -> io::Result<String> {
         let secret = self.take_while(|_, masked| masked == b'*')?;
-        let stars = "*".repeat(secret.len());
-        if secret == stars.as_bytes() {
-            return Ok(stars);
+        if secret.iter().all(|byte| *byte == b'*') {
+            return Ok("*".repeat(secret.len()));
         }
-        Ok(match self.ordinal(secret.len(), secret) {
-            1 => stars,
+        let stars = "*".repeat(secret.len().max(STARS.len()));
+        Ok(match self.ordinal(stars.len(), secret) {
+            1 if !self.is_for_diff => stars,
             ordinal => format!("{stars}({ordinal})"),
         })
     }
 
     fn number(&mut self) -> io::Result<String> {
         let secret = self.take_while(|original, masked| original != masked && b"nul ".contains(&masked))?;
-        Ok(format!("\"{MASKED_NUMBER}{})\"", self.ordinal(0, secret)))
+        Ok(match self.is_for_diff {
+            true => format!("\"{STARS}({})\"", self.ordinal(STARS.len(), secret)),
+            false => format!("\"{MASKED_NUMBER}{})\"", self.ordinal(0, secret)),
+        })
     }
 }
 
@@ -136,6 +146,14 @@ mod tests {
         let numbers = r#""(sensitive number 1)","(sensitive number 2)","(sensitive number 1)""#;
         let expected = format!(r#"["*******","a *******(2) b","*******","iam:*",{numbers},null]"#);
         assert_eq!(read(original, masked).unwrap(), expected);
+    }
+
+    #[test]
+    fn diff_tells_masks_from_asterisks() {
+        let (original, masked) = (r#"["hunter1 *****",123456]"#, r#"["******* *****",null  ]"#);
+        let read = io::read_to_string(MaskedPlan::new(original.as_bytes(), masked.as_bytes()).for_diff());
+        assert_eq!(read.unwrap(), r#"["*******(1) *****","****(1)"]"#);
+        assert_eq!(split_mask("***** ****() ****(12)!"), Some(("***** ****() ", "****(12)", "!")));
     }
 
     #[test]

@@ -1,18 +1,18 @@
 //! The diff of a whole plan, in a form that can be cached, filtered and grouped.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::io::Read;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::layout::Edit;
-use crate::masked::{STARS, without_stars};
 use crate::read::{Plan, describe};
 use crate::resource_diff::ResourceDiff;
-use crate::seen::SENSITIVE;
+use crate::secrets::Find;
+use crate::seen::{SENSITIVE, has_placeholder};
 use crate::{
-    Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSecrets, PlanSteps, Review, Seen, Step,
-    StepKind, ValueChange, Warning,
+    Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSecrets, PlanSteps, Review, Step,
+    StepKind, ValueChange, Warning, placeholder,
 };
 
 /// Everything that a plan does.
@@ -86,20 +86,18 @@ impl PlanDiff {
     /// The limit on the diffs of one plan.
     pub const MAX_DIFF_BYTES: usize = 4 << 20;
 
-    /// Reads `terraform show -json`. Once the diffs take `max_bytes`, the less destructive changes get none. If
-    /// `is_masked`, runs of asterisks in the plan are masked secrets.
+    /// Reads `terraform show -json`. Once the diffs take `max_bytes`, the less destructive changes get none.
     ///
     /// # Errors
     /// If the input is not a plan.
-    pub fn read(json: &[u8], is_masked: bool, max_bytes: usize) -> Result<Self, Error> {
+    pub fn read(json: &[u8], max_bytes: usize) -> Result<Self, Error> {
         let (mut review, sources) = serde_json::from_slice::<Plan<true>>(json)?.into_review();
         let secrets = PlanSecrets::scan(&mut serde_json::Deserializer::from_slice(json), &mut |_, _, _| {})?;
         secrets.hide(review.free_texts_mut());
-        let secrets = &secrets.finder;
         let (mut diffs, mut bytes) = (Vec::new(), 0);
-        let mut add = |diff: &mut dyn FnMut() -> ResourceDiff| {
+        let mut add = |diff: &mut dyn FnMut(Option<Find<'_>>) -> ResourceDiff| {
             if bytes <= max_bytes {
-                let diff = diff();
+                let diff = secrets.with(diff);
                 bytes += diff.bytes();
                 diffs.extend((bytes <= max_bytes).then_some(diff));
             }
@@ -107,27 +105,41 @@ impl PlanDiff {
         for (change, source) in review.changes.iter_mut().zip(&sources.changes) {
             let mut json = source.parse();
             describe(change, &json, false);
-            add(&mut || ResourceDiff::of_resource(change, std::mem::take(&mut json), secrets));
+            add(&mut |find| ResourceDiff::of_resource(change, std::mem::take(&mut json), find));
         }
         for (at, change) in review.relevant_drift() {
-            add(&mut || ResourceDiff::of_resource(change, sources.drift[at].parse(), secrets));
+            add(&mut |find| ResourceDiff::of_resource(change, sources.drift[at].parse(), find));
         }
         for (output, source) in review.outputs.iter().zip(&sources.outputs) {
-            add(&mut || ResourceDiff::of_output(&output.name, &source.parse(), secrets));
+            add(&mut |find| ResourceDiff::of_output(&output.name, &source.parse(), find));
         }
-        let mut plan = Self::outline(&review, false);
+        let mut plan = Self::outline(&review);
         for (entry, ResourceDiff { identity, edits, values }) in plan.entries.iter_mut().zip(diffs) {
             (entry.identity, entry.edits, entry.values) = (identity, Some(edits), values);
-        }
-        if is_masked {
-            plan.hide_masks();
         }
         Ok(plan)
     }
 
-    /// The steps of a plan that is too large to be compared.
+    /// Reads a plan of `size` bytes, which `open` streams from its start. One that is too large gets only an outline.
+    ///
+    /// # Errors
+    /// If the input is not a plan, or cannot be read.
+    pub fn of_stream<R: Read>(open: impl Fn() -> R, size: u64) -> Result<Self, Error> {
+        if size <= Self::MAX_PLAN_BYTES {
+            let mut json = Vec::with_capacity(usize::try_from(size).unwrap_or_default());
+            open().read_to_end(&mut json).map_err(serde_json::Error::io)?;
+            return Self::read(&json, Self::MAX_DIFF_BYTES);
+        }
+        let mut review = Review::read(open())?;
+        if review.free_texts_mut().next().is_some() {
+            PlanSecrets::read(open())?.hide(review.free_texts_mut());
+        }
+        Ok(Self::outline(&review))
+    }
+
+    /// The steps of a plan, without their diffs.
     #[must_use]
-    pub fn outline(review: &Review, is_masked: bool) -> Self {
+    pub fn outline(review: &Review) -> Self {
         let changes = review.changes.iter().enumerate();
         let mut entries: Vec<_> =
             changes.map(|(at, change)| Entry::of_change(StepKind::Resource, at, change)).collect();
@@ -159,9 +171,7 @@ impl PlanDiff {
         }));
         let mut plan =
             Self { entries, warnings: review.failed_checks.iter().flat_map(FailedCheck::warnings).collect() };
-        if is_masked {
-            plan.hide_masks();
-        }
+        plan.replace_masks();
         plan
     }
 
@@ -226,64 +236,29 @@ impl PlanDiff {
             .chain(checks)
     }
 
-    fn hide_masks(&mut self) {
-        let hide = |text: &mut String| {
-            if text.contains(STARS) {
-                *text = without_stars(text);
-            }
-        };
-        for Warning { detail, places, .. } in &mut self.warnings {
-            places.iter_mut().chain([detail]).for_each(hide);
-        }
-        for Entry { step, previous_address, identity, edits, values, .. } in &mut self.entries {
-            [&mut step.address, &mut step.note, identity].into_iter().chain(previous_address).for_each(hide);
-            for Edit { path, lines, .. } in edits.iter_mut().flatten() {
-                hide(path);
-                for line in lines.iter_mut().filter(|line| line.text.contains(STARS)) {
-                    let text = without_stars(&line.text).replace(&format!("\"{SENSITIVE}\""), SENSITIVE);
-                    (line.text, line.emphasis) = (text, 0..0);
-                }
-            }
-            values.iter_mut().for_each(hide_masked_values);
-        }
+    fn replace_masks(&mut self) {
+        self.addresses_mut().for_each(placeholder::replace);
+        self.warnings.iter_mut().for_each(|warning| placeholder::replace(&mut warning.detail));
+        self.entries
+            .iter_mut()
+            .filter_map(|entry| entry.previous_address.as_mut())
+            .for_each(placeholder::replace);
     }
 }
 
 /// The keys of a map are values too, so only the attribute's name remains.
-fn without_values(Edit { mut path, shape, lines }: Edit) -> Edit {
+fn without_values(Edit { mut path, shape, lines, .. }: Edit) -> Edit {
     path.truncate(path.find(['.', '[']).unwrap_or(path.len()));
     let (mut hasher, mut sensitive) = (DefaultHasher::new(), "");
     for line in lines.iter().filter(|line| line.kind.is_change()) {
         line.hash(&mut hasher);
-        sensitive = if line.text.contains(SENSITIVE) { SENSITIVE } else { sensitive };
+        sensitive = if has_placeholder(&line.text) { SENSITIVE } else { sensitive };
     }
     Edit {
         path,
         shape,
         lines: vec![Line::new(LineKind::Changed, 0, format!("{:x}{sensitive}", hasher.finish()))],
-    }
-}
-
-fn hide_masked_values(change: &mut ValueChange) {
-    fn hide(value: &mut Value) {
-        match value {
-            Value::String(text) => *text = without_stars(text),
-            Value::Array(items) => items.iter_mut().for_each(hide),
-            Value::Object(members) if members.keys().any(|key| key.contains(STARS)) => {
-                *value = SENSITIVE.into()
-            }
-            Value::Object(members) => members.values_mut().for_each(hide),
-            _ => {}
-        }
-    }
-    change.path = without_stars(&change.path);
-    for side in [&mut change.before, &mut change.after] {
-        if let Seen::Known(value) = side {
-            hide(value);
-            if value == SENSITIVE {
-                *side = Seen::Sensitive;
-            }
-        }
+        has_new_secret: false,
     }
 }
 
@@ -300,14 +275,14 @@ mod tests {
             { "address": "a.new", "previous_address": "a.old", "change": { "actions": ["no-op"] } },
             { "address": "a.db", "change": change },
         ] });
-        PlanDiff::read(plan.to_string().as_bytes(), true, max_bytes).unwrap()
+        PlanDiff::read(plan.to_string().as_bytes(), max_bytes).unwrap()
     }
 
     #[test]
     fn masks_of_any_length_look_same() {
-        let plan = read("****@a", "****(2)@b", 1000);
-        assert_eq!(plan, read("*********@a", "******@b", 1000));
-        assert_ne!(plan, read("****@a", "****@c", 1000));
+        let plan = read("****(1)@a", "****(2)@b", 1000);
+        assert_eq!(plan, read("*********(1)@a", "******(1)@b", 1000));
+        assert_ne!(plan, read("****(1)@a", "****(1)@b", 1000));
         assert!(plan.steps().0[0].1[0].has_sensitive_part());
     }
 

@@ -1,4 +1,4 @@
-//! Streams a plan, and collects its sensitive values.
+//! Streams a plan, and collects its credentials.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,14 +8,13 @@ use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
+use crate::credential::Name;
 use crate::finder::Finder;
-use crate::marked::Marked;
-use crate::masked::without_stars;
+use crate::marked::{Marked, name_of_resource};
 use crate::read::Source;
-use crate::secrets::{MIN_SHARED_LEN, Secrets};
-use crate::seen::SENSITIVE;
+use crate::secrets::{Find, Secrets};
 use crate::sensitive::SIDES;
-use crate::{Error, Json};
+use crate::{Error, Json, placeholder};
 
 pub(crate) const CHANGES: &str = "resource_changes";
 pub(crate) const DRIFT: &str = "resource_drift";
@@ -26,11 +25,11 @@ pub(crate) type Key = (String, Option<String>);
 /// Receives each change, with the name of its list.
 type Each<'e> = &'e mut dyn FnMut(&str, Key, Source);
 
-/// The sensitive strings of a plan's resources, data sources, outputs and variables, whether or not they change.
+/// The credentials that are marked in a plan's resources, data sources, outputs and variables, whether or not they change.
 #[derive(Debug, Default)]
 pub struct PlanSecrets {
     pub(crate) texts: BTreeSet<String>,
-    pub(crate) finder: Finder,
+    finder: Finder,
 }
 
 impl PlanSecrets {
@@ -45,16 +44,33 @@ impl PlanSecrets {
     pub(crate) fn scan<'de, D: Deserializer<'de>>(json: D, each: Each<'_>) -> Result<Self, D::Error> {
         let mut scan = Scan { marked: Marked::default(), each };
         json.deserialize_map(&mut scan)?;
-        let mut texts = scan.marked.whole;
+        let mut texts = scan.marked.credentials;
         // A masked secret is already hidden everywhere.
-        texts.retain(|text| text.len() >= MIN_SHARED_LEN && without_stars(text) != SENSITIVE);
+        texts.retain(|text| !placeholder::is_mask(text) && !text.trim_matches('*').is_empty());
         Ok(Self { finder: Finder::new(&texts), texts })
     }
 
-    /// Replaces each secret in these texts with a placeholder.
+    /// Calls `read` with what finds the credentials, if there are any.
+    pub(crate) fn with<T>(&self, read: impl FnOnce(Option<Find<'_>>) -> T) -> T {
+        read((!self.finder.is_empty()).then_some(&|text| self.finder.matches(text)))
+    }
+
+    /// Replaces each credential in these texts with a placeholder.
     pub fn hide<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
-        let secrets = Secrets::of(&Json::Null, &self.finder);
-        texts.into_iter().for_each(|text| *text = secrets.hide(text));
+        for text in texts {
+            if let Some(hidden) = self.with(|find| Secrets::new(find).hidden(text)) {
+                *text = hidden;
+                placeholder::replace(text);
+            }
+        }
+    }
+
+    /// Masks the credentials in the strings of these values. Different credentials get different masks.
+    pub fn mask<'v>(&self, values: impl IntoIterator<Item = &'v mut Json>) {
+        self.with(|find| {
+            let secrets = Secrets::new(find);
+            values.into_iter().filter(|_| find.is_some()).for_each(|value| secrets.hide_in(value));
+        });
     }
 }
 
@@ -64,7 +80,7 @@ struct Scan<'e> {
 }
 
 impl Scan<'_> {
-    fn change(&mut self, list: &str, key: Key, source: Source) {
+    fn change(&mut self, list: &str, key: Key, name: Name, source: Source) {
         #[derive(Deserialize)]
         struct Marks<'c> {
             #[serde(borrow)]
@@ -76,10 +92,9 @@ impl Scan<'_> {
         let is_unmarked = serde_json::from_str::<Marks<'_>>(source.change.get())
             .is_ok_and(|marks| !has_mark(marks.before_sensitive) && !has_mark(marks.after_sensitive));
         if !is_unmarked {
-            let (change, add) =
-                (source.parse(), if list == OUTPUTS { Marked::add_named } else { Marked::add });
+            let change = source.parse();
             for (value, marks) in SIDES {
-                add(&mut self.marked, change.member(value), change.member(marks));
+                self.marked.add(name, change.member(value), change.member(marks));
             }
         }
         (self.each)(list, key, source);
@@ -105,7 +120,7 @@ impl<'de> Visitor<'de> for &mut Scan<'_> {
                 OUTPUTS => {
                     let outputs: Option<BTreeMap<String, Box<RawValue>>> = map.next_value()?;
                     for (name, change) in outputs.unwrap_or_default() {
-                        self.change(OUTPUTS, (name, None), Source { resource_type: String::new(), change });
+                        self.change(OUTPUTS, (name.clone(), None), Name::of(&name), Source { change });
                     }
                 }
                 "variables" => values = map.next_value()?,
@@ -116,7 +131,7 @@ impl<'de> Visitor<'de> for &mut Scan<'_> {
                 "prior_state" => {
                     let mut modules = Vec::from_iter(map.next_value::<Option<StateModule>>()?);
                     while let Some(StateModule { values, child_modules, resources }) = modules.pop() {
-                        self.marked.whole.extend(resources.into_iter().flat_map(|secrets| secrets.0));
+                        self.marked.credentials.extend(resources.into_iter().flat_map(|secrets| secrets.0));
                         modules.extend(values.map(|inner| *inner).into_iter().chain(child_modules));
                     }
                 }
@@ -124,7 +139,11 @@ impl<'de> Visitor<'de> for &mut Scan<'_> {
             }
         }
         for (name, variable) in declared.as_object().into_iter().flatten() {
-            self.marked.add_named(values.member(name).member("value"), variable.member("sensitive"));
+            self.marked.add(
+                Name::of(name),
+                values.member(name).member("value"),
+                variable.member("sensitive"),
+            );
         }
         Ok(())
     }
@@ -153,18 +172,24 @@ struct StateSecrets(BTreeSet<String>);
 
 #[derive(Deserialize)]
 struct StateResource {
+    #[serde(default, rename = "type")]
+    kind: String,
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    index: Json,
     values: Option<Box<RawValue>>,
     sensitive_values: Option<Box<RawValue>>,
 }
 
 impl From<StateResource> for StateSecrets {
-    fn from(StateResource { values, sensitive_values }: StateResource) -> Self {
+    fn from(StateResource { kind, name, index, values, sensitive_values }: StateResource) -> Self {
         let mut marked = Marked::default();
         if let Some((values, marks)) = values.zip(sensitive_values).filter(|(_, marks)| has_mark(Some(marks)))
         {
-            marked.add(&Json::of(&values), &Json::of(&marks));
+            marked.add(name_of_resource(&kind, &name, &index), &Json::of(&values), &Json::of(&marks));
         }
-        Self(marked.whole)
+        Self(marked.credentials)
     }
 }
 
@@ -193,8 +218,9 @@ impl<'de> Visitor<'de> for Resources<'_, '_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
-        while let Some(Resource { address, kind, deposed, change }) = list.next_element()? {
-            self.scan.change(self.list, (address, deposed), Source { resource_type: kind, change });
+        while let Some(Resource { address, kind, name, index, deposed, change }) = list.next_element()? {
+            let name = name_of_resource(&kind, &name, &index);
+            self.scan.change(self.list, (address, deposed), name, Source { change });
         }
         Ok(())
     }
@@ -206,6 +232,10 @@ struct Resource {
     address: String,
     #[serde(default, rename = "type")]
     kind: String,
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    index: Json,
     deposed: Option<String>,
     change: Box<RawValue>,
 }

@@ -13,7 +13,8 @@ use crate::counts::Counts;
 use crate::invocation::{Deferred, RawInvocation};
 use crate::notation::path_text;
 use crate::relevance::{Reference, Relevance, drifted_attributes};
-use crate::{Json, Review, complete_marks};
+use crate::sensitive::shorten_replace_paths;
+use crate::{Json, Review};
 
 /// The mode of resources that OpenTofu lists in a plan, although they exist only during a run.
 pub(crate) const EPHEMERAL: &str = "ephemeral";
@@ -42,8 +43,6 @@ pub(crate) struct Plan<const VALUES: bool> {
 
 /// The `change` object of a resource or an output.
 pub(crate) struct Source {
-    /// Empty for an output.
-    pub(crate) resource_type: String,
     pub(crate) change: Box<RawValue>,
 }
 
@@ -157,8 +156,6 @@ struct Resource {
     previous_address: Option<String>,
     deposed: Option<String>,
     action_reason: Option<String>,
-    #[serde(default, rename = "type")]
-    kind: String,
     change: Box<RawValue>,
 }
 
@@ -186,7 +183,7 @@ impl Importing {
 impl Resource {
     /// The change, without what [`describe`] adds.
     fn change(self, head: ChangeHead) -> Option<(Change, Source)> {
-        let Self { address, previous_address, deposed, action_reason, kind, change: source, .. } = self;
+        let Self { address, previous_address, deposed, action_reason, change: source, .. } = self;
         let previous_address = previous_address.filter(|previous| *previous != address);
         let change = Change {
             address,
@@ -200,15 +197,14 @@ impl Resource {
             also_changed: Vec::new(),
             relevant_attributes: None,
         };
-        Some((change, Source { resource_type: kind, change: source }))
+        Some((change, Source { change: source }))
     }
 }
 
 impl Source {
-    /// Parses the change, and completes its marks.
     pub(crate) fn parse(&self) -> Json {
         let mut change = Json::of(&self.change);
-        complete_marks(&mut change, &self.resource_type);
+        shorten_replace_paths(&mut change);
         change
     }
 }
@@ -318,7 +314,7 @@ impl<'de, const VALUES: bool> Visitor<'de> for Outputs<VALUES> {
                 Some(_) => OutputAction::Update,
             };
             self.list.push(OutputChange { name, action });
-            self.sources.extend(VALUES.then(|| Source { resource_type: String::new(), change }));
+            self.sources.extend(VALUES.then(|| Source { change }));
         }
         Ok(self)
     }

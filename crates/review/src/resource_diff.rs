@@ -1,10 +1,10 @@
 //! The diff of one resource or output.
 
-use crate::finder::Finder;
 use crate::layout::{self, Edit};
 use crate::notation::short;
+use crate::secrets::Find;
 use crate::tree::Node;
-use crate::{Action, Change, Json, Seen, ValueChange, compare};
+use crate::{Action, Change, Json, Seen, ValueChange, compare, placeholder};
 
 /// The attributes that Terraform prints even if they do not change.
 const IDENTITY: [&str; 3] = ["id", "name", "tags"];
@@ -31,12 +31,12 @@ impl ResourceDiff {
         self.identity.len() + lines.chain(texts).sum::<usize>()
     }
 
-    pub(crate) fn of_output(name: &str, json: &Json, secrets: &Finder) -> Self {
+    pub(crate) fn of_output(name: &str, json: &Json, secrets: Option<Find<'_>>) -> Self {
         let tree = compare::change(json, Some(name), secrets);
         Self { identity: String::new(), edits: layout::edits(&tree), values: tree.values() }
     }
 
-    pub(crate) fn of_resource(change: &Change, mut json: Json, secrets: &Finder) -> Self {
+    pub(crate) fn of_resource(change: &Change, mut json: Json, secrets: Option<Find<'_>>) -> Self {
         if let (Action::Forget, Json::Object(sides)) = (&change.action, &mut json) {
             // The resource itself stays as it is.
             for (before, after) in [("before", "after"), ("before_sensitive", "after_sensitive")] {
@@ -60,7 +60,9 @@ impl ResourceDiff {
             }
         }
         let mut edits = layout::edits(&tree);
-        edits.extend((!context.is_empty()).then(|| Edit { path: String::new(), shape: 0, lines: context }));
+        placeholder::replace_in_lines(&mut context);
+        placeholder::replace(&mut identity);
+        edits.extend((!context.is_empty()).then(|| Edit { lines: context, ..Edit::default() }));
         Self { identity, edits, values }
     }
 }

@@ -1,85 +1,91 @@
-//! Hides the copies of sensitive values that providers leave in unmarked attributes.
+//! Masks the copies of secrets that Terraform leaves unmarked.
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use text::word;
 
-use crate::finder::Finder;
-use crate::marked::Marked;
-use crate::seen::SENSITIVE;
-use crate::sensitive::SIDES;
+use crate::masked::STARS;
 use crate::{Json, document};
 
-/// Shorter secrets would match unrelated values of their own resource by chance.
-pub(crate) const MIN_OWN_LEN: usize = 4;
-/// The same for other resources, and for the parts of a document.
-pub(crate) const MIN_SHARED_LEN: usize = 6;
+/// Returns the ranges of a text that hold secrets. They may overlap.
+pub type Find<'f> = &'f dyn Fn(&str) -> Vec<Range<usize>>;
 
-/// The secrets to hide in one resource.
+/// Replaces secrets with masks, as a [`MaskedPlan`](crate::MaskedPlan) has them. Equal secrets get equal masks.
 #[derive(Default)]
 pub(crate) struct Secrets<'s> {
-    /// Those of the whole plan or state.
-    shared: Option<&'s Finder>,
-    own: Finder,
-    /// The values in its sensitive documents. Most are harmless, so they are hidden only in its other documents.
-    parts: Finder,
+    /// `None` if there are no secrets.
+    find: Option<Find<'s>>,
+    numbers: RefCell<HashMap<String, usize>>,
 }
 
 impl<'s> Secrets<'s> {
-    /// The secrets of a `change` object with complete marks.
-    pub(crate) fn of(change: &Json, shared: &'s Finder) -> Self {
-        let mut marked = Marked::default();
-        for (value, marks) in SIDES {
-            marked.add(change.member(value), change.member(marks));
-        }
-        let finder =
-            |texts: &BTreeSet<String>, min| Finder::new(texts.iter().filter(|text| text.len() >= min));
-        Self {
-            shared: Some(shared),
-            own: finder(&marked.whole, MIN_OWN_LEN),
-            parts: finder(&marked.parts, MIN_SHARED_LEN),
+    pub(crate) fn new(find: Option<Find<'s>>) -> Self {
+        Self { find, numbers: RefCell::default() }
+    }
+
+    /// Masks each secret in a string or a number, also inside base64. `None` if it has none.
+    pub(crate) fn hidden(&self, text: &str) -> Option<String> {
+        let find = self.find?;
+        let decoded = document::decoded_bytes(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        match decoded.and_then(|plain| self.replaced(&plain, find(&plain))) {
+            Some(plain) if document::decoded(text).is_some() => Some(BASE64_STANDARD.encode(plain)),
+            Some(_) => Some(self.mask(text)),
+            None => self.replaced(text, find(text)),
         }
     }
 
-    pub(crate) fn are_in(&self, text: &str) -> bool {
-        self.hidden(text).is_some()
-    }
-
-    /// Replaces each secret with a placeholder, also inside base64.
     pub(crate) fn hide(&self, text: &str) -> String {
         self.hidden(text).unwrap_or_else(|| text.to_owned())
     }
 
-    /// `None` if the text has no secret.
-    fn hidden(&self, text: &str) -> Option<String> {
-        if self.own.is_empty() && self.shared.is_none_or(Finder::is_empty) {
-            return None;
-        }
-        let Some(plain) =
-            document::decoded_bytes(text).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
-        else {
-            return self.replaced(text);
-        };
-        match self.replaced(&plain) {
-            Some(plain) if document::decoded(text).is_some() => Some(BASE64_STANDARD.encode(plain)),
-            Some(_) => Some(SENSITIVE.to_owned()),
-            None => self.replaced(text),
+    /// A name is never masked, but the key of a map can be a generated secret.
+    pub(crate) fn hide_key(&self, key: &str) -> String {
+        let find = self.find.filter(|_| !word::is_attribute_name(key.as_bytes()));
+        let mut ranges = find.map(|find| find(key)).unwrap_or_default();
+        ranges.retain(|range| !word::is_ordinary(&key.as_bytes()[range.clone()]));
+        self.replaced(key, ranges).unwrap_or_else(|| key.to_owned())
+    }
+
+    /// Masks the strings and keys of a value.
+    pub(crate) fn hide_in(&self, value: &mut Json) {
+        match value {
+            Json::Text(text) => *text = self.hide(text),
+            Json::List(items) => items.iter_mut().for_each(|item| self.hide_in(item)),
+            Json::Object(members) => {
+                members.values_mut().for_each(|member| self.hide_in(member));
+                let hide = |(key, member): (String, Json)| (self.hide_key(&key), member);
+                *members = std::mem::take(members).into_iter().map(hide).collect();
+            }
+            _ => {}
         }
     }
 
-    fn replaced(&self, text: &str) -> Option<String> {
-        let parts = Some(&self.parts).filter(|parts| !parts.is_empty() && document::is_document(text));
-        let finders = [self.shared, Some(&self.own), parts].into_iter().flatten();
-        let mut matches: Vec<_> = finders.flat_map(|finder| finder.matches(text)).collect();
+    /// The leading zero tells the number from those of a masked plan.
+    fn mask(&self, secret: &str) -> String {
+        let mut numbers = self.numbers.borrow_mut();
+        let next = numbers.len() + 1;
+        format!("{STARS}(0{})", numbers.entry(secret.to_owned()).or_insert(next))
+    }
+
+    fn replaced(&self, text: &str, mut matches: Vec<Range<usize>>) -> Option<String> {
         matches.sort_unstable_by_key(|range| range.start);
-        // Overlapping and adjacent secrets get one placeholder, and leave no fragment.
-        let (mut shown, mut end) = (String::new(), None);
-        for range in matches {
-            if end.is_none_or(|end| end < range.start) {
-                shown.extend([&text[end.unwrap_or(0)..range.start], SENSITIVE]);
+        // Overlapping and adjacent secrets get one mask, and leave no fragment.
+        let mut merged: Vec<Range<usize>> = Vec::new();
+        for Range { start, end } in matches {
+            let (start, end) = (text.floor_char_boundary(start), text.ceil_char_boundary(end));
+            match merged.last_mut().filter(|last| last.end >= start) {
+                Some(last) => last.end = last.end.max(end),
+                None => merged.push(start..end),
             }
-            end = end.max(Some(range.end));
+        }
+        let (mut shown, mut end) = (String::new(), None);
+        for range in merged {
+            shown += &text[end.replace(range.end).unwrap_or(0)..range.start];
+            shown += &self.mask(&text[range]);
         }
         Some(shown + &text[end?..])
     }

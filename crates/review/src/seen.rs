@@ -7,6 +7,11 @@ use serde_json::Value;
 pub(crate) const SENSITIVE: &str = "(sensitive value)";
 pub(crate) const UNKNOWN: &str = "(known after apply)";
 
+/// Whether a text has the placeholder of a secret, with or without a number.
+pub(crate) fn has_placeholder(text: &str) -> bool {
+    text.contains(SENSITIVE.trim_end_matches(')'))
+}
+
 /// A change to one value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -30,7 +35,7 @@ impl ValueChange {
     pub fn has_sensitive_part(&self) -> bool {
         [&self.before, &self.after].into_iter().any(|side| match side {
             Seen::Sensitive => true,
-            Seen::Known(value) => value.to_string().contains(SENSITIVE),
+            Seen::Known(value) => has_placeholder(&value.to_string()),
             Seen::Unset | Seen::Unknown => false,
         })
     }

@@ -1,4 +1,4 @@
-//! Decides which values of a change are sensitive, for the review and for the redacted plan.
+//! Completes the sensitivity marks of a change.
 
 use crate::Json;
 use crate::masked::MASKED_NUMBER;
@@ -6,8 +6,8 @@ use crate::masked::MASKED_NUMBER;
 /// Each side of a change, with the member that marks its sensitive parts.
 pub(crate) const SIDES: [(&str, &str); 2] = [("before", "before_sensitive"), ("after", "after_sensitive")];
 
-/// Adds the sensitivity marks that terraform leaves out of a `change` object, and shortens each of its `replace_paths`
-/// that leads into a sensitive value, whose keys are sensitive too. `resource_type` is empty for an output.
+/// Prepares a `change` object for the redacted plan: adds the sensitivity marks that terraform leaves out, and shortens its
+/// `replace_paths`. `resource_type` is empty for an output.
 pub fn complete_marks(change: &mut Json, resource_type: &str) {
     let Json::Object(members) = change else { return };
     let mut output_was_sensitive = false;
@@ -32,6 +32,12 @@ pub fn complete_marks(change: &mut Json, resource_type: &str) {
         }
         members.insert(name.to_owned(), marks);
     }
+    shorten_replace_paths(change);
+}
+
+/// Shortens each path that leads into a sensitive value, whose keys are sensitive too.
+pub(crate) fn shorten_replace_paths(change: &mut Json) {
+    let Json::Object(members) = change else { return };
     if let Some(mut paths) = members.remove("replace_paths") {
         if let Json::List(paths) = &mut paths {
             for marks in SIDES.iter().filter_map(|(_, name)| members.get(*name)) {

@@ -6,12 +6,15 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use crate::credential::Name;
 use crate::finder::Finder;
-use crate::marked::Marked;
-use crate::secrets::MIN_OWN_LEN;
-use crate::state_marks::{mark_path, mark_suspects, without_types};
+use crate::marked::{Marked, name_of_resource};
+use crate::placeholder::Placeholders;
+use crate::plan_marks::Paths;
+use crate::secrets::Find;
+use crate::state_marks::{has_unmarked_secret, mark_names, mark_path, stores_schema_marks, without_types};
 use crate::tree::{Node, plain};
-use crate::{Json, Line, LineKind, Seen, ValueChange, compare, complete_marks, layout};
+use crate::{Json, Line, LineKind, PlanMarks, Seen, ValueChange, compare, layout};
 
 /// The paths under which changes of an instance's status and provider are listed.
 pub const METADATA: [&str; 2] = ["(status)", "(provider)"];
@@ -20,6 +23,19 @@ pub const METADATA: [&str; 2] = ["(status)", "(provider)"];
 #[derive(Debug, thiserror::Error)]
 #[error("the state is encrypted or invalid")]
 pub struct Unreadable;
+
+/// Why a resource's attributes are not shown.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotShown {
+    /// The state has no such instance.
+    #[error("it is not in the current state")]
+    Absent,
+    /// Neither the state nor a plan has its marks.
+    #[error(
+        "the state does not say which of them are sensitive; they appear after the workspace's next plan"
+    )]
+    Unmarked,
+}
 
 /// The resource instances and outputs of a state. Attributes are parsed when they are needed.
 #[derive(Debug, Default)]
@@ -46,6 +62,7 @@ struct File<'s> {
     /// Absent from encrypted states, so that they fail to parse.
     #[serde(rename = "version")]
     _version: u64,
+    terraform_version: Option<String>,
     outputs: Option<BTreeMap<String, Json>>,
     #[serde(borrow)]
     resources: Option<Vec<Resource<'s>>>,
@@ -69,7 +86,15 @@ struct Instance<'s> {
     #[serde(skip)]
     kind: String,
     #[serde(skip)]
+    name: String,
+    #[serde(skip)]
     provider: Option<String>,
+    /// Whether its engine also stores the marks that come from a provider's schema.
+    #[serde(skip)]
+    has_schema_marks: bool,
+    /// The marks that a plan has added.
+    #[serde(skip)]
+    planned_marks: Option<Paths>,
     index_key: Json,
     deposed: Json,
     status: Json,
@@ -90,6 +115,14 @@ struct Object {
     metadata: [Option<String>; 2],
 }
 
+impl Object {
+    /// Marks each attribute, so that only its name is shown.
+    fn mark_all(&mut self) {
+        let names = self.value.as_object().into_iter().flat_map(BTreeMap::keys);
+        self.marks = Json::Object(names.map(|name| (name.clone(), Json::Bool(true))).collect());
+    }
+}
+
 impl Instance<'_> {
     fn object(&self) -> Object {
         let value =
@@ -98,8 +131,23 @@ impl Instance<'_> {
         for path in self.sensitive_attributes.items() {
             mark_path(&value, &mut marks, path.items());
         }
+        for path in self.planned_marks.iter().flatten() {
+            mark_names(&value, &mut marks, path);
+        }
         let metadata = [self.status.as_text().map(str::to_owned), self.provider.clone()];
         Object { kind: self.kind.clone(), value, marks, metadata }
+    }
+
+    fn lacks_marks(&self) -> bool {
+        // A newer engine that only copies a state, as `state push` does, writes its own version but adds no marks.
+        let looks_unmarked = || {
+            self.sensitive_attributes.is_empty()
+                && has_unmarked_secret(Name::of(&self.kind), &self.object().value)
+        };
+        // The schemas of the built-in provider declare nothing sensitive.
+        let is_built_in =
+            self.provider.as_ref().is_some_and(|name| name.contains("terraform.io/builtin/terraform"));
+        self.planned_marks.is_none() && !is_built_in && (!self.has_schema_marks || looks_unmarked())
     }
 }
 
@@ -111,9 +159,12 @@ impl<'s> State<'s> {
     pub fn parse(bytes: &'s [u8]) -> Result<Self, Unreadable> {
         let file: File<'s> = serde_json::from_slice(bytes).map_err(|_| Unreadable)?;
         let mut state = Self { instances: BTreeMap::new(), outputs: file.outputs.unwrap_or_default() };
+        let version = file.terraform_version.unwrap_or_default();
         for Resource { module, mode, kind, name, provider, instances } in file.resources.unwrap_or_default() {
             let module =
                 module.filter(|module| !module.is_empty()).map(|module| module + ".").unwrap_or_default();
+            let has_schema_marks =
+                stores_schema_marks(&version, provider.as_deref().unwrap_or_default(), mode == "data");
             let mode = if mode == "data" { "data." } else { "" };
             for instance in instances.unwrap_or_default() {
                 let mut address = format!("{module}{mode}{kind}.{name}");
@@ -123,7 +174,8 @@ impl<'s> State<'s> {
                 if let Json::Text(key) = &instance.deposed {
                     address += &format!(" (deposed {key})");
                 }
-                let instance = Instance { kind: kind.clone(), provider: provider.clone(), ..instance };
+                let (kind, name, provider) = (kind.clone(), name.clone(), provider.clone());
+                let instance = Instance { kind, name, provider, has_schema_marks, ..instance };
                 state.instances.insert(address, instance);
             }
         }
@@ -142,23 +194,51 @@ impl<'s> State<'s> {
         self.instances.iter().map(hash).collect()
     }
 
-    /// The instance with this address. `has_secret` finds the secrets that the state may not mark.
+    /// Whether an instance may have sensitive attributes that are not marked. Its values are hidden until it gets
+    /// [a plan's marks](Self::add_marks).
     #[must_use]
-    pub fn resource(&self, address: &str, has_secret: &dyn Fn(&str) -> bool) -> Option<Attributes> {
+    pub fn lacks_marks(&self) -> bool {
+        self.instances.values().any(Instance::lacks_marks)
+    }
+
+    /// Gives a plan's marks to the instances that may lack some.
+    pub fn add_marks(&mut self, plan: &PlanMarks) {
+        for (address, instance) in &mut self.instances {
+            if !instance.has_schema_marks || instance.sensitive_attributes.is_empty() {
+                let current = address.rsplit_once(" (deposed ").filter(|_| instance.deposed != Json::Null);
+                instance.planned_marks = plan.of(current.map_or(address, |(current, _)| current)).cloned();
+            }
+        }
+    }
+
+    /// Shows the values of the instances that still lack marks.
+    pub fn show_unmarked(&mut self) {
+        for instance in self.instances.values_mut() {
+            instance.planned_marks.get_or_insert_default();
+        }
+    }
+
+    /// The instance with this address. `find` finds the workspace's own secrets.
+    ///
+    /// # Errors
+    /// If there is none, or it [lacks marks](Self::lacks_marks).
+    pub fn resource(&self, address: &str, find: Find<'_>) -> Result<Attributes, NotShown> {
         let deposed = format!("{address} (deposed ");
         let is_deposed = |(other, _): &(&String, _)| other.starts_with(&deposed);
         let instance =
-            self.instances.get(address).or_else(|| Some(self.instances.iter().find(is_deposed)?.1))?;
-        let (mut object, secrets) = (instance.object(), secrets(&[self]));
-        mark_suspects(&object.value, &mut object.marks, "", &|text| {
-            has_secret(text) || !secrets.matches(text).is_empty()
-        });
+            self.instances.get(address).or_else(|| Some(self.instances.iter().find(is_deposed)?.1));
+        let instance = instance.ok_or(NotShown::Absent)?;
+        if instance.lacks_marks() {
+            return Err(NotShown::Unmarked);
+        }
+        let (object, credentials) = (instance.object(), Finder::new(&self.credentials()));
         let [status, provider] = object.metadata.clone();
         // Compared with itself, each attribute is unchanged and redacted.
-        let members = match tree(object.clone(), object, &secrets) {
-            Node::Object(_, members) => members,
-            _ => Vec::new(),
-        };
+        let members =
+            match tree(object.clone(), object, &|text| [find(text), credentials.matches(text)].concat()) {
+                Node::Object(_, members) => members,
+                _ => Vec::new(),
+            };
         let set = members.into_iter().filter_map(|(name, node)| match node {
             Node::Same(value) if value != Json::Null => Some((name, value)),
             _ => None,
@@ -167,13 +247,17 @@ impl<'s> State<'s> {
         let lines =
             layout::edits(&compare::redacted(None, Some(&values))).into_iter().flat_map(|edit| edit.lines);
         let lines = lines.map(|line| Line { kind: LineKind::Unchanged, ..line }).collect();
-        Some(Attributes { status, provider, values: plain(&values), lines })
+        let mut values = plain(&values);
+        let attributes = values.as_object_mut().into_iter().flat_map(|all| all.values_mut());
+        attributes.for_each(|value| Placeholders::default().value(value));
+        Ok(Attributes { status, provider, values, lines })
     }
 
     /// What differs from an earlier state: each address with `added`, `removed` or `changed`, and the values.
     #[must_use]
     pub fn changes_since(&self, earlier: &Self) -> Vec<(String, &'static str, Vec<ValueChange>)> {
-        let (secrets, before, after) = (secrets(&[earlier, self]), earlier.objects(), self.objects());
+        let credentials = Finder::new(&(&earlier.credentials() | &self.credentials()));
+        let (before, after) = (earlier.objects(), self.objects());
         let mut changes = Vec::new();
         for address in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
             let sides = [before.get(address), after.get(address)];
@@ -183,14 +267,17 @@ impl<'s> State<'s> {
                 [_, None] => "removed",
                 _ => "changed",
             };
-            let [old, new] = sides.map(|side| {
-                let mut object = side.cloned().unwrap_or_default();
-                mark_suspects(&object.value, &mut object.marks, "", &|text| {
-                    !secrets.matches(text).is_empty()
-                });
-                object
-            });
-            let values = [metadata_changes(&old, &new), tree(old, new, &secrets).values()].concat();
+            let [mut old, mut new] = sides.map(|side| side.cloned().unwrap_or_default());
+            if [earlier, self]
+                .iter()
+                .any(|state| state.instances.get(address).is_some_and(Instance::lacks_marks))
+            {
+                old.mark_all();
+                new.mark_all();
+            }
+            let values =
+                [metadata_changes(&old, &new), tree(old, new, &|text| credentials.matches(text)).values()]
+                    .concat();
             if action != "changed" || !values.is_empty() {
                 changes.push((address.clone(), action, values));
             }
@@ -202,17 +289,21 @@ impl<'s> State<'s> {
         self.instances.keys()
     }
 
-    /// The sensitive values.
-    pub(crate) fn marked(&self) -> BTreeSet<String> {
+    /// The credentials among the marked values.
+    pub(crate) fn credentials(&self) -> BTreeSet<String> {
         let mut marked = Marked::default();
-        for instance in self.instances.values().filter(|one| !one.sensitive_attributes.is_empty()) {
+        let has_marks = |one: &&Instance<'_>| {
+            !one.sensitive_attributes.is_empty()
+                || one.planned_marks.as_ref().is_some_and(|paths| !paths.is_empty())
+        };
+        for instance in self.instances.values().filter(has_marks) {
             let Object { value, marks, .. } = instance.object();
-            marked.add(&value, &marks);
+            marked.add(name_of_resource(&instance.kind, &instance.name, &instance.index_key), &value, &marks);
         }
-        self.outputs
-            .values()
-            .for_each(|output| marked.add_named(output.member("value"), output.member("sensitive")));
-        marked.whole
+        for (name, output) in &self.outputs {
+            marked.add(Name::of(name), output.member("value"), output.member("sensitive"));
+        }
+        marked.credentials
     }
 
     fn objects(&self) -> BTreeMap<String, Object> {
@@ -225,11 +316,6 @@ impl<'s> State<'s> {
         });
         self.instances.iter().map(|(address, one)| (address.clone(), one.object())).chain(outputs).collect()
     }
-}
-
-fn secrets(states: &[&State<'_>]) -> Finder {
-    let texts = Vec::from_iter(states.iter().flat_map(|state| state.marked()));
-    Finder::new(texts.iter().filter(|text| text.len() >= MIN_OWN_LEN))
 }
 
 fn metadata_changes(old: &Object, new: &Object) -> Vec<ValueChange> {
@@ -250,14 +336,12 @@ fn metadata_changes(old: &Object, new: &Object) -> Vec<ValueChange> {
 }
 
 /// Compares both sides as a change in a plan.
-fn tree(old: Object, new: Object, secrets: &Finder) -> Node {
+fn tree(old: Object, new: Object, find: Find<'_>) -> Node {
     let sides = [
         ("before", old.value),
         ("before_sensitive", old.marks),
         ("after", new.value),
         ("after_sensitive", new.marks),
     ];
-    let mut change = Json::Object(sides.map(|(name, side)| (name.to_owned(), side)).into());
-    complete_marks(&mut change, &old.kind.max(new.kind));
-    compare::change(&change, None, secrets)
+    compare::change(&Json::Object(sides.map(|(name, side)| (name.to_owned(), side)).into()), None, Some(find))
 }

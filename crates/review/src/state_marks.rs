@@ -3,7 +3,36 @@
 use std::collections::BTreeMap;
 
 use crate::Json;
-use crate::marked::SECRET_NAMES;
+use crate::credential::{Name, is_credential};
+
+/// Whether the engine that wrote a state stores the marks of attributes that only a provider's schema declares sensitive.
+/// Terraform does since 1.8. OpenTofu does since 1.11, but not for data sources.
+pub(crate) fn stores_schema_marks(version: &str, provider: &str, is_data_source: bool) -> bool {
+    let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or(0));
+    let version = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+    if provider.contains("registry.opentofu.org/") {
+        version >= (1, 11) && !is_data_source
+    } else {
+        version >= (1, 8)
+    }
+}
+
+/// Whether attributes have a name and a value that a provider would probably have marked. `name` is that of their resource type.
+pub(crate) fn has_unmarked_secret(name: Name, value: &Json) -> bool {
+    match value {
+        Json::Text(text) => {
+            name == Name::Secret && is_credential(name, text) && !text::word::is_ordinary(text.as_bytes())
+        }
+        Json::List(items) => items.iter().any(|item| has_unmarked_secret(name, item)),
+        Json::Object(members) => members.iter().any(|(key, member)| {
+            has_unmarked_secret(
+                if matches!(key.as_str(), "result" | "value") { name } else { Name::of(key) },
+                member,
+            )
+        }),
+        _ => false,
+    }
+}
 
 /// Terraform stores a dynamically typed value as `{"value": …, "type": …}`, and sensitive paths skip that wrapper.
 pub(crate) fn without_types(value: &Json) -> Json {
@@ -56,25 +85,16 @@ pub(crate) fn mark_path(value: &Json, marks: &mut Json, path: &[Json]) {
     *marks = Json::Bool(true);
 }
 
-/// Marks copies of secrets, which Terraform does not always track, and strings whose names suggest a secret. Older states do
-/// not mark the attributes that only a provider's schema declares sensitive.
-pub(crate) fn mark_suspects(value: &Json, marks: &mut Json, name: &str, has_secret: &dyn Fn(&str) -> bool) {
-    let has_secret_name = || SECRET_NAMES.iter().any(|part| name.to_lowercase().contains(part));
-    let keys: Vec<Json> = match value {
-        Json::Object(members) if !members.keys().any(|key| has_secret(key)) => {
-            members.keys().cloned().map(Json::Text).collect()
-        }
-        Json::List(items) => (0..items.len()).map(|index| Json::Number(index.to_string())).collect(),
-        Json::Text(text) if !has_secret(text) && !has_secret_name() => return,
-        Json::Number(digits) if !has_secret(digits) => return,
-        Json::Null | Json::Bool(_) => return,
-        Json::Object(_) | Json::Text(_) | Json::Number(_) | Json::Opaque(_) => {
-            return *marks = Json::Bool(true);
-        }
+/// Marks the values at a path of attribute names, in every item of the lists on the way.
+pub(crate) fn mark_names(value: &Json, marks: &mut Json, path: &[String]) {
+    let Some((name, rest)) = path.split_first() else { return *marks = Json::Bool(true) };
+    let (keys, rest) = match value {
+        Json::List(items) => ((0..items.len()).map(|index| Json::Number(index.to_string())).collect(), path),
+        _ => (vec![Json::Text(name.clone())], rest),
     };
     for key in keys {
         if let Some((value, marks)) = child(value, marks, &key) {
-            mark_suspects(value, marks, if let Json::Text(key) = &key { key } else { name }, has_secret);
+            mark_names(value, marks, rest);
         }
     }
 }

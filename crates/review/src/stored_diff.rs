@@ -5,7 +5,7 @@ use std::io::Read as _;
 use crate::{MaskedPlan, PlanDiff};
 
 /// Increase it whenever a plan gets another diff, so that readers ignore the stored ones.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 /// The diff of a larger plan would delay its run, so it is computed on request.
 pub const MAX_PLAN_BYTES: usize = 4 << 20;
@@ -16,10 +16,10 @@ pub fn write(original: &[u8], masked: Option<&[u8]>) -> Option<Vec<u8>> {
     let diff = match masked {
         Some(masked) => {
             let mut json = Vec::new();
-            MaskedPlan::new(original, masked).read_to_end(&mut json).ok()?;
-            PlanDiff::read(&json, true, PlanDiff::MAX_DIFF_BYTES)
+            MaskedPlan::new(original, masked).for_diff().read_to_end(&mut json).ok()?;
+            PlanDiff::read(&json, PlanDiff::MAX_DIFF_BYTES)
         }
-        None => PlanDiff::read(original, false, PlanDiff::MAX_DIFF_BYTES),
+        None => PlanDiff::read(original, PlanDiff::MAX_DIFF_BYTES),
     };
     serde_json::to_vec(&(FORMAT, diff.ok()?)).ok()
 }

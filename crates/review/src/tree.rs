@@ -5,9 +5,9 @@ use serde_json::Value;
 use crate::notation::path_text;
 use crate::pairing::Move;
 use crate::seen::{SENSITIVE, UNKNOWN};
-use crate::{Json, LineKind, Seen, ValueChange};
+use crate::{Json, LineKind, Seen, ValueChange, placeholder};
 
-/// In its values, `Json::Opaque` is the placeholder for a sensitive or unknown part.
+/// In its values, `Json::Opaque` is the placeholder for a sensitive or unknown part. Strings can have masks.
 pub(crate) enum Node {
     Same(Json),
     Leaf(Leaf),
@@ -46,6 +46,7 @@ impl Node {
     pub(crate) fn values(&self) -> Vec<ValueChange> {
         let mut changes = Vec::new();
         self.collect(&mut Vec::new(), &mut changes);
+        changes.iter_mut().for_each(placeholder::replace_in_change);
         changes
     }
 

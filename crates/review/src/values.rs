@@ -6,6 +6,7 @@ use std::io::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::masked::without_first_numbers;
 use crate::plan_secrets::{CHANGES, DRIFT, Key, OUTPUTS, PlanSecrets};
 use crate::read::Source;
 use crate::resource_diff::ResourceDiff;
@@ -56,10 +57,12 @@ impl Values {
     /// # Errors
     /// [`Error`] if the input is not a plan, or cannot be read.
     pub fn read(json: impl Read, of: &[Change], of_drift: bool) -> Result<Vec<Self>, Error> {
-        let key = |change: &Change| (change.address.clone(), change.deposed.clone());
+        let key = |change: &Change| (without_first_numbers(&change.address), change.deposed.clone());
         let (found, secrets) = find(json, if of_drift { DRIFT } else { CHANGES }, of.iter().map(key))?;
         let of_change = |change: &Change| {
-            let diff = |source: &Source| ResourceDiff::of_resource(change, source.parse(), &secrets.finder);
+            let diff = |source: &Source| {
+                secrets.with(|find| ResourceDiff::of_resource(change, source.parse(), find))
+            };
             Self::new(&change.address, found.get(&key(change)).map(diff))
         };
         Ok(of.iter().map(of_change).collect())
@@ -72,7 +75,8 @@ impl Values {
     pub fn read_outputs(json: impl Read, of: &[OutputChange]) -> Result<Vec<Self>, Error> {
         let (found, secrets) = find(json, OUTPUTS, of.iter().map(|output| (output.name.clone(), None)))?;
         let of_output = |OutputChange { name, .. }: &OutputChange| {
-            let diff = |source: &Source| ResourceDiff::of_output(name, &source.parse(), &secrets.finder);
+            let diff =
+                |source: &Source| secrets.with(|find| ResourceDiff::of_output(name, &source.parse(), find));
             Self::new(name, found.get(&(name.clone(), None)).map(diff))
         };
         Ok(of.iter().map(of_output).collect())
@@ -86,9 +90,12 @@ fn find(
     wanted: impl Iterator<Item = Key>,
 ) -> Result<(HashMap<Key, Source>, PlanSecrets), Error> {
     let (wanted, mut found) = (wanted.collect::<HashSet<_>>(), HashMap::new());
-    let secrets =
-        PlanSecrets::scan(&mut serde_json::Deserializer::from_reader(json), &mut |own, key, source| {
+    let secrets = PlanSecrets::scan(
+        &mut serde_json::Deserializer::from_reader(json),
+        &mut |own, (address, deposed), source| {
+            let key = (without_first_numbers(&address), deposed);
             found.extend((own == list && wanted.contains(&key)).then_some((key, source)));
-        })?;
+        },
+    )?;
     Ok((found, secrets))
 }

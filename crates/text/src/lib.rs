@@ -1,4 +1,4 @@
-//! Message formatting helpers: escaping, quantities, times and "did you mean" suggestions.
+//! Message formatting helpers: escaping, quantities, times, "did you mean" suggestions, and the words that masking spares.
 //!
 //! Invariants: every function is infallible, and formatting takes linear time. [`nearest`] skips input that would be
 //! slow to compare.
@@ -10,6 +10,7 @@ mod nearest;
 pub mod terminal;
 pub mod time;
 mod wildcard;
+pub mod word;
 
 pub use amount::{bytes, count, hex, listed};
 pub use cause::{innermost, panic_message};

@@ -365,7 +365,7 @@ mod tests {
             .map(|n| serde_json::json!({ "address": format!("{address}{n}"), "change": change }))
             .collect();
         let json = serde_json::json!({ "terraform_version": "1", "resource_changes": resources }).to_string();
-        let mut plan = PlanDiff::read(json.as_bytes(), false, usize::MAX).unwrap();
+        let mut plan = PlanDiff::read(json.as_bytes(), usize::MAX).unwrap();
         Details { more: plan.remove_values(1000), plan, lines: Vec::new() }
     }
 
@@ -401,7 +401,7 @@ mod tests {
         };
         let json =
             serde_json::json!({ "terraform_version": "1", "resource_changes": [moved("a"), moved("b")] });
-        let mut plan = PlanDiff::read(json.to_string().as_bytes(), false, usize::MAX).unwrap();
+        let mut plan = PlanDiff::read(json.to_string().as_bytes(), usize::MAX).unwrap();
         let details = Details { more: plan.remove_values(10), plan, lines: Vec::new() };
         let lines = Vec::from_iter(groups(&[row("w", &details)]).into_iter().flat_map(|group| group.lines));
         let expected =

@@ -1,12 +1,10 @@
 //! The text of a pull request's comment.
 
 use std::collections::{BTreeMap, HashMap};
-use std::io::Read as _;
 
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use policy::PolicyReport;
-use review::{PlanDiff, Review};
 use store::Run;
 use watcher_rules::comment::{Comment, Details, Line, Row};
 use watcher_rules::statuses::Pages;
@@ -194,23 +192,13 @@ async fn details(context: &WatcherPort, run: &Run) -> Result<Details, store::Err
             ..Details::default()
         });
     }
-    let Some(json) = summary.shown_json() else { return Ok(Details::default()) };
-    let is_masked = summary.masked_plan_json.is_some();
-    let read = context.read_plan(json, move |mut json| {
-        let mut start = Vec::new();
-        json.by_ref()
-            .take(PlanDiff::MAX_PLAN_BYTES)
-            .read_to_end(&mut start)
-            .map_err(|error| error.to_string())?;
-        let plan = match (start.len() as u64) < PlanDiff::MAX_PLAN_BYTES {
-            true => PlanDiff::read(&start, is_masked, PlanDiff::MAX_DIFF_BYTES),
-            false => Review::read(start.chain(json)).map(|review| PlanDiff::outline(&review, is_masked)),
-        };
-        plan.map_err(|error| error.to_string())
-    });
-    let mut plan = match read.await {
-        Err(error) if error.is_transient() => return Err(error),
-        plan => plan.unwrap_or_default(),
-    };
-    Ok(Details { more: plan.remove_values(MAX_STEPS), plan, lines: Vec::new() })
+    match context.masked_diff(run).await {
+        Ok(mut plan) => Ok(Details { more: plan.remove_values(MAX_STEPS), plan, lines: Vec::new() }),
+        Err(error) if error.is_transient() => Err(error),
+        Err(_) => {
+            let line =
+                Line::new('!', "review", "cannot be built; open the run to read the plan's log".to_owned());
+            Ok(Details { lines: vec![line], ..Details::default() })
+        }
+    }
 }

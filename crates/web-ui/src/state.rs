@@ -139,6 +139,7 @@ struct DiffPage {
     total: usize,
     changes: Vec<(StateChange, Vec<Row>)>,
     hides_all_values: bool,
+    hides_unmarked_resources: bool,
 }
 
 #[derive(Deserialize)]
@@ -155,7 +156,7 @@ pub(crate) async fn diff(
 ) -> Result<Html<String>> {
     let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "state").await?;
     let show_unmarked = query.unmarked.as_deref() == Some("show");
-    let StateDiff { from, to, changes, hides_all_values, .. } = client
+    let StateDiff { from, to, changes, hides_all_values, hides_unmarked_resources, .. } = client
         .state_diff(&head.workspace.id, query.from.as_deref(), query.to.as_deref(), show_unmarked)
         .await?;
     let with_rows = |mut change: StateChange| {
@@ -164,5 +165,5 @@ pub(crate) async fn diff(
     };
     let total = changes.len();
     let changes = changes.into_iter().take(MAX_CHANGES).map(with_rows).collect();
-    page(&DiffPage { frame, head, from, to, total, changes, hides_all_values })
+    page(&DiffPage { frame, head, from, to, total, changes, hides_all_values, hides_unmarked_resources })
 }

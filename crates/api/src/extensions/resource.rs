@@ -1,7 +1,12 @@
 //! One resource's attributes and history.
 
-use review::state::{Attributes, State};
-use store::{ChangeSource, ResourceEvent, StateStorage};
+use std::collections::BTreeSet;
+use std::io::BufReader;
+
+use lifecycle::id::RunId;
+use review::PlanMarks;
+use review::state::{Attributes, NotShown, State};
+use store::{Blob, ChangeSource, PageRequest, ResourceEvent, Run, RunFilter, StateStorage};
 use wire::{ResourceDetails, RunState};
 
 use super::origin;
@@ -18,6 +23,8 @@ pub(super) const PARAMETERS: [Parameter; 2] = [
 ];
 
 const MAX_ADDRESS_BYTES: usize = 4096;
+/// How many runs are searched for the latest plan.
+const RECENT_RUNS: u32 = 20;
 
 pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<Plain<ResourceDetails>> {
     let address = request
@@ -56,24 +63,47 @@ pub(super) async fn show(on: OnWorkspace, request: AuthorizedRequest) -> Result<
 
 /// The inner error says why the resource has none.
 async fn attributes(on: &OnWorkspace, address: &str) -> Result<std::result::Result<Attributes, String>> {
-    const ABSENT: &str = "it is not in the current state";
     let api = &on.reader.api;
     if let Some(StateStorage::Backend(kind)) = &on.workspace.state_storage {
         return Ok(Err(format!("the {kind} backend stores the state")));
     }
     let Some(version) = api.store().current_state(on.workspace.id).await? else {
-        return Ok(Err(ABSENT.to_owned()));
+        return Ok(Err(NotShown::Absent.to_string()));
     };
     let (mask, address) = (api.engine().mask_of(&on.workspace).await?, address.to_owned());
     let share = api.budget().take(2 * version.size).await?;
     let bytes = api.store().blobs().read(on.reader.content(&version)?).await?;
+    let plans = latest_plans(on, version.run).await?;
     Ok(async_util::blocking(move || {
         let _share = share;
-        let state = State::parse(&bytes).map_err(|error| error.to_string())?;
-        let has_secret = |text: &str| mask.as_ref().is_some_and(|mask| mask.is_in(text));
-        state.resource(&address, &has_secret).ok_or_else(|| ABSENT.to_owned())
+        let mut state = State::parse(&bytes).map_err(|error| error.to_string())?;
+        // An uploaded state can be older than its version says.
+        if version.run.is_none() || state.lacks_marks() {
+            let mut marks = PlanMarks::default();
+            // Without the marks of an unreadable plan, the values stay hidden.
+            plans.iter().for_each(|plan| drop(marks.add(BufReader::new(plan.reader()))));
+            state.add_marks(&marks);
+        }
+        let find = |text: &str| mask.as_ref().map(|mask| mask.find_in_value(text)).unwrap_or_default();
+        state.resource(&address, &find).map_err(|why| why.to_string())
     })
     .await)
+}
+
+/// The JSON of the workspace's latest plan, and of the plan that wrote its state.
+async fn latest_plans(on: &OnWorkspace, writer: Option<RunId>) -> Result<Vec<Blob>> {
+    let store = on.reader.api.store();
+    let filter = RunFilter { workspace: Some(on.workspace.id), ..RunFilter::default() };
+    let recent = store.newest_runs(&filter, PageRequest::first(RECENT_RUNS)).await?.items;
+    let writers = store.runs_with(writer.as_slice()).await?;
+    let json = |run: &Run| run.plan.as_ref()?.plan_json;
+    let mut plans = Vec::new();
+    for digest in
+        BTreeSet::from_iter(recent.iter().find_map(json).into_iter().chain(writers.values().find_map(json)))
+    {
+        plans.extend(store::unless_lost(store.blobs().open(digest).await)?);
+    }
+    Ok(plans)
 }
 
 async fn history(

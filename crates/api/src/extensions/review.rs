@@ -1,6 +1,5 @@
 //! Plan summaries for reviewers.
 
-use std::io::Read;
 use std::sync::Arc;
 
 use ::review::edits::{Edits, Grouper};
@@ -47,11 +46,11 @@ pub(super) async fn values(on: OnRun, request: AuthorizedRequest) -> Result<Opti
             let of_drift = list == "drift";
             let changes = if of_drift { &review.drift } else { &review.changes };
             let wanted: Vec<_> = changes.iter().skip(first).take(count).cloned().collect();
-            read(&on, digest, move |plan| Values::read(plan, &wanted, of_drift)).await?
+            read(&on, digest, move |plan| Values::read(plan.diff_reader(), &wanted, of_drift)).await?
         }
         "outputs" => {
             let wanted: Vec<_> = review.outputs.iter().skip(first).take(count).cloned().collect();
-            read(&on, digest, move |plan| Values::read_outputs(plan, &wanted)).await?
+            read(&on, digest, move |plan| Values::read_outputs(plan.diff_reader(), &wanted)).await?
         }
         other => {
             let detail = format!("{other:?} is not a list of a review: use changes, drift or outputs");
@@ -69,9 +68,9 @@ pub(super) async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
     if let Some(review) = reviews.get(key) {
         return Ok(review);
     }
-    let mut review = read(on, digest, |plan| Review::read(plan)).await?;
+    let mut review = read(on, digest, |plan| Review::read(plan.reader())).await?;
     if review.free_texts_mut().next().is_some() {
-        read(on, digest, |plan| PlanSecrets::read(plan)).await?.hide(review.free_texts_mut());
+        read(on, digest, |plan| PlanSecrets::read(plan.reader())).await?.hide(review.free_texts_mut());
     }
     let review = Arc::new(review);
     reviews.insert(key, &review);
@@ -82,10 +81,10 @@ pub(super) async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
 async fn read<T: Send + 'static>(
     on: &OnRun,
     digest: Digest,
-    what: impl FnOnce(&mut dyn Read) -> std::result::Result<T, ::review::Error> + Send + 'static,
+    what: impl FnOnce(&plan_json::Reviewed) -> std::result::Result<T, ::review::Error> + Send + 'static,
 ) -> Result<T> {
     let plan = plan_json::Reviewed::open(on.reader.api.store().blobs(), &on.run, digest).await?;
-    let read = async_util::spawn_blocking(move || what(&mut plan.reader()));
+    let read = async_util::spawn_blocking(move || what(&plan));
     let broken = |error: &dyn std::error::Error| {
         tracing::error!(%error, run = %on.run.id, "the JSON of a plan can't be read");
         ApiError::internal()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use review::{Json, complete_marks};
+use review::{Json, PlanSecrets, complete_marks};
 use serde_json::Value;
 
 use super::shape::Shape;
@@ -12,13 +12,14 @@ use super::shape::Shape;
 ///
 /// Terraform cannot show a plan without schemas. There, sensitive values are `null` unless a change has two different
 /// sides to compare.
-pub(super) struct Redactor {
+pub(super) struct Redactor<'s> {
     schemas: Option<Value>,
+    credentials: &'s PlanSecrets,
 }
 
-impl Redactor {
-    pub(super) fn new(schemas: Option<&[u8]>) -> serde_json::Result<Self> {
-        Ok(Self { schemas: schemas.map(serde_json::from_slice).transpose()? })
+impl<'s> Redactor<'s> {
+    pub(super) fn new(schemas: Option<&[u8]>, credentials: &'s PlanSecrets) -> serde_json::Result<Self> {
+        Ok(Self { schemas: schemas.map(serde_json::from_slice).transpose()?, credentials })
     }
 
     pub(super) fn resource(&self, resource: Json) -> Json {
@@ -85,7 +86,11 @@ impl Redactor {
             };
             Some((key.clone(), value))
         });
-        Json::Object(redacted.collect())
+        let mut members = BTreeMap::from_iter(redacted);
+        let values =
+            members.iter_mut().filter(|(key, _)| !matches!(key.as_str(), "actions" | "replace_paths"));
+        self.credentials.mask(values.map(|(_, value)| value));
+        Json::Object(members)
     }
 }
 

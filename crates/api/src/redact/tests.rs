@@ -6,7 +6,7 @@ use super::*;
 
 fn shown(plan: &str) -> String {
     let mut shown = Vec::new();
-    redacted(plan.as_bytes(), None, &mut shown).unwrap();
+    redacted(plan.as_bytes(), None, &PlanSecrets::default(), &mut shown).unwrap();
     String::from_utf8(shown).unwrap()
 }
 
@@ -21,7 +21,10 @@ fn defaults_missing_fields_and_rejects_invalid_plans() {
         assert_eq!(serde_json::from_str::<Value>(&shown(plan)).unwrap(), empty, "{plan}");
     }
     for broken in ["", "[]", "{", r#"{"resource_changes":[{}"#, "{} {}", r#"{"variables":3}"#] {
-        assert!(redacted(broken.as_bytes(), None, &mut Vec::new()).is_err(), "{broken}");
+        assert!(
+            redacted(broken.as_bytes(), None, &PlanSecrets::default(), &mut Vec::new()).is_err(),
+            "{broken}"
+        );
     }
 }
 
@@ -95,7 +98,8 @@ fn redacted_change(block: &Value, change: &Value) -> Value {
     let schemas = json!({ "p": { "resource_schemas": { "t": { "block": block } } } }).to_string();
     let plan = json!({ "resource_changes": [{ "provider_name": "p", "type": "t", "change": change }] });
     let mut shown = Vec::new();
-    redacted(plan.to_string().as_bytes(), Some(schemas.as_bytes()), &mut shown).unwrap();
+    redacted(plan.to_string().as_bytes(), Some(schemas.as_bytes()), &PlanSecrets::default(), &mut shown)
+        .unwrap();
     assert!(!String::from_utf8_lossy(&shown).contains("SECRET"), "{}", String::from_utf8_lossy(&shown));
     serde_json::from_slice::<Value>(&shown).unwrap()["resource_changes"][0]["change"].take()
 }

@@ -57,8 +57,20 @@ impl Reviewed {
 
     /// Returns a blocking reader over the plan JSON.
     pub(crate) fn reader(&self) -> BufReader<Box<dyn Read + '_>> {
-        let plan: Box<dyn Read + '_> = match &self.original {
-            Some(original) => Box::new(MaskedPlan::new(original.reader(), self.shown.reader())),
+        self.reader_with(false)
+    }
+
+    /// The same, [for a diff](MaskedPlan::for_diff).
+    pub(crate) fn diff_reader(&self) -> BufReader<Box<dyn Read + '_>> {
+        self.reader_with(true)
+    }
+
+    fn reader_with(&self, is_for_diff: bool) -> BufReader<Box<dyn Read + '_>> {
+        let masked =
+            self.original.as_ref().map(|original| MaskedPlan::new(original.reader(), self.shown.reader()));
+        let plan: Box<dyn Read + '_> = match masked {
+            Some(masked) if is_for_diff => Box::new(masked.for_diff()),
+            Some(masked) => Box::new(masked),
             None => Box::new(self.shown.reader()),
         };
         BufReader::with_capacity(64 * 1024, plan)

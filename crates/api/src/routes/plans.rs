@@ -1,6 +1,9 @@
 //! Plans and applies.
 
+use std::io;
+
 use lifecycle::id::{self, Kind};
+use review::PlanSecrets;
 use wire::{ApplyAttributes, One, PlanAttributes};
 
 use super::plan_json;
@@ -77,7 +80,9 @@ async fn json_output_redacted(
         Some(digest) => Some(blobs.read(digest).await?),
         None => None,
     };
-    let redacted =
-        spool::written(blobs, move |into| redacted(plan.reader(), schemas.as_deref(), into)).await?;
-    Ok(Some(Raw::spooled(redacted)))
+    let written = spool::written(blobs, move |into| {
+        let secrets = PlanSecrets::read(plan.reader()).map_err(io::Error::other)?;
+        redacted(plan.reader(), schemas.as_deref(), &secrets, into)
+    });
+    Ok(Some(Raw::spooled(written.await?)))
 }

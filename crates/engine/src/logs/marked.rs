@@ -1,4 +1,4 @@
-//! Collects the values that Terraform marks as sensitive in a run's plan, and in its workspace's state.
+//! Collects the credentials that Terraform marks as sensitive in a run's plan, and in its workspace's state.
 
 use std::io::Read as _;
 use std::sync::Arc;
@@ -11,18 +11,8 @@ use runner::{Mask, RunDir};
 use store::{Run, unless_lost};
 
 use crate::context::Context;
+use crate::logs::live::{Marked, PlanSource};
 use crate::logs::secrets;
-
-/// The current state file. Empty if none is stored, or it is damaged.
-pub(crate) async fn state(context: &Context, run: &Run) -> Result<Vec<u8>, store::Error> {
-    let read = async {
-        match context.store.current_state(run.workspace).await? {
-            Some(version) => context.store.blobs().read(version.digest).await,
-            None => Ok(Vec::new()),
-        }
-    };
-    Ok(unless_lost(read.await)?.unwrap_or_default())
-}
 
 /// The mask for the log of a stage that has ended. A failed plan has only the state's values.
 pub(crate) async fn mask(
@@ -30,30 +20,49 @@ pub(crate) async fn mask(
     run: &Run,
     stage: Stage,
 ) -> Result<Option<Arc<Mask>>, store::Error> {
-    secrets::mask_of(read(context, run, stage).await?).await
+    secrets::mask_of(now(context, run, stage).await?.all.clone()).await
 }
 
 /// The values for the log of a running stage: those that were known when it began.
 pub(crate) async fn so_far(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>, store::Error> {
-    let cached = context.live_log(run, stage).marked;
-    cached.get_or_try_init(|| read(context, run, stage)).await.cloned()
+    let cached = context.live_log(run, stage).at_start;
+    Ok(cached.get_or_try_init(|| now(context, run, stage)).await?.all.clone())
 }
 
-async fn read(context: &Context, run: &Run, stage: Stage) -> Result<Vec<String>, store::Error> {
+/// The values of the current plan and state. Both can be large, so they are read again only if one has changed.
+pub(crate) async fn now(context: &Context, run: &Run, stage: Stage) -> Result<Arc<Maskable>, store::Error> {
     if !matches!(stage, Stage::Plan | Stage::Apply) {
-        return Ok(Vec::new());
+        return Ok(Arc::default());
     }
-    let (path, state) = (RunDir::new(&context.data_dir, run.id).plan_json(), state(context, run).await?);
-    let stored = match run.plan.as_ref().and_then(|plan| plan.plan_json) {
-        Some(json) => unless_lost(context.store.blobs().read(json).await)?,
-        None => None,
+    let (blobs, latest) = (context.store.blobs(), context.live_log(run, stage).latest);
+    let mut latest = latest.lock().await;
+    let state = context.store.current_state(run.workspace).await?.map(|version| version.digest);
+    let stored = run.plan.as_ref().and_then(|plan| plan.plan_json);
+    let path = RunDir::new(&context.data_dir, run.id).plan_json();
+    let (file, written) = blocking(move || {
+        let file = open_optional(&path).ok().flatten();
+        let metadata = file.as_ref().and_then(|file| file.metadata().ok());
+        (file, metadata.map(|metadata| PlanSource::File(metadata.len(), metadata.modified().ok())))
+    })
+    .await;
+    let plan = stored.map(PlanSource::Stored).or(written);
+    if let Some(known) = latest.as_ref().filter(|known| (known.plan, known.state) == (plan, state)) {
+        return Ok(known.values.clone());
+    }
+    let read = async |digest| match digest {
+        Some(digest) => unless_lost(blobs.read(digest).await),
+        None => Ok(None),
     };
-    Ok(blocking(move || {
+    let (plan_json, state_json) = (read(stored).await?, read(state).await?);
+    let values = blocking(move || {
         let of_file = || {
             let mut json = Vec::new();
-            open_optional(&path).ok()??.read_to_end(&mut json).ok().map(|_| json)
+            file?.read_to_end(&mut json).ok().map(|_| json)
         };
-        Maskable::of(&stored.or_else(of_file).unwrap_or_default(), &state).all
-    })
-    .await)
+        Arc::new(Maskable::of(
+            &plan_json.or_else(of_file).unwrap_or_default(),
+            &state_json.unwrap_or_default(),
+        ))
+    });
+    Ok(latest.insert(Marked { plan, state, values: values.await }).values.clone())
 }

@@ -1,4 +1,4 @@
-//! Masks texts before they are sent to a forge.
+//! Masks addresses before they are sent to a forge.
 
 use store::Run;
 
@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::logs::secrets;
 
 impl Context {
-    /// Masks texts about a run with its own secrets, its workspace's, and those for pull requests.
+    /// Masks the addresses of a run's plan with its own secrets, its workspace's, and those for pull requests.
     pub(crate) async fn mask_for_forge(
         &self,
         run: &Run,
@@ -29,8 +29,8 @@ impl Context {
             secrets::mask_of(for_pull_requests).await?,
         ];
         for text in texts {
-            for mask in &masks {
-                *text = secrets::masked(mask.as_ref(), std::mem::take(text)).await?;
+            for mask in masks.iter().flatten() {
+                *text = mask.masked_address(std::mem::take(text));
             }
         }
         Ok(())

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{BufReader, Read};
 
-use review::{Json, Review};
+use futures::future::OptionFuture;
+use review::{Json, MaskedPlan, PlanDiff, Review};
 use serde::Deserialize;
 use store::{Digest, Run};
 
@@ -38,6 +39,29 @@ impl Context {
             return Ok(None);
         };
         self.read_plan(json, |json| Review::read(json)).await.map(Some)
+    }
+
+    /// Returns the diff of the run's plan, with secrets masked. Empty if it has no plan.
+    pub(crate) async fn masked_diff(&self, run: &Run) -> Result<PlanDiff, store::Error> {
+        let Some((json, masked)) =
+            run.plan.as_ref().and_then(|plan| Some((plan.plan_json?, plan.masked_plan_json)))
+        else {
+            return Ok(PlanDiff::default());
+        };
+        let blobs = self.store.blobs();
+        let (original, masked) = (
+            blobs.open(json).await?,
+            OptionFuture::from(masked.map(|json| blobs.open(json))).await.transpose()?,
+        );
+        let diff = async_util::spawn_blocking(move || match &masked {
+            Some(masked) => {
+                let open = || BufReader::new(MaskedPlan::new(original.reader(), masked.reader()).for_diff());
+                PlanDiff::of_stream(open, original.len())
+            }
+            None => PlanDiff::of_stream(|| BufReader::new(original.reader()), original.len()),
+        });
+        let diff = diff.await.map_err(|_| store::Error::Closed)?;
+        diff.map_err(|error| store::Error::Damaged { id: format!("plan {json}"), reason: error.to_string() })
     }
 
     pub(crate) async fn plan_variables(&self, json: Digest) -> Result<PlanVariables, store::Error> {

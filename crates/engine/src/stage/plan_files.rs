@@ -13,7 +13,7 @@ use store::{Digest, PlanSummary, Run};
 
 use super::provider_schemas;
 use crate::context::Context;
-use crate::logs::secrets;
+use crate::logs::{marked, secrets};
 use lifecycle::StageError;
 use runner::RunDir;
 use runner::Workdir;
@@ -67,7 +67,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let blobs = context.store.blobs();
     let path = run_dir.plan_json();
     let mask = secrets::mask_of_run(context, run).await?;
-    let state = crate::logs::marked::state(context, run).await?;
+    let marked = marked::now(context, run, Stage::Plan).await?;
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     let is_in_change = run.options.change.is_some();
     open_required(&run_dir.plan())?;
@@ -80,10 +80,10 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
         let original = (is_in_change && json.len() <= stored_diff::MAX_PLAN_BYTES).then(|| json.clone());
         // Mask now, because the run's secrets are unavailable once it finishes.
-        let former = runner::Mask::of(&review::Maskable::of(&json, &state).former);
+        let former = runner::Mask::of(&marked.former);
         let mut is_masked = false;
         for mask in mask.as_deref().into_iter().chain(&former) {
-            is_masked |= mask.apply_to_json(&mut json)?;
+            is_masked |= mask.apply_to_plan(&mut json)?;
         }
         let masked = is_masked.then_some(json);
         // Its own task, because no failure of the comparison may fail the plan.

@@ -40,7 +40,10 @@ impl Engine {
             let _ = tokio::time::timeout(TIME_LIMIT, updating).await;
             is_complete = store.unindexed_changes(id, 1).await?.is_empty();
         }
-        let address = secrets::masked(self.mask_of(workspace).await?.as_ref(), address.to_owned()).await?;
+        let address = match self.mask_of(workspace).await? {
+            Some(mask) => mask.masked_address(address.to_owned()),
+            None => address.to_owned(),
+        };
         let (mut events, mut next) = (Vec::new(), Some((address, Timestamp::MAX)));
         while let Some((address, before)) = next.take().filter(|_| events.len() < limit) {
             for event in store.resource_history(id, &address, before, limit - events.len()).await? {
@@ -162,7 +165,9 @@ fn differences(before: Option<&Hashes>, after: &Hashes) -> Vec<ResourceChange> {
 
 async fn masked(changes: Vec<ResourceChange>, mask: Option<Arc<Mask>>) -> Vec<ResourceChange> {
     let Some(mask) = mask else { return changes };
-    let masked =
-        move |change: ResourceChange| ResourceChange { address: mask.masked(change.address), ..change };
+    let masked = move |change: ResourceChange| ResourceChange {
+        address: mask.masked_address(change.address),
+        ..change
+    };
     blocking(move || changes.into_iter().map(masked).collect()).await
 }

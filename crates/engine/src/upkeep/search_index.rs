@@ -83,12 +83,18 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
         version.map(|version| format!("engine {engine} {version}")).into_iter().chain(components.lines());
     // The key in an address can be a secret.
     let mask = secrets::of_workspace(context, &workspace).await?;
-    let text = |lines: Vec<String>| {
-        secrets::masked(mask.as_ref(), lines.iter().map(|line| text::escaped(line) + "\n").collect())
-    };
+    let lines = |lines: Vec<String>| String::from_iter(lines.iter().map(|line| text::escaped(line) + "\n"));
     let inventory = Inventory {
-        components: text(components.collect()).await?,
-        resources: text(Vec::from_iter(addresses)).await?,
+        components: secrets::masked(mask.as_ref(), lines(components.collect())).await?,
+        resources: lines(match mask {
+            Some(mask) => {
+                async_util::blocking(move || {
+                    addresses.into_iter().map(|one| mask.masked_address(one)).collect()
+                })
+                .await
+            }
+            None => Vec::from_iter(addresses),
+        }),
     };
     Ok(store.set_inventory(sources, inventory).await?)
 }

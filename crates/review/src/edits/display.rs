@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Block, SharedLine, SharedWarning, Target};
-use crate::seen::SENSITIVE;
+use crate::seen::has_placeholder;
 use crate::{Action, Line, LineKind, Step, StepKind, printable};
 
 /// More variants of unchanged lines are folded.
@@ -178,7 +178,7 @@ impl Block {
             }
             for one in run {
                 let is_shared = one.targets.as_ref().map_or(self.targets.len(), Vec::len) > 1;
-                let is_hidden = is_shared && one.line.kind.is_change() && one.line.text.contains(SENSITIVE);
+                let is_hidden = is_shared && one.line.kind.is_change() && has_placeholder(&one.line.text);
                 let parts =
                     [scope(one), if is_hidden { "sensitive values are not compared" } else { "" }.to_owned()];
                 let parts: Vec<_> = parts.into_iter().filter(|part| !part.is_empty()).collect();

@@ -43,12 +43,14 @@ struct Variants {
     /// The edit's index in the first resource that had it, and that target.
     order: (usize, usize),
     forms: HashMap<Vec<Line>, Vec<usize>>,
+    has_new_secret: bool,
 }
 
 struct Part {
     path: String,
     order: (usize, usize),
     forms: Forms,
+    has_new_secret: bool,
 }
 
 impl Part {
@@ -62,8 +64,8 @@ impl Part {
 }
 
 impl From<Variants> for Part {
-    fn from(Variants { path, order, forms }: Variants) -> Self {
-        Self { path, order, forms: forms.into_iter().collect() }
+    fn from(Variants { path, order, forms, has_new_secret }: Variants) -> Self {
+        Self { path, order, forms: forms.into_iter().collect(), has_new_secret }
     }
 }
 
@@ -121,11 +123,12 @@ impl Grouper {
         let mut repeats = HashMap::new();
         for (index, edit) in edits.into_iter().flatten().enumerate() {
             let shape = (edit.shape, *repeats.entry(edit.shape).and_modify(|count| *count += 1).or_insert(0));
-            let new = || Variants { path: edit.path, order: (index, target), forms: HashMap::new() };
+            let new = || Variants { path: edit.path, order: (index, target), ..Variants::default() };
             let variants = match &mut whole {
                 Some(whole) => whole.edits.entry(shape).or_insert_with(new),
                 None => self.divided.entry((kind, shape)).or_insert_with(new),
             };
+            variants.has_new_secret |= edit.has_new_secret;
             let targets = variants.forms.entry(edit.lines).or_insert_with_key(|lines| {
                 self.bytes += lines.iter().map(|line| OVERHEAD + line.text.len()).sum::<usize>();
                 Vec::new()
@@ -141,11 +144,16 @@ impl Grouper {
         let Self { targets, divided, whole, mut warnings, .. } = self;
         let mut updates = HashMap::<(StepKind, Vec<usize>), Vec<Part>>::new();
         for ((kind, _), variants) in divided {
-            let Part { path, order, forms } = variants.into();
+            let Part { path, order, forms, has_new_secret } = variants.into();
             for forms in merge::by_related_addresses(forms, |target| &targets[target].address) {
                 let mut own: Vec<_> = forms.iter().flat_map(|(_, targets)| targets).copied().collect();
                 own.sort_unstable();
-                updates.entry((kind, own)).or_default().push(Part { path: path.clone(), order, forms });
+                updates.entry((kind, own)).or_default().push(Part {
+                    path: path.clone(),
+                    order,
+                    forms,
+                    has_new_secret,
+                });
             }
         }
         let block = |kind, action, note: Option<String>, own: Vec<usize>, parts: Option<Vec<Part>>| {
@@ -161,8 +169,12 @@ impl Grouper {
                 action,
                 note: note.unwrap_or_else(|| paths(&parts)),
                 targets: own.iter().map(|target| targets[*target].clone()).collect(),
-                lines: is_included
-                    .then(|| parts.iter().flat_map(|part| merge::lines(&part.forms, &own)).collect()),
+                lines: is_included.then(|| {
+                    parts
+                        .iter()
+                        .flat_map(|part| merge::lines(&part.forms, &own, part.has_new_secret))
+                        .collect()
+                }),
             };
             let repetition = if block.address().is_some() { 0 } else { own.len() };
             (

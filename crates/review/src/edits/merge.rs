@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::SharedLine;
 use crate::Line;
-use crate::seen::SENSITIVE;
+use crate::seen::has_placeholder;
 
 /// The distinct forms of an edit, each with its targets. They have the same shape, so their changed lines correspond.
 pub(super) type Forms = Vec<(Vec<Line>, Vec<usize>)>;
@@ -22,7 +22,7 @@ pub(super) fn by_related_addresses<'t>(forms: Forms, address: impl Fn(usize) -> 
     let (mut nodes, mut parents, mut first_with) = (HashMap::new(), Vec::new(), HashMap::new());
     for (lines, targets) in &forms {
         let change: Vec<_> = lines.iter().filter(|line| line.kind.is_change()).collect();
-        let is_known = !change.iter().any(|line| line.text.contains(SENSITIVE));
+        let is_known = !change.iter().any(|line| has_placeholder(&line.text));
         let first = first_with.entry(change).or_insert(None);
         for target in targets {
             let node = *nodes.entry(address(*target)).or_insert_with(|| {
@@ -48,8 +48,9 @@ pub(super) fn by_related_addresses<'t>(forms: Forms, address: impl Fn(usize) -> 
     groups.into_values().collect()
 }
 
-/// Lists the variants of each line, the rarest first. `all` are the sorted targets of the block.
-pub(super) fn lines(forms: &Forms, all: &[usize]) -> Vec<SharedLine> {
+/// Lists the variants of each line, the rarest first. `all` are the sorted targets of the block. If the edit sets a
+/// masked secret, equal lines may stand for different values, so each target gets its own.
+pub(super) fn lines<'l>(forms: &'l Forms, all: &[usize], has_new_secret: bool) -> Vec<SharedLine> {
     // By the number of changed lines so far, and the number of unchanged ones since.
     let mut slots = BTreeMap::<(usize, usize), HashMap<&Line, Vec<usize>>>::new();
     for (lines, targets) in forms {
@@ -62,7 +63,12 @@ pub(super) fn lines(forms: &Forms, all: &[usize]) -> Vec<SharedLine> {
     }
     let mut shared = Vec::new();
     for variants in slots.into_values() {
-        let mut variants: Vec<_> = variants.into_iter().collect();
+        let apart = |(line, targets): (&'l Line, Vec<usize>)| {
+            let is_apart = has_new_secret && line.kind.is_change() && has_placeholder(&line.text);
+            let size = if is_apart { 1 } else { targets.len().max(1) };
+            Vec::from_iter(targets.chunks(size).map(|targets| (line, targets.to_vec())))
+        };
+        let mut variants: Vec<_> = variants.into_iter().flat_map(apart).collect();
         variants.iter_mut().for_each(|(_, targets)| targets.sort_unstable());
         variants.sort_by_key(|(_, targets)| (targets.len(), targets.first().copied()));
         let mut left = all.len();

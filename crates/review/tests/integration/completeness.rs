@@ -110,7 +110,7 @@ fn edit_precedes_folded_value_that_becomes_unknown() {
     });
     let plan = plan(vec![json!({ "address": "helm_release.app", "change": change })]).to_string();
 
-    let edits = grouped([PlanDiff::read(plan.as_bytes(), false, usize::MAX).unwrap()]);
+    let edits = grouped([PlanDiff::read(plan.as_bytes(), usize::MAX).unwrap()]);
 
     let printed = |expands| Printer { names: &[], expands, paint: &|_, text| text.to_owned() }.lines(&edits);
     let lines = Vec::from_iter(printed(false)[2..].iter().map(|line| line.trim().to_owned()));
@@ -126,7 +126,7 @@ fn destructions_precede_folded_warnings() {
     let resource =
         |address: &str, action: &str| json!({ "address": address, "change": { "actions": [action] } });
     let plan = plan(vec![resource("a.new", "create"), resource("a.db", "delete")]).to_string();
-    let mut diff = PlanDiff::read(plan.as_bytes(), false, usize::MAX).unwrap();
+    let mut diff = PlanDiff::read(plan.as_bytes(), usize::MAX).unwrap();
     diff.warnings = Warning::in_log("│ Warning: Deprecated\n│\n│ Use instead:\n│   b = 1\n");
     let (edits, paint) = (grouped([diff]), &|_, text: &str| text.to_owned());
 
@@ -189,7 +189,7 @@ fn secrets_are_hidden_inside_base64_and_context() {
         visible(&lines(change.clone())),
         [
             "~ rule",
-            "   auth = \"(sensitive value)\", token = (sensitive value), url = \"db://(sensitive value)@x\"",
+            "   auth = (sensitive value), token = (sensitive value), url = \"db://(sensitive value 2)@x\"",
             " ~ port = 1 -> 2",
             "~ script # decoded from base64",
             "   login (sensitive value)",
@@ -245,9 +245,9 @@ fn redaction_preserves_surrounding_values() {
     }));
     assert_eq!(nested, [r#"x: {"open":1,"pin":"(sensitive value)"} -> ?"#]);
     let document = values(json!({
-        "before": { "key": "hun\"ter", "doc": r#"["hun\"ter","s3"]"# },
-        "after": { "key": "hun\"ter", "doc": r#"["hun\"ter","iam"]"# },
-        "before_sensitive": { "key": true }, "after_sensitive": { "key": true },
+        "before": { "token": "hun\"ter", "doc": r#"["hun\"ter","s3"]"# },
+        "after": { "token": "hun\"ter", "doc": r#"["hun\"ter","iam"]"# },
+        "before_sensitive": { "token": true }, "after_sensitive": { "token": true },
     }));
     assert_eq!(document, [r#"doc: "[\"(sensitive value)\",\"s3\"]" -> "[\"(sensitive value)\",\"iam\"]""#]);
 }

@@ -16,14 +16,14 @@ fn edits() -> BTreeSet<&'static str> {
     FILES.keys().filter_map(|path| Some(path.rsplit_once('/')?.0)).collect()
 }
 
-struct Shown<'e> {
+pub(crate) struct Shown<'e> {
     block: &'e Block,
-    identity: &'e str,
-    lines: Vec<&'e Line>,
+    pub(crate) identity: &'e str,
+    pub(crate) lines: Vec<&'e Line>,
 }
 
 /// What the grouped review shows for each address of one plan.
-fn shown(edits: &Edits, plan: usize) -> BTreeMap<(bool, String), Shown<'_>> {
+pub(crate) fn shown(edits: &Edits, plan: usize) -> BTreeMap<(bool, String), Shown<'_>> {
     let mut all = BTreeMap::new();
     for block in edits.blocks().chain(&edits.drift) {
         for (index, target) in block.targets.iter().enumerate().filter(|(_, target)| target.plan == plan) {

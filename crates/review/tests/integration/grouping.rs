@@ -115,8 +115,7 @@ fn first_refresh_is_no_drift() {
         json!([drift("a.b", json!({})), drift("a.c", json!({})), drift("a.d", json!({ "x": 1 }))]);
     let external = Findings::of(read(&noisy), &[]).external_changes;
     assert_eq!(external.iter().map(|finding| &finding.address).collect::<Vec<_>>(), ["a.d"]);
-    let plans =
-        [noisy, quiet].map(|plan| PlanDiff::read(plan.to_string().as_bytes(), false, usize::MAX).unwrap());
+    let plans = [noisy, quiet].map(|plan| PlanDiff::read(plan.to_string().as_bytes(), usize::MAX).unwrap());
     let mut groups = Grouper::new(usize::MAX);
     assert!(plans.iter().enumerate().all(|(index, plan)| groups.add(index, plan.steps())));
     let edits = grouped(plans);
@@ -158,7 +157,7 @@ fn failed_checks_name_their_instances() {
     let instances =
         [instance("0", &["Too\nshort.", "Reserved."]), instance("1", &[]), instance("2", &["Too short."])];
     plan["checks"] = json!([{ "address": { "to_display": "module.m.check.c" }, "status": "fail", "instances": instances }]);
-    let edits = grouped([PlanDiff::read(plan.to_string().as_bytes(), false, usize::MAX).unwrap()]);
+    let edits = grouped([PlanDiff::read(plan.to_string().as_bytes(), usize::MAX).unwrap()]);
     let shown: Vec<_> =
         edits.warnings.iter().map(|one| format!("{} {}", one.warning.detail, one.scope(&[]))).collect();
     assert_eq!(
@@ -193,7 +192,7 @@ fn masked_addresses_stay_separate_destructions() {
     let destroy =
         |key: &str| json!({ "address": format!("a.a[\"{key}\"]"), "change": { "actions": ["delete"] } });
     let plan = plan(vec![destroy("****"), destroy("******")]).to_string();
-    assert_eq!(grouped([PlanDiff::read(plan.as_bytes(), true, usize::MAX).unwrap()]).blocks().count(), 2);
+    assert_eq!(grouped([PlanDiff::read(plan.as_bytes(), usize::MAX).unwrap()]).blocks().count(), 2);
 }
 
 fn any_plan() -> impl Strategy<Value = Value> {
@@ -218,7 +217,7 @@ proptest! {
     #[test]
     fn grouping_by_edit_is_lossless(plans in prop::collection::vec(any_plan(), 1..5)) {
         let texts: Vec<_> = plans.iter().map(Value::to_string).collect();
-        let edits = grouped(texts.iter().map(|text| PlanDiff::read(text.as_bytes(), false, usize::MAX).unwrap()));
+        let edits = grouped(texts.iter().map(|text| PlanDiff::read(text.as_bytes(), usize::MAX).unwrap()));
         // The edits of a resource are in any order, but each keeps its lines in order.
         let sorted = |lines: Vec<Line>| {
             let mut edits: Vec<_> = lines.chunk_by(|_, next| next.depth > 0).map(|edit| format!("{edit:?}")).collect();

@@ -5,6 +5,7 @@ mod completeness;
 mod differential;
 mod facts;
 mod grouping;
+mod masking;
 mod order;
 mod reading;
 mod recorded;

@@ -248,7 +248,7 @@ fn sensitive_values_are_redacted() {
         "after": { "password": "hunter2", "url": null, "port": 2 },
         "before_sensitive": { "password": true }, "after_sensitive": { "password": true, "absent": true },
     }));
-    assert_eq!(derived, ["port: 1 -> 2", "url: *** -> -"]);
+    assert_eq!(derived, ["port: 1 -> 2", r#"url: "db://u:(sensitive value)@x" -> -"#]);
     // If only one side is sensitive, the other may be nearly identical.
     let revealed = values(json!({
         "before": { "a": "hunter2" }, "after": { "a": "hunter2x" }, "before_sensitive": { "a": true },

@@ -22,7 +22,7 @@ pub(crate) static FILES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
 /// Reads a plan such as `terraform/default-tag/dev`.
 pub(crate) fn diff(plan: &str) -> PlanDiff {
     let mut diff =
-        PlanDiff::read(FILES[&format!("{plan}.json")].as_bytes(), false, PlanDiff::MAX_DIFF_BYTES).unwrap();
+        PlanDiff::read(FILES[&format!("{plan}.json")].as_bytes(), PlanDiff::MAX_DIFF_BYTES).unwrap();
     diff.warnings
         .extend(FILES.get(&format!("{plan}.log")).map(|log| Warning::in_log(log)).unwrap_or_default());
     diff
@@ -54,14 +54,14 @@ fn stored_diffs_change_only_with_their_format() {
     let mut all = Sha256::new();
     for (path, json) in FILES.iter().filter(|(path, _)| path.ends_with("/dev.json")) {
         let stored = stored_diff::write(json.as_bytes(), None).unwrap();
-        let compared = PlanDiff::read(json.as_bytes(), false, PlanDiff::MAX_DIFF_BYTES).unwrap();
+        let compared = PlanDiff::read(json.as_bytes(), PlanDiff::MAX_DIFF_BYTES).unwrap();
         assert_eq!(stored_diff::read(&stored), Some(compared), "{path}");
         all.update(stored);
     }
     let found = (stored_diff::FORMAT, text::hex(&all.finalize()[..8]));
     assert_eq!(
         found,
-        (1, "8c351b6a6dd103ff".to_owned()),
+        (2, "232403faa8c8c549".to_owned()),
         "increase `stored_diff::FORMAT`, unless only the recordings changed"
     );
 }

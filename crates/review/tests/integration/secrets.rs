@@ -1,10 +1,12 @@
-//! A sensitive value is hidden wherever the plan repeats it.
+//! A credential is hidden wherever the plan repeats it.
 
-use review::state::State;
+use review::edits::Printer;
+use review::state::{NotShown, State};
 use review::{Maskable, PlanDiff, Review, Values};
 use serde_json::{Value, json};
 
 use crate::reading::plan;
+use crate::recorded::grouped;
 
 const SECRET: &str = "x7Kq-29fLm";
 
@@ -12,7 +14,7 @@ const SECRET: &str = "x7Kq-29fLm";
 fn shown(plan: &Value) -> String {
     let json = plan.to_string();
     let review = Review::read(json.as_bytes()).unwrap();
-    let diff = PlanDiff::read(json.as_bytes(), false, usize::MAX).unwrap();
+    let diff = PlanDiff::read(json.as_bytes(), usize::MAX).unwrap();
     let values = Values::read(json.as_bytes(), &review.changes, false).unwrap();
     json!([diff, values, Values::read_outputs(json.as_bytes(), &review.outputs).unwrap()]).to_string()
 }
@@ -32,7 +34,7 @@ fn with_copy() -> Value {
 #[test]
 fn secret_of_any_part_of_the_plan_is_hidden_in_other_resources() {
     let unchanged = |value: Value| json!({ "actions": ["no-op"], "after": { "result": value }, "after_sensitive": { "result": true } });
-    let many = Vec::from_iter((0..40).map(|n| format!("other-secret-{n}")).chain([SECRET.to_owned()]));
+    let many = Vec::from_iter((0..40).map(|n| format!("z9Qw-Xk{n}")).chain([SECRET.to_owned()]));
     let data = json!({ "values": { "value": SECRET }, "sensitive_values": { "value": true } });
     let sources: [&dyn Fn(&mut Value); 5] = [
         &|plan| {
@@ -81,7 +83,7 @@ fn encoded_copies_and_numbers_are_hidden_but_edits_beside_them_are_not() {
         );
         json!({ "manifest": manifest, "url": format!("db://{SECRET}@{host}"), "rule": [{ "pin": 73_914_628, "host": host }] })
     };
-    let marked = json!({ "actions": ["no-op"], "after": [SECRET, 73_914_628, "dsn: Gen3rated99\n"], "after_sensitive": true });
+    let marked = json!({ "actions": ["no-op"], "after": [SECRET, { "pin": 73_914_628 }, "dsn: Gen3rated99\n"], "after_sensitive": true });
     let update = json!({ "actions": ["update"], "before": side("db-a"), "after": side("db-b") });
 
     let shown =
@@ -94,17 +96,16 @@ fn encoded_copies_and_numbers_are_hidden_but_edits_beside_them_are_not() {
 }
 
 #[test]
-fn mask_has_former_secrets_and_no_part_of_an_address() {
-    let marks = json!([[{ "type": "get_attr", "value": "values" }]]);
-    let instance = json!({ "attributes": { "values": [SECRET, "production", "delete"] }, "sensitive_attributes": marks });
-    let resource = json!({ "mode": "data", "type": "t", "name": "production", "instances": [instance] });
+fn mask_has_former_credentials_and_no_part_of_an_address() {
+    let marks =
+        json!([[{ "type": "get_attr", "value": "tokens" }], [{ "type": "get_attr", "value": "stage" }]]);
+    let attributes = json!({ "tokens": [SECRET, "app_user"], "stage": "production" });
+    let instance = json!({ "attributes": attributes, "sensitive_attributes": marks });
+    let resource = json!({ "mode": "data", "type": "t", "name": "app_user", "instances": [instance] });
 
     let found = Maskable::of(b"", json!({ "version": 4, "resources": [resource] }).to_string().as_bytes());
 
-    assert_eq!(
-        (found.all, found.former),
-        (vec!["delete".to_owned(), SECRET.to_owned()], vec![SECRET.to_owned()])
-    );
+    assert_eq!([found.all, found.former], [[SECRET], [SECRET]]);
 }
 
 #[test]
@@ -137,17 +138,44 @@ fn sensitive_output_of_a_whole_resource_hides_only_its_secrets() {
 fn resource_of_a_state_has_no_secret() {
     let marked = json!({ "attributes": { "result": SECRET }, "sensitive_attributes": [[{ "type": "get_attr", "value": "result" }]] });
     let copy = json!({ "index_key": "a", "status": "tainted", "attributes": {
-        "url": format!("db://{SECRET}"), "api_token": "abc", "pin": 471_100, "size": 3, "unset": null,
+        "url": format!("db://{SECRET}"), "http_tokens": "required", "code": 471_100, "size": 3, "unset": null,
     } });
     let resource = |name: &str, instance| json!({ "mode": "managed", "type": "t", "name": name, "instances": [instance] });
-    let state = json!({ "version": 4, "resources": [resource("marked", marked), resource("copy", copy)] })
-        .to_string();
-    let state = State::parse(state.as_bytes()).unwrap();
+    let resources = [resource("marked", marked), resource("copy", copy)];
+    let state = json!({ "version": 4, "terraform_version": "1.11.4", "resources": resources }).to_string();
+    let find = |text: &str| Vec::from_iter((text == "471100").then_some(0..text.len()));
 
-    let shown = state.resource("t.copy[\"a\"]", &|text| text == "471100").unwrap();
+    let shown = State::parse(state.as_bytes()).unwrap().resource("t.copy[\"a\"]", &find).unwrap();
 
-    let hidden = "(sensitive value)";
-    assert_eq!(shown.values, json!({ "api_token": hidden, "pin": hidden, "size": 3, "url": hidden }));
+    let expected = json!({ "code": "(sensitive value)", "http_tokens": "required", "size": 3, "url": "db://(sensitive value)" });
+    assert_eq!(shown.values, expected);
     assert_eq!((shown.lines[2].text.as_str(), shown.status.as_deref()), ("size = 3", Some("tainted")));
-    assert!(state.resource("t.copy", &|_| false).is_none());
+    let why_not =
+        |state: &str, address| State::parse(state.as_bytes()).unwrap().resource(address, &find).unwrap_err();
+    assert_eq!(why_not(&state, "t.copy"), NotShown::Absent);
+    assert_eq!(why_not(&state.replace("1.11.4", "1.5.7"), "t.marked"), NotShown::Unmarked);
+}
+
+#[test]
+fn masking_never_makes_two_edits_look_equal() {
+    let printed = |edits: [(&str, &str); 2]| {
+        let plans = edits.map(|(before, after)| {
+            let update = json!({ "actions": ["update"], "before": { "key": before }, "after": { "key": after } });
+            let marked = json!({ "actions": ["no-op"], "after": { "tokens": [SECRET, "hunter2", "hunter3"] }, "after_sensitive": true });
+            let plan = plan(vec![json!({ "address": "a.b", "change": update }), json!({ "change": marked })]);
+            PlanDiff::read(plan.to_string().as_bytes(), usize::MAX).unwrap()
+        });
+        let printer = Printer { names: &["dev", "prod"], expands: false, paint: &|_, text| text.to_owned() };
+        Vec::from_iter(printer.lines(&grouped(plans)).into_iter().filter(|line| line.contains("key = ")))
+    };
+
+    let to_plain = printed([(SECRET, "10.0.0.0/8"), (SECRET, "0.0.0.0/0")]);
+    let to_secrets = printed([(SECRET, "hunter2"), (SECRET, "hunter3")]);
+
+    assert!(
+        to_plain.len() == 2 && to_plain[1].contains(r#"(sensitive value) -> "0.0.0.0/0""#),
+        "{to_plain:?}"
+    );
+    let is_rotation = |line: &String| line.contains("(sensitive value) -> (sensitive value 2)");
+    assert!(to_secrets.len() == 2 && to_secrets.iter().all(is_rotation), "{to_secrets:?}");
 }

@@ -9,7 +9,7 @@
 //!
 //! Masking is best effort. It misses values that are hashed, split or otherwise transformed, and ignores those shorter
 //! than `MIN_SECRET_BYTES` bytes, which would match too much. Public parts are not masked on their own (`credentials`,
-//! `names`).
+//! `names`). A secret that is an ordinary word is masked only where it is a value ([`text::word`]).
 //!
 //! Building and applying a mask take linear time. Secrets can have megabytes, so do both on a blocking thread.
 
@@ -25,15 +25,17 @@ mod trie;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 
 use lifecycle::StageError;
+use text::word;
 
 pub use credentials::{leaves, public_leaves};
 pub use names::is_public_variable;
 pub(crate) use names::is_public_when_passed;
 use pattern::{longest_match, patterns};
-use search::{Matches, search};
+use search::{Matches, merged, search};
 use trie::{GAP, Trie};
 
 /// The chunk size for masking a file.
@@ -44,11 +46,16 @@ const MAX_PATTERN_BYTES: usize = 32 << 20;
 /// Finds and masks a set of secrets in logs and JSON documents.
 pub struct Mask {
     /// `None` if the secrets are too large to search for. Any text then counts as a secret.
-    trie: Option<Trie>,
-    /// The maximum length of a match.
+    tries: Option<Tries>,
+    /// The maximum length of a match, with the context that decides it.
     longest: usize,
     /// The maximum length of a match of several words.
     reach: usize,
+}
+
+struct Tries {
+    words: Option<Trie>,
+    others: Trie,
 }
 
 /// The secrets are too large to search for.
@@ -84,24 +91,40 @@ fn all_patterns(texts: &[String]) -> Result<Vec<Vec<u8>>, TooLarge> {
     if size > MAX_PATTERN_BYTES { Err(TooLarge) } else { Ok(Vec::from_iter(all)) }
 }
 
+/// The maximum length of a match of several words.
+fn reach(patterns: &[Vec<u8>]) -> usize {
+    patterns
+        .iter()
+        .filter(|pattern| pattern.contains(&GAP))
+        .map(|pattern| longest_match(pattern))
+        .max()
+        .unwrap_or(0)
+}
+
 impl Mask {
     /// Builds a mask, or returns `None` if no value is long enough to mask. If the values are too large, the mask withholds
     /// every text.
     pub fn of(texts: &[String]) -> Option<Self> {
         let Ok(patterns) = all_patterns(texts).inspect_err(|error| tracing::error!("{error}")) else {
-            return Some(Self { trie: None, longest: 1, reach: 0 });
+            return Some(Self { tries: None, longest: 1, reach: 0 });
         };
-        let longest = patterns.iter().map(|pattern| longest_match(pattern)).max()?;
-        let of_words = patterns.iter().filter(|pattern| pattern.contains(&GAP));
-        let reach = of_words.map(|pattern| longest_match(pattern)).max().unwrap_or(0);
-        Some(Self { trie: Some(Trie::of(&patterns)), longest, reach })
+        let reach = reach(&patterns);
+        let (words, others): (Vec<_>, Vec<_>) =
+            patterns.into_iter().partition(|pattern| word::is_ordinary(pattern));
+        let of_words = words.iter().map(|word| word.len() + word::CONTEXT_BYTES + 1);
+        let longest = others.iter().map(|pattern| longest_match(pattern)).chain(of_words).max()?;
+        let tries = Tries { words: (!words.is_empty()).then(|| Trie::of(&words)), others: Trie::of(&others) };
+        Some(Self { tries: Some(tries), longest, reach })
     }
 
-    /// Returns those of `texts` that occur in `bytes`, in one search.
+    /// Returns those of `texts` that occur anywhere in `bytes`, in one search.
     pub fn occurring(mut texts: Vec<String>, bytes: &[u8]) -> Result<Vec<String>, TooLarge> {
-        let Some(mask) = Self::of(&texts) else { return Ok(Vec::new()) };
-        let trie = mask.trie.as_ref().ok_or(TooLarge)?;
-        let Some(ends) = search(trie, bytes, mask.reach).states else { return Ok(texts) };
+        let all = all_patterns(&texts)?;
+        if all.is_empty() {
+            return Ok(Vec::new());
+        }
+        let trie = Trie::of(&all);
+        let Some(ends) = search(&trie, bytes, reach(&all)).states else { return Ok(texts) };
         // A match also contains the patterns that are its suffixes.
         let mut found = BTreeSet::new();
         for mut state in ends {
@@ -119,16 +142,32 @@ impl Mask {
         self.longest - 1
     }
 
-    fn search(&self, bytes: &[u8]) -> Result<Matches, TooLarge> {
-        Ok(search(self.trie.as_ref().ok_or(TooLarge)?, bytes, self.reach))
+    /// The secrets in `bytes`, in order. If the secrets are too large to search for, those are all its lines.
+    pub fn find(&self, bytes: &[u8]) -> Vec<Range<usize>> {
+        let mut ranges = self.find_except_words(bytes);
+        let Some(words) = self.tries.as_ref().and_then(|tries| tries.words.as_ref()) else { return ranges };
+        ranges
+            .extend(search(words, bytes, 0).ranges.into_iter().filter(|range| word::is_value(bytes, range)));
+        ranges.sort_by_key(|range| range.start);
+        merged(ranges)
+    }
+
+    /// The secrets in a string that a plan or a state holds.
+    pub fn find_in_value(&self, text: &str) -> Vec<Range<usize>> {
+        json::without_encoded_names(text.as_bytes(), self.find(text.as_bytes()))
+    }
+
+    fn find_except_words(&self, bytes: &[u8]) -> Vec<Range<usize>> {
+        let Some(tries) = &self.tries else {
+            let ends = memchr::memchr_iter(b'\n', bytes).chain([bytes.len()]);
+            return ends.scan(0, |start, end| Some(std::mem::replace(start, end + 1)..end)).collect();
+        };
+        search(&tries.others, bytes, self.reach).ranges
     }
 
     /// Masks `bytes` in place and returns whether anything matched. Secrets cut off at either end are missed.
     pub fn apply(&self, bytes: &mut [u8]) -> bool {
-        let Ok(Matches { ranges, .. }) = self.search(bytes) else {
-            bytes.split_mut(|byte| *byte == b'\n').for_each(|line| line.fill(b'*'));
-            return true;
-        };
+        let ranges = self.find(bytes);
         for range in &ranges {
             bytes[range.clone()].fill(b'*');
         }
@@ -142,22 +181,41 @@ impl Mask {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
+    /// Masks an address as [`Self::apply_to_plan`] does: only in the keys of its instances, and not for an ordinary word.
+    pub fn masked_address(&self, address: String) -> String {
+        let mut bytes = address.into_bytes();
+        for range in json::in_instance_keys(&bytes, &|key| self.find_except_words(key)) {
+            bytes[range].fill(b'*');
+        }
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+
     /// Whether `text` contains a secret.
     pub fn is_in(&self, text: &str) -> bool {
-        !self.search(text.as_bytes()).is_ok_and(|found| found.ranges.is_empty())
+        !self.find_in_value(text).is_empty()
     }
 
-    /// Masks a JSON document in place, preserving its validity and length. Matching numbers become `null`. Returns
+    /// Masks the values in a plan's JSON in place, preserving its validity and length. Matching numbers become `null`. Returns
     /// whether anything matched.
-    pub fn apply_to_json(&self, json: &mut [u8]) -> Result<bool, TooLarge> {
-        let ranges = self.search(json)?.ranges;
-        json::mask(json, &ranges);
-        Ok(!ranges.is_empty())
+    pub fn apply_to_plan(&self, json: &mut [u8]) -> Result<bool, TooLarge> {
+        self.tries.as_ref().ok_or(TooLarge)?;
+        let finders =
+            json::Finders { in_value: &|value| self.find(value), in_key: &|key| self.find_except_words(key) };
+        Ok(json::mask(json, &finders))
     }
 
-    /// Returns the length of the suffix of `tail` that could be the start of a secret.
+    /// Returns the length of the suffix of `tail` that further text could turn into a secret.
     pub fn unfinished(&self, tail: &[u8]) -> usize {
-        self.search(tail).map_or(0, |found| tail.len() - found.unfinished_from)
+        let Some(Tries { words, others }) = &self.tries else { return 0 };
+        let of_words = words.iter().flat_map(|words| {
+            let Matches { ranges, unfinished_from, .. } = search(words, tail, 0);
+            // The rest of its line decides whether a word is a value.
+            let is_undecided = |word: &Range<usize>| {
+                tail.len() - word.end < word::CONTEXT_BYTES && !tail[word.end..].contains(&b'\n')
+            };
+            ranges.into_iter().filter(is_undecided).map(|word| word.start).chain([unfinished_from])
+        });
+        tail.len() - of_words.fold(search(others, tail, self.reach).unfinished_from, usize::min)
     }
 
     /// Masks a finished file in place. An I/O error leaves it partly masked.
@@ -238,7 +296,7 @@ mod tests {
                 "user: *********g==, dXNlcjp*********IQ==",
             ),
             ("a/b c?d", "x=a%2Fb+c%3Fd&y=a%2Fb%20c%3Fd", "x=***********&y=*************"),
-            ("abcabc", "abcabcabc", "*********"),
+            ("ab1ab1", "ab1ab1ab1", "*********"),
             ("hunter2", "hunter", "hunter"),
         ];
         for (value, text, expected) in table {
@@ -259,7 +317,7 @@ mod tests {
 
     #[test]
     fn holds_back_partial_matches() {
-        let mask = mask(&["hunter2", "secret"]);
+        let mask = mask(&["hunter2", "secre7"]);
         for (tail, held) in [
             ("is hunt", 4),
             ("is hunter", 6),
@@ -274,24 +332,15 @@ mod tests {
     }
 
     #[test]
-    fn masked_json_stays_valid() {
-        let mask = mask(&["hunter2", "a\"b<c>d", "1234567", "nested"]);
-        let table = [
-            (r#"{"a":"hunter2","hunter2":1}"#, r#"{"a":"*******","*******":1}"#),
-            (r#"{"a":"xhunter2x\\"}"#, r#"{"a":"x*******x\\"}"#),
-            (r#"["a\"b\u003cc\u003ed"]"#, r#"["******************"]"#),
-            (
-                r#"{"a":1234567,"b":-1234567.5e3 ,"c":"1234567"}"#,
-                r#"{"a":null   ,"b":null         ,"c":"*******"}"#,
-            ),
-            (r#"{"a":7}"#, r#"{"a":7}"#),
-            (r#"["é\nested"]"#, r#"["é*******"]"#),
-        ];
-        for (document, expected) in table {
-            let mut bytes = document.as_bytes().to_vec();
-            mask.apply_to_json(&mut bytes).unwrap();
-            assert_eq!(String::from_utf8(bytes).unwrap(), expected);
-            serde_json::from_str::<serde_json::Value>(expected).unwrap();
+    fn ordinary_word_is_masked_only_as_a_value() {
+        let log =
+            "# terraform_data.postgres will be destroyed\n- user = \"postgres\"\n- engine = \"postgresql\"\n";
+        assert_eq!(masked(&["postgres", "terraform"], log), log.replace("\"postgres\"", "\"********\""));
+        let mask = mask(&["postgres"]);
+        let whole = mask.masked(log.to_owned());
+        for end in 0..log.len() {
+            let released = end - mask.unfinished(&log.as_bytes()[..end]);
+            assert_eq!(mask.masked(log[..end].to_owned())[..released], whole[..released]);
         }
     }
 
@@ -327,7 +376,7 @@ mod tests {
             assert!(mask.unfinished(&text.as_bytes()[..5]) == 4, "{row}");
             let mut json = serde_json::to_vec(&[&text]).unwrap();
             assert!(Mask::occurring(secrets.clone(), &json).unwrap() == secrets, "{row}");
-            assert_eq!(mask.apply_to_json(&mut json), Ok(true), "{row}");
+            assert_eq!(mask.apply_to_plan(&mut json), Ok(true), "{row}");
             serde_json::from_slice::<[String; 1]>(&json).unwrap();
         }
     }
@@ -345,7 +394,7 @@ mod tests {
         let mask = Mask::of(&secrets).unwrap();
         assert_eq!(mask.masked("any\ntext".to_owned()), "***\n****");
         assert!(mask.is_in("text"));
-        assert_eq!(mask.apply_to_json(&mut [b'1']), Err(TooLarge));
+        assert_eq!(mask.apply_to_plan(&mut [b'1']), Err(TooLarge));
         assert_eq!(Mask::occurring(secrets, b"text"), Err(TooLarge));
     }
 
@@ -358,21 +407,21 @@ mod tests {
     #[test]
     fn masks_overlapping_matches_across_file_chunks() {
         let file = tempfile::tempfile().unwrap();
-        let mut content = [vec![b'x'; CHUNK_BYTES - 20], vec![b'a'; 20]].concat();
-        let mask = mask(&["aaaaaaaa"]);
-        content.extend(vec![b'a'; mask.margin() + 3]);
+        let mut content = [vec![b'x'; CHUNK_BYTES - 20], vec![b'7'; 20]].concat();
+        let mask = mask(&["77777777"]);
+        content.extend(vec![b'7'; mask.margin() + 3]);
         file.write_all_at(&content, 0).unwrap();
         mask.rewrite(&file).unwrap();
         file.read_exact_at(&mut content, 0).unwrap();
-        assert!(!content.contains(&b'a'));
+        assert!(!content.contains(&b'7'));
     }
 
     proptest! {
         /// Every occurrence is masked, and what a growing log has released never changes.
         #[test]
         fn masks_every_occurrence(
-            text in "[ab \n-]{0,60}",
-            values in prop::collection::vec("[ab-]{1,3}[ab \n-]{0,3}[ab]{5}", 1..4),
+            text in "[7b \n-]{0,60}",
+            values in prop::collection::vec("[7b-]{1,3}[7b \n-]{0,3}[7b]{5}", 1..4),
             at in 0_usize..60,
         ) {
             let values: Vec<&str> = values.iter().map(String::as_str).collect();
@@ -382,7 +431,7 @@ mod tests {
             let whole = mask.masked(text.clone());
             for value in &values {
                 for start in (0..text.len()).filter(|start| text[*start..].starts_with(value)) {
-                    prop_assert!(!whole[start..start + value.len()].contains(['a', 'b']), "{}", whole);
+                    prop_assert!(!whole[start..start + value.len()].contains(['7', 'b']), "{}", whole);
                 }
             }
             for end in 0..text.len() {

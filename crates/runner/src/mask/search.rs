@@ -71,7 +71,7 @@ pub(super) fn search(trie: &Trie, bytes: &[u8], reach: usize) -> Matches {
         state = trie.failure(state);
     }
     Matches {
-        ranges: merged(search.ranges),
+        ranges: merged(search.ranges.into_iter().map(|(start, end)| start..end)),
         unfinished_from: unfinished_from.min(bytes.len() - trie.depth(state)),
         states: is_exact.then_some(search.states),
     }
@@ -160,9 +160,10 @@ impl Search<'_> {
     }
 }
 
-fn merged(ranges: BTreeMap<usize, usize>) -> Vec<Range<usize>> {
+/// Joins the ranges that overlap or touch. They must be in the order of their starts.
+pub(super) fn merged(ranges: impl IntoIterator<Item = Range<usize>>) -> Vec<Range<usize>> {
     let mut all: Vec<Range<usize>> = Vec::new();
-    for (start, end) in ranges {
+    for Range { start, end } in ranges {
         match all.last_mut().filter(|last| last.end >= start) {
             Some(last) => last.end = last.end.max(end),
             None => all.push(start..end),

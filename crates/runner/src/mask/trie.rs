@@ -37,7 +37,7 @@ pub(super) struct Trie {
 }
 
 impl Trie {
-    /// `patterns` must be sorted, distinct and not empty, and have less than 4 GiB together.
+    /// `patterns` must be sorted and distinct, none may be empty, and they must have less than 4 GiB together.
     pub(super) fn of(patterns: &[Vec<u8>]) -> Self {
         let mut trie = Self { nodes: vec![Node::default()], bytes: vec![0], first: Box::new([ROOT; 256]) };
         // For each node that has no children yet, the patterns that start with it.

@@ -6,6 +6,7 @@
 //! - Strings are masked at any level of quoting: Sentinel literals, JSON and nested JSON.
 //! - Each line of a multiline secret is also masked, because policies often split text. Short lines are not, because
 //!   they would match too often. For the same reason, a secret under four bytes is masked only as a whole value.
+//! - An ordinary word, such as `postgres`, is not masked inside another word or an address.
 //! - Numbers are masked in each format that policies use.
 //! - Keys of a sensitive map are masked unless they look like attribute names, which messages need.
 //! - If a message truncates a secret, the remaining prefix is masked.
@@ -18,6 +19,8 @@ mod spelling;
 
 use std::ops::Range;
 use std::sync::Arc;
+
+use text::word;
 
 use self::patterns::{Patterns, parts, replace};
 use self::spelling::{other_spellings, quoted, quoted_as_json, without_backslashes};
@@ -129,6 +132,8 @@ impl Secrets {
             let bare = without_backslashes(text);
             found.extend(find(&self.bare, &bare.text).into_iter().map(|range| bare.origin(range)));
         }
+        let bytes = text.as_bytes();
+        found.retain(|range| !word::is_ordinary(&bytes[range.clone()]) || word::is_value(bytes, range));
         found.sort_by_key(|range| range.start);
         let masked = replace(text, &found);
         let lines = masked.split('\n').map(|line| if self.is_secret(line) { MASK } else { line });
@@ -169,6 +174,12 @@ impl Secrets {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ordinary_word_is_masked_only_as_a_value() {
+        let masked = secrets(&["postgres"]).mask("aws_db_instance.postgres runs postgresql as \"postgres\"");
+        assert_eq!(masked, format!("aws_db_instance.postgres runs postgresql as \"{MASK}\""));
+    }
 
     #[test]
     fn masks_truncated_secret() {

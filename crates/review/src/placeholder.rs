@@ -1,0 +1,163 @@
+//! Replaces masks with the placeholders that a reader sees.
+//!
+//! Values are compared with their masks, which differ if the secrets do. A mask would reveal the length of its secret, so a
+//! finished diff has `(sensitive value)` instead, and `(sensitive value 2)` for another secret in the same edit.
+
+use std::collections::{BTreeSet, HashMap};
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::Value;
+
+use crate::masked::{STARS, split_mask};
+use crate::seen::SENSITIVE;
+use crate::{Line, LineKind, Seen, ValueChange, document};
+
+/// Numbers the secrets of one edit.
+#[derive(Default)]
+pub(crate) struct Placeholders(HashMap<String, usize>);
+
+fn masks(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let (_, mask, after) = split_mask(text)?;
+        text = after;
+        Some(mask)
+    })
+}
+
+pub(crate) fn is_mask(text: &str) -> bool {
+    matches!(split_mask(text), Some(("", _, "")))
+}
+
+/// Replaces the masks in a text that is not part of a diff.
+pub(crate) fn replace(text: &mut String) {
+    if text.contains(STARS) {
+        *text = Placeholders::default().text(text);
+    }
+}
+
+/// Replaces the masks in the lines of an edit. Returns whether the edit sets a secret that the old value lacks.
+pub(crate) fn replace_in_lines(lines: &mut [Line]) -> bool {
+    if !lines.iter().any(|line| line.text.contains(STARS)) {
+        return false;
+    }
+    let has_new_secret = has_new_secret(lines);
+    let mut placeholders = Placeholders::default();
+    // Changed lines get their numbers first, so that those do not depend on the context.
+    for is_change in [true, false] {
+        for line in lines.iter_mut().filter(|line| line.kind.is_change() == is_change) {
+            placeholders.line(line);
+            line.note = placeholders.text(&line.note);
+        }
+    }
+    has_new_secret
+}
+
+/// Replaces the masks in a changed value.
+pub(crate) fn replace_in_change(change: &mut ValueChange) {
+    let mut placeholders = Placeholders::default();
+    change.path = placeholders.text(&change.path);
+    for side in [&mut change.before, &mut change.after] {
+        match side {
+            Seen::Known(Value::String(text)) if is_mask(text) => *side = Seen::Sensitive,
+            Seen::Known(value) => placeholders.value(value),
+            _ => {}
+        }
+    }
+}
+
+fn has_new_secret(lines: &[Line]) -> bool {
+    let (mut old, mut new) = (BTreeSet::new(), BTreeSet::new());
+    for Line { kind, text, .. } in lines {
+        let (before, after) = match kind {
+            LineKind::Added => ("", text.as_str()),
+            LineKind::Changed => text.split_once(" -> ").unwrap_or((text, "")),
+            _ => (text.as_str(), ""),
+        };
+        old.extend(masks(before));
+        new.extend(masks(after));
+    }
+    !new.is_subset(&old)
+}
+
+impl Placeholders {
+    fn of(&mut self, mask: &str) -> String {
+        let next = self.0.len() + 1;
+        match self.0.entry(mask.to_owned()).or_insert(next) {
+            1 => SENSITIVE.to_owned(),
+            number => format!("(sensitive value {number})"),
+        }
+    }
+
+    fn text(&mut self, mut text: &str) -> String {
+        let mut shown = String::new();
+        while let Some((before, mask, after)) = split_mask(text) {
+            shown.extend([before, &self.of(mask)]);
+            text = after;
+        }
+        shown + text
+    }
+
+    /// As in Terraform's output, a value that is wholly hidden has no quotes.
+    fn line(&mut self, line: &mut Line) {
+        let (mut shown, mut rest, mut emphasis) = (String::new(), line.text.as_str(), line.emphasis.clone());
+        while let Some((before, mask, after)) = split_mask(rest) {
+            let unquoted = before.strip_suffix('"').filter(|before| !before.ends_with('\\'));
+            let (before, after) = unquoted.zip(after.strip_prefix('"')).unwrap_or((before, after));
+            let old = line.text.len() - rest.len() + before.len()..line.text.len() - after.len();
+            shown += before;
+            let start = shown.len();
+            shown += &self.of(mask);
+            // An end of the emphasis that is inside the mask moves to its edge.
+            let moved = |at: usize, edge| {
+                (at > old.start).then(|| at.checked_sub(old.end).map_or(edge, |past| shown.len() + past))
+            };
+            emphasis = moved(line.emphasis.start, start).unwrap_or(emphasis.start)
+                ..moved(line.emphasis.end, shown.len()).unwrap_or(emphasis.end);
+            rest = after;
+        }
+        (line.text, line.emphasis) = (shown + rest, emphasis);
+    }
+
+    /// Also replaces the masks inside a document in base64.
+    pub(crate) fn value(&mut self, value: &mut Value) {
+        match value {
+            Value::String(text) => {
+                match document::decoded(text).filter(|plain| split_mask(plain).is_some()) {
+                    Some(plain) => *text = BASE64_STANDARD.encode(self.text(&plain)),
+                    None if text.contains(STARS) => *text = self.text(text),
+                    None => {}
+                }
+            }
+            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item)),
+            Value::Object(members) => {
+                members.values_mut().for_each(|member| self.value(member));
+                if members.keys().any(|key| key.contains(STARS)) {
+                    let shown = |(key, member): (String, Value)| (self.text(&key), member);
+                    *members = std::mem::take(members).into_iter().map(shown).collect();
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn emphasis_follows_its_text() {
+        for (text, emphasized, expected) in [
+            (r#"a = "******(1)" -> "b""#, r#""b""#, [r"a = (sensitive value) -> ", r#""b""#, ""]),
+            (r#"a = "b" -> "******(1)""#, r#""******(1)""#, [r#"a = "b" -> "#, "(sensitive value)", ""]),
+            ("****(1):****(2)@x ****", "2", ["(sensitive value):", "(sensitive value 2)", "@x ****"]),
+        ] {
+            let start = text.find(emphasized).unwrap();
+            let emphasis = start..start + emphasized.len();
+            let mut line = Line { emphasis, ..Line::new(LineKind::Changed, 0, text.to_owned()) };
+            Placeholders::default().line(&mut line);
+            assert_eq!(line.parts(), expected);
+        }
+    }
+}
