@@ -30,6 +30,7 @@ mod load;
 mod logs;
 mod maintenance;
 mod manage;
+mod masking;
 mod module_cache;
 mod monitoring;
 mod onboarding;

@@ -207,6 +207,9 @@ pub(crate) struct RunDetails<'a> {
     review: Option<ReviewJson<'a>>,
     /// The plan's warnings and distinct edits; `null` without a plan.
     edits: Option<SnakeCase<'a, Edits>>,
+    /// Present only if the run has a plan, but its review cannot be built.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    review_error: Option<&'a str>,
     /// The status of each planned resource; `null` until the apply starts.
     apply_progress: Option<SnakeCase<'a, ApplyProgress>>,
     policy_checks: Vec<PolicyCheckJson<'a>>,
@@ -297,6 +300,7 @@ impl<'a> RunDetails<'a> {
             review: review.map(ReviewJson),
             edits: edits.map(SnakeCase),
             apply_progress: progress.map(SnakeCase),
+            review_error: None,
             policy_checks: policy_checks.collect(),
             task_results: task_results.collect(),
             events: events.collect(),
@@ -318,6 +322,10 @@ impl<'a> RunDetails<'a> {
             approvals: approvals.map(SnakeCase),
             ..self
         }
+    }
+
+    pub(crate) fn with_review_error(self, review_error: Option<&'a str>) -> Self {
+        Self { review_error, ..self }
     }
 }
 

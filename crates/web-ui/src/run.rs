@@ -4,7 +4,7 @@ use askama::Template;
 use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{CheckedPolicy, ClientError, LogPosition, PolicyCheck, Run, RunEvent, Stage};
+use client::{CheckedPolicy, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEvent, Stage};
 use jiff::Timestamp;
 use lifecycle::{Progress, State};
 use review::Review;
@@ -94,6 +94,8 @@ struct RunPage {
     confirmers: Vec<String>,
     can_retry: bool,
     review: Option<Review>,
+    /// Whether the plan's log stands in for its review.
+    is_unreviewable: bool,
     plan: PlanView,
     failed_policies: Vec<PolicyRow>,
     passed_policies: Vec<PolicyRow>,
@@ -138,17 +140,19 @@ async fn render(
     if run.workspace_id() != Some(&workspace.id) {
         return Err(Problem::not_found(format!("The workspace {} has no run {id}.", place.workspace)));
     }
-    let (checks, events, review) =
-        futures::try_join!(client.policy_checks(id), client.run_events(id), client.review(id))?;
     let filter = wanted.plan.filter()?;
-    let edits = if review.is_some() { client.edits(id, &filter).await? } else { None };
+    let (checks, events, planned) =
+        futures::try_join!(client.policy_checks(id), client.run_events(id), client.planned(id, &filter))?;
+    let is_unreviewable = planned == Planned::Unreviewable;
+    let (review, edits) = planned.into_parts();
     let stages = match run.relationships.task_stages.to_many() {
         [] => Vec::new(),
         _ => client.task_stages(id).await?,
     };
     let plan =
         PlanView::of(edits.unwrap_or_default(), &place.address(), wanted.plan, wanted.changes == "all");
-    let (tabs, log) = log(visitor, &run, wanted.log.as_deref()).await?;
+    let wanted_log = wanted.log.as_deref().or(is_unreviewable.then_some(Stage::Plan.as_str()));
+    let (tabs, log) = log(visitor, &run, wanted_log).await?;
     let steps = match &log {
         Some((stage, _)) => client.execution(id, *stage).await?,
         None => Vec::new(),
@@ -191,6 +195,7 @@ async fn render(
         place,
         run,
         review,
+        is_unreviewable,
         plan,
         moments,
         tabs,

@@ -51,6 +51,10 @@ impl AvailableActions {
             |has| review.map(|review| addresses(review, has, MAX_LISTED_DESTROYS)).unwrap_or_default();
         let ((destroyed, more_destroyed), (forgotten, more_forgotten)) =
             (listed(Action::destroys), listed(Action::forgets));
+        // Without a review, the plan's own count still warns of destructions.
+        let counted =
+            run.plan.as_ref().filter(|_| review.is_none()).and_then(|plan| plan.resources.destructions);
+        let more_destroyed = counted.and_then(|count| usize::try_from(count).ok()).unwrap_or(more_destroyed);
         let can_kill = run.is_canceling() && may.can_force_cancel;
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use apply_progress::ApplyProgress;
-use client::{PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
+use client::{
+    Client, ClientError, LogPosition, Planned, PolicyCheck, ResourceCounts, Run, RunEvent, Stage, TaskStage,
+};
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
@@ -18,6 +20,8 @@ use super::super::review::{self as reviewing, View};
 use super::super::{progress, terminal, time};
 use super::obstacles::{self, SHORT_SHA, shipped};
 
+const UNREVIEWABLE: &str = "Signalbox cannot build a review of this plan";
+
 /// A run with the related records that `run show` displays.
 pub(crate) struct RunReport {
     pub(crate) run: Run,
@@ -26,6 +30,8 @@ pub(crate) struct RunReport {
     events: Vec<RunEvent>,
     pub(crate) review: Option<Review>,
     edits: Option<Edits>,
+    /// The plan's log, if the daemon cannot build its review.
+    plan_log: Option<String>,
     view: View,
     overrides: Vec<RunOverride>,
     /// What an override of the order would ship.
@@ -47,6 +53,7 @@ pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit,
         let details =
             RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
         let details = details.with_controls(overrides, approvals.as_ref(), shown.origin.as_ref());
+        let details = details.with_review_error(shown.plan_log.as_ref().map(|_| UNREVIEWABLE));
         output.document(&WithUrl { document: details, url: &shown.url }, false)?;
     } else {
         output.print(&shown.render(Timestamp::now(), output.paint))?;
@@ -57,11 +64,11 @@ pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit,
 impl RunReport {
     pub(crate) async fn fetch(id: &str, view: View, context: &Context) -> Result<Self, Failure> {
         let client = &context.client;
-        let (run, checks, events, review) = tokio::try_join!(
+        let (run, checks, events, planned) = tokio::try_join!(
             client.run(id),
             client.policy_checks(id),
             client.run_events(id),
-            client.review(id)
+            client.planned(id, &view.filter)
         )?;
         // Skip the request for runs without run tasks.
         let tasks = match run.relationships.task_stages.to_many() {
@@ -69,7 +76,9 @@ impl RunReport {
             _ => client.task_stages(id).await?,
         };
         let progress = progress::fetch(client, &run).await;
-        let edits = if review.is_some() { client.edits(id, &view.filter).await? } else { None };
+        let plan_log =
+            if planned == Planned::Unreviewable { Some(plan_log(client, id).await?) } else { None };
+        let (review, edits) = planned.into_parts();
         let overrides = obstacles::fetch(&run, context).await?;
         let ships = run.signalbox.is_releasable || overrides.iter().any(|one| one.ships);
         // The run must stay readable while its repository is not.
@@ -87,6 +96,7 @@ impl RunReport {
             events,
             review,
             edits,
+            plan_log,
             view,
             commits: commits.unwrap_or_default(),
             progress,
@@ -195,7 +205,22 @@ impl RunReport {
             (None, Some(review)) => text += &reviewing::sections(review, usize::MAX, "", paint),
             (None, None) => {}
         }
+        if let Some(log) = &self.plan_log {
+            let heading = paint.with(paint::BAD, &format!("{UNREVIEWABLE}. This is the plan's log:"));
+            let _ = writeln!(text, "\n{heading}\n\n{}", terminal::text(log).trim_end());
+        }
         text
+    }
+}
+
+async fn plan_log(client: &Client, id: &str) -> Result<String, ClientError> {
+    let mut log = Vec::new();
+    loop {
+        let part = client.log_part(id, Stage::Plan, LogPosition::At(log.len() as u64)).await?;
+        if part.chunk.bytes.is_empty() {
+            return Ok(String::from_utf8_lossy(&log).into_owned());
+        }
+        log.extend(part.chunk.bytes);
     }
 }
 
@@ -480,6 +505,7 @@ mod tests {
             events: events.into(),
             review,
             edits: None,
+            plan_log: None,
             view: View::default(),
             overrides: vec![
                 serde_json::from_value(json!({ "code": "policy-failed", "effect": "It continues." }))
