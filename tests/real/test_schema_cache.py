@@ -258,7 +258,8 @@ def test_each_bypass_is_logged_once(daemon, moto):
 
 
 def test_a_failed_condition_does_not_repeat_the_plan(daemon, moto):
-    condition = 'condition = self.partition == ""\nerror_message = "This region is not supported: no schema for aws_vpc."'
+    message = "This region is not supported: no schema for aws_vpc."
+    condition = f'condition = self.partition == ""\nerror_message = "{message}"'
     declare(
         daemon,
         moto,
