@@ -110,7 +110,7 @@ resource "terraform_data" "role" {
     tags   = { for n in range(450) : "tag${1000 + n}" => local.v }
   }
 }
-resource "terraform_data" "copy" { input = { open = local.v, map = sensitive({ "SECRET-x7Kq29fLm${local.v}" = 1 }) } }
+resource "terraform_data" "copy" { input = { open = local.v, map = sensitive({ "SECRET-${local.v}" = 1 }) } }
 resource "terraform_data" "many" {
   count = local.v == 2 ? 21 : 0
 }

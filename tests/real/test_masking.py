@@ -11,7 +11,10 @@ resource "random_password" "db" {
   length  = 24
   special = false
 }
-resource "terraform_data" "copy" { input = "db://app:${nonsensitive(random_password.db.result)}@host" }
+resource "terraform_data" "copy" {
+  input = "db://app:${nonsensitive(random_password.db.result)}@host"
+  provisioner "local-exec" { command = "echo ${self.input}" }
+}
 output "password" {
   value     = random_password.db.result
   sensitive = true
@@ -30,7 +33,7 @@ def test_state_never_shows_a_generated_password(daemon, tmp_path, engine_name):
     for name in ("app", "imported"):
         daemon.workspace(name, {"main.tf": MAIN}, terraform=ENGINES[engine_name])
     daemon.start()
-    daemon.apply("app")
+    applied = daemon.apply("app")
     state = tmp_path / "app.tfstate"
     state.write_text(daemon.cli("state", "pull", "app").stdout)
     password = json.loads(state.read_text())["outputs"]["password"]["value"]
@@ -39,7 +42,7 @@ def test_state_never_shows_a_generated_password(daemon, tmp_path, engine_name):
     before_plan = shown(daemon, "imported")
     daemon.run("imported").expect("No Changes")
 
-    assert password not in before_plan
+    assert password not in before_plan + applied.log()
     assert ("after the workspace's next plan" in before_plan) == (engine_name == "terraform-1.5")
     for text in (shown(daemon, "app"), shown(daemon, "imported")):
         assert password not in text

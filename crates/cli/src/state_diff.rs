@@ -39,8 +39,8 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
         );
     } else if diff.hides_unmarked_resources && !diff.changes.is_empty() {
         output.note(
-            "The state does not say which values of some resources are sensitive, so all their values are hidden until a plan \
-             does. --show-unmarked shows them.",
+            "The state does not say which values of some resources are sensitive, so their values are hidden. \
+             --show-unmarked shows them.",
         );
     }
     output.print(&text)

@@ -84,6 +84,7 @@ fn check_root_module(request: &InstallRequest) -> Result<(), Bypass> {
 
 /// Asks the provider for its schemas, and stores them. A refusal is stored too, so that the package is asked only once.
 fn fill(how: &SchemaRequest, provider: &Path, stored: &Path, log: &dyn Fn(&str)) -> Result<(), Bypass> {
+    // Rename the file when the reader learns to serve more packages.
     let refusal = stored.with_extension("refused");
     if let Ok(reason) = fs::read_to_string(&refusal) {
         return Err(Bypass::new(reason));

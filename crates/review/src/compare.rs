@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use crate::pairing::{Pair, pairs};
-use crate::secrets::{Find, Secrets};
+use crate::secrets::Secrets;
 use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::side::Side;
 use crate::tree::{Item, Leaf, Node};
 use crate::{Json, LineKind};
 
-/// Compares the sides of a `change` object. The result is the member `root` of an object, if given.
-/// `find` finds the secrets that are not marked.
-pub(crate) fn change(change: &Json, root: Option<&str>, find: Option<Find<'_>>) -> Node {
+/// Compares the sides of a `change` object with complete marks. The result is the member `root` of an object, if given.
+pub(crate) fn change(change: &Json, root: Option<&str>, secrets: Secrets<'_>) -> Node {
     let side = |value, sensitive, unknown| Side {
         value: change.get(value).filter(|value| **value != Json::Null),
         sensitive: change.member(sensitive),
@@ -19,7 +18,6 @@ pub(crate) fn change(change: &Json, root: Option<&str>, find: Option<Find<'_>>) 
     };
     let before = side("before", "before_sensitive", &Json::Null);
     let after = side("after", "after_sensitive", change.member("after_unknown"));
-    let secrets = Secrets::new(find);
     let replacing = change.member("replace_paths").items();
     let mut comparison = Comparison { secrets, replacing, path: Vec::new(), source: Source::Plan };
     match root {

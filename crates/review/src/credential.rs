@@ -7,12 +7,31 @@ const MIN_BYTES: usize = 6;
 
 const SECRET_WORDS: [&str; 8] =
     ["password", "passwd", "passphrase", "secret", "token", "credential", "privatekey", "connectionstring"];
-const SECRET_ENDINGS: [&str; 4] = ["key", "pass", "pwd", "pin"];
-const IDENTIFIER_ENDINGS: [&str; 19] = [
+/// Most other keys, such as a `hash_key` or a `topologyKey`, only select something.
+const SECRET_ENDINGS: [&str; 15] = [
+    "cred",
+    "pass",
+    "pin",
+    "psk",
+    "pw",
+    "pwd",
+    "accesskey",
+    "accountkey",
+    "apikey",
+    "authkey",
+    "encryptionkey",
+    "licensekey",
+    "masterkey",
+    "sharedkey",
+    "signingkey",
+];
+const IDENTIFIER_ENDINGS: [&str; 22] = [
     "arn",
+    "bypass",
     "commit",
     "digest",
     "endpoint",
+    "existingsecret",
     "host",
     "id",
     "image",
@@ -28,6 +47,7 @@ const IDENTIFIER_ENDINGS: [&str; 19] = [
     "url",
     "user",
     "version",
+    "zone",
 ];
 
 /// What the name of an attribute, a key, a variable or a resource says about its value. Of several names, the greatest counts.
@@ -38,6 +58,8 @@ pub(crate) enum Name {
     Identifier,
     /// Such as `db_password`.
     Secret,
+    /// Such as `db_passwords`, which describes the members of a map too.
+    Secrets,
 }
 
 impl Name {
@@ -50,9 +72,18 @@ impl Name {
             (true, false) => Self::Identifier,
             // `secret_name` is harmless, but Vault's `secret_id` is not. The value decides.
             (true, true) => Self::Other,
-            (false, true) => Self::Secret,
-            (false, false) if SECRET_ENDINGS.iter().any(ends_with) => Self::Secret,
-            (false, false) => Self::Other,
+            (false, false) if singular != "key" && !SECRET_ENDINGS.iter().any(ends_with) => Self::Other,
+            // Credentials are a user name, a host and so on.
+            (false, _) if ["passwords", "tokens", "keys", "secrets"].iter().any(ends_with) => Self::Secrets,
+            (false, _) => Self::Secret,
+        }
+    }
+
+    /// The name of the member `key` of a value with this name.
+    pub(crate) fn of_member(self, key: &str) -> Self {
+        match (self, Self::of(key)) {
+            (Self::Secrets, Self::Other) => Self::Secret,
+            (_, own) => own,
         }
     }
 }
@@ -65,9 +96,11 @@ pub(crate) fn is_credential(name: Name, value: &str) -> bool {
         && !is_network
         && !value.starts_with("arn:")
         && match name {
-            Name::Secret => true,
+            Name::Secret | Name::Secrets => true,
             Name::Identifier => is_single && has_random_case(value),
-            Name::Other => is_single && (has_random_case(value) || has_random_digits(value)),
+            Name::Other => {
+                is_single && (has_random_case(value) || has_random_digits(value) || has_every_class(value))
+            }
         }
 }
 
@@ -83,6 +116,14 @@ fn has_random_case(value: &str) -> bool {
         && has(u8::is_ascii_uppercase)
         && bytes.len() >= if has_more_than_letters { 8 } else { 16 }
         && 5 * in_words < 3 * characters
+}
+
+/// Whether the value meets the usual rules for a password, as `Winter2026!` does.
+fn has_every_class(value: &str) -> bool {
+    let classes = [u8::is_ascii_lowercase, u8::is_ascii_uppercase, u8::is_ascii_digit, |byte: &u8| {
+        b"!#$%&?^".contains(byte)
+    }];
+    !value.contains(['=', '/', '{']) && classes.iter().all(|is| value.as_bytes().iter().any(is))
 }
 
 /// Random letters seldom form a run that is this long, and has this many vowels.
@@ -118,6 +159,8 @@ mod tests {
             ("adminPassword", "correct horse"),
             ("secret_string", "hunter2"),
             ("API_KEY", "hunter2"),
+            ("db_pw", "hunter2"),
+            ("value", "Winter2026!"),
             ("random_password", "hunter2"),
             ("result", "x7Kq-29fLm"),
             ("value", "Gen3rated99"),
@@ -135,6 +178,10 @@ mod tests {
         for (name, value) in [
             ("secret", "10.30.8.0/21"),
             ("password", "short"),
+            ("topologyKey", "kubernetes.io/hostname"),
+            ("bypass", "AzureServices"),
+            ("existingSecret", "app-db-creds"),
+            ("zone", "Z0413857YT73A0A8FRFF"),
             ("secret_name", "production"),
             ("tenant_id", "841771dc-11c9-bbc7-bcac-6a3945a69cd9"),
             ("image_tag", "0123456789abcdef0123456789abcdef01234567"),

@@ -7,6 +7,7 @@ use aho_corasick::AhoCorasick;
 
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use text::word;
 
 use crate::Json;
@@ -32,7 +33,7 @@ pub(crate) struct Finder {
 }
 
 impl Finder {
-    /// Finds each secret also as it is escaped inside JSON, and inside base64.
+    /// Finds each secret also as it is escaped inside JSON or a URL, and inside base64.
     pub(crate) fn new<'s>(secrets: impl IntoIterator<Item = &'s String>) -> Self {
         let spellings = |text: &String| {
             if word::is_ordinary(text.as_bytes()) {
@@ -42,7 +43,8 @@ impl Finder {
             let escaped = &quoted[1..quoted.len() - 1];
             let by_terraform =
                 escaped.replace('&', r"\u0026").replace('<', r"\u003c").replace('>', r"\u003e");
-            let plain = [text.clone(), escaped.to_owned(), by_terraform].map(|text| (text, Spelling::Plain));
+            let plain = [text.clone(), escaped.to_owned(), by_terraform, url_encoded(text)]
+                .map(|text| (text, Spelling::Plain));
             plain
                 .into_iter()
                 .chain(encodings(text).into_iter().map(|text| (text, Spelling::Encoded)))
@@ -83,6 +85,13 @@ impl Finder {
         };
         prefixes.find_overlapping_iter(text).filter_map(whole).collect()
     }
+}
+
+/// As Terraform's `urlencode` writes it.
+fn url_encoded(secret: &str) -> String {
+    const ESCAPED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b' ');
+    utf8_percent_encode(secret, ESCAPED).to_string().replace(' ', "+")
 }
 
 /// The letters of base64 that depend only on the secret, at each of its three possible offsets.

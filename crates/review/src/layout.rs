@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use crate::document::{self, MAX_INLINE_LEN, is_document};
 use crate::notation::{self, is_identifying, short};
 use crate::pairing::Move;
+use crate::placeholder::Placeholders;
 use crate::seen::{UNKNOWN, has_placeholder};
 use crate::tree::{Item, Leaf, Node};
-use crate::{Json, Line, LineKind, compare, context, placeholder, text_diff};
+use crate::{Json, Line, LineKind, compare, context, text_diff};
 
 /// JSON that is inside more documents is compared as text, which bounds the recursion.
 const MAX_NESTED_DOCUMENTS: usize = 3;
@@ -32,19 +33,19 @@ pub(crate) struct Edit {
     /// A hash of what the edit changes, and of what identifies the changed blocks, but not of other values.
     pub(crate) shape: u64,
     pub(crate) lines: Vec<Line>,
-    /// Whether it sets a value that Terraform shows, but that is masked. It may then differ from an edit with the same lines.
+    /// Whether it adds or removes a value that Terraform shows, but that is masked. It may then differ from an edit with the same lines.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_new_secret: bool,
+    pub(crate) changes_secret: bool,
 }
 
 /// The edits of a resource or an output.
-pub(crate) fn edits(root: &Node) -> Vec<Edit> {
+pub(crate) fn edits(root: &Node, placeholders: &mut Placeholders) -> Vec<Edit> {
     let mut layout = Layout::default();
     match root {
         Node::Object(_, members) => layout.changed_members(&flattened(members), 0),
         other => layout.node(Name::of("(all attributes)"), other, 0),
     }
-    layout.into_edits()
+    layout.into_edits(placeholders)
 }
 
 /// The lines for one value.
@@ -101,7 +102,7 @@ struct Layout {
 }
 
 impl Layout {
-    fn into_edits(self) -> Vec<Edit> {
+    fn into_edits(self, placeholders: &mut Placeholders) -> Vec<Edit> {
         let mut edits: Vec<Edit> = Vec::new();
         for (line, shape) in self.lines {
             if line.depth == 0 {
@@ -119,8 +120,8 @@ impl Layout {
             edit.lines.push(line);
         }
         for edit in &mut edits {
-            edit.has_new_secret = placeholder::replace_in_lines(&mut edit.lines);
-            placeholder::replace(&mut edit.path);
+            edit.changes_secret = placeholders.replace_in_lines(&mut edit.lines);
+            placeholders.replace(&mut edit.path);
         }
         edits
     }

@@ -24,6 +24,8 @@ const ALL: &Json = &Json::Bool(true);
 #[derive(Debug, Default)]
 pub(crate) struct Marked {
     pub(crate) credentials: BTreeSet<String>,
+    /// The marked strings that a plan replaces, each with its successor.
+    rotations: Vec<(String, String)>,
 }
 
 /// What a resource's type, name and instance key say about its attributes with generic names.
@@ -51,12 +53,40 @@ impl Marked {
                     if all.is_some() {
                         self.add_candidate(Name::Other, key);
                     }
-                    let name = if GENERIC_KEYS.contains(&key.as_str()) { generic } else { Name::of(key) };
+                    let name =
+                        if GENERIC_KEYS.contains(&key.as_str()) { generic } else { name.of_member(key) };
                     self.add(name, member, all.unwrap_or(marks.member(key)));
                 }
             }
             _ => {}
         }
+    }
+
+    /// Notes which of the marked strings in `before` are replaced.
+    pub(crate) fn add_rotations(&mut self, before: &Json, after: &Json, marks: &Json) {
+        if !marks.any_true() || before == after {
+            return;
+        }
+        let all = marks.covers(before).then_some(ALL);
+        match (before, after) {
+            (Json::Text(old), Json::Text(new)) => self.rotations.push((old.clone(), new.clone())),
+            (Json::Object(members), _) => {
+                for (key, member) in members {
+                    self.add_rotations(member, after.member(key), all.unwrap_or(marks.member(key)));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The credentials, and the values that they replace. A plan has the name of a variable only with its new value.
+    pub(crate) fn with_predecessors(mut self) -> BTreeSet<String> {
+        for (old, new) in std::mem::take(&mut self.rotations) {
+            if self.credentials.contains(&new) {
+                self.add_candidate(Name::Secret, &old);
+            }
+        }
+        self.credentials
     }
 
     fn add_text(&mut self, name: Name, text: &str) {
@@ -65,14 +95,14 @@ impl Marked {
         } else if let Some(plain) = document::decoded(text) {
             self.add_text(name, plain.trim());
         } else if text.contains('\n') {
-            self.add_lines(text);
+            self.add_lines(name, text);
         } else {
             self.add_value(name, text);
         }
     }
 
     /// Reads YAML, an environment file, a script or a private key.
-    fn add_lines(&mut self, text: &str) {
+    fn add_lines(&mut self, name: Name, text: &str) {
         let begins_key = |line: &str| line.contains("-----BEGIN ") && line.contains("PRIVATE KEY");
         if text.starts_with("-----") && text.lines().next().is_some_and(begins_key) {
             self.credentials.insert(text.to_owned());
@@ -89,7 +119,12 @@ impl Marked {
                 let (key, value) = (key.trim_matches([' ', '"', '\'']), value.trim());
                 let plain =
                     serde_json::from_str(value).unwrap_or_else(|_| value.trim_matches('\'').to_owned());
-                self.add_text(if GENERIC_KEYS.contains(&key) { named } else { Name::of(key) }, plain.trim());
+                let own = match key {
+                    "" => name,
+                    _ if GENERIC_KEYS.contains(&key) => named,
+                    _ => name.of_member(key),
+                };
+                self.add_text(own, plain.trim());
                 // What looks like a key can be a command, or base64 before its padding.
                 self.add_parts(Name::Other, key);
                 named = if key == "name" { Name::of(&plain) } else { Name::Other };
@@ -106,8 +141,8 @@ impl Marked {
 
     /// Finds credentials in a URL, a connection string or a command.
     fn add_parts(&mut self, name: Name, text: &str) {
-        // A secret's name describes all of it, and not each word.
-        let name = if name == Name::Secret { Name::Other } else { name };
+        // The name of a secret or a URL describes all of it, and not each word.
+        let name = if name >= Name::Secret || text.contains("://") { Name::Other } else { name };
         for part in text.split([' ', ';', '&', '?', ',', '"', '\'']) {
             let user = part.split_once("://").and_then(|(_, rest)| Some(rest.rsplit_once('@')?.0));
             if let Some((_, password)) = user.and_then(|user| user.split_once(':')) {

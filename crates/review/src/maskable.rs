@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::PlanSecrets;
 use crate::finder::Finder;
 use crate::state::State;
+use crate::{PlanMarks, PlanSecrets};
 
 /// The longest values beyond this total are left out, because a mask that is too large withholds the whole log.
 const MAX_BYTES: usize = 1 << 20;
@@ -22,7 +22,11 @@ impl Maskable {
     /// Reads the JSON of a plan, and a state file. Either may be empty or invalid.
     #[must_use]
     pub fn of(plan: &[u8], state: &[u8]) -> Self {
-        let state = State::parse(state).unwrap_or_default();
+        let mut state = State::parse(state).unwrap_or_default();
+        let mut marks = PlanMarks::default();
+        if state.lacks_marks() && marks.add(plan).is_ok() {
+            state.add_marks(&marks);
+        }
         let mut addresses = Vec::from_iter(state.addresses().cloned());
         let mut json = serde_json::Deserializer::from_slice(plan);
         let planned = PlanSecrets::scan(&mut json, &mut |_, (address, _), _| addresses.push(address));

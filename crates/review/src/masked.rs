@@ -12,6 +12,9 @@ pub(crate) const MASKED_NUMBER: &str = "(sensitive number ";
 /// The mask of the shortest secret.
 pub(crate) const STARS: &str = "****";
 
+/// An invisible character between a value's own asterisk and a mask.
+pub(crate) const BOUNDARY: char = '\u{2060}';
+
 /// Splits a text at its first numbered mask, such as `******(1)`. Asterisks without a number are the plan's own.
 pub(crate) fn split_mask(text: &str) -> Option<(&str, &str, &str)> {
     let mut from = 0;
@@ -21,7 +24,12 @@ pub(crate) fn split_mask(text: &str) -> Option<(&str, &str, &str)> {
         let number = rest.strip_prefix('(').unwrap_or_default();
         let after = number.trim_start_matches(|char: char| char.is_ascii_digit());
         if let Some(after) = after.strip_prefix(')').filter(|_| after.len() < number.len()) {
-            return Some((&text[..start], &text[start..text.len() - after.len()], after));
+            let before = &text[..start];
+            return Some((
+                before.strip_suffix(BOUNDARY).unwrap_or(before),
+                &text[start..text.len() - after.len()],
+                after,
+            ));
         }
         from = text.len() - rest.len();
     }
@@ -29,7 +37,7 @@ pub(crate) fn split_mask(text: &str) -> Option<(&str, &str, &str)> {
 
 /// An address in the same form, whether or not its plan was read [for a diff](MaskedPlan::for_diff).
 pub(crate) fn without_first_numbers(address: &str) -> String {
-    address.replace("*(1)", "*")
+    address.replace("*(1)", "*").replace(BOUNDARY, "")
 }
 
 /// Reads a masked plan, in which the second distinct secret of a length is followed by `(2)`, and so on.
@@ -90,15 +98,23 @@ impl<R: Read> MaskedPlan<R> {
     }
 
     fn stars(&mut self) -> io::Result<String> {
-        let secret = self.take_while(|_, masked| masked == b'*')?;
-        if secret.iter().all(|byte| *byte == b'*') {
-            return Ok("*".repeat(secret.len()));
+        let original = self.take_while(|_, masked| masked == b'*')?;
+        // The asterisks beside a secret are the value's own, such as the wildcard of a policy.
+        let is_secret = |byte: &u8| *byte != b'*';
+        let Some((first, last)) =
+            original.iter().position(is_secret).zip(original.iter().rposition(is_secret))
+        else {
+            return Ok("*".repeat(original.len()));
+        };
+        let mut shown = "*".repeat(first);
+        shown.extend((first > 0 && self.is_for_diff).then_some(BOUNDARY));
+        let length = (last + 1 - first).max(STARS.len());
+        shown += &"*".repeat(length);
+        let ordinal = self.ordinal(length, original[first..=last].to_vec());
+        if ordinal > 1 || self.is_for_diff {
+            shown += &format!("({ordinal})");
         }
-        let stars = "*".repeat(secret.len().max(STARS.len()));
-        Ok(match self.ordinal(stars.len(), secret) {
-            1 if !self.is_for_diff => stars,
-            ordinal => format!("{stars}({ordinal})"),
-        })
+        Ok(shown + &"*".repeat(original.len() - last - 1))
     }
 
     fn number(&mut self) -> io::Result<String> {
@@ -154,6 +170,14 @@ mod tests {
         let read = io::read_to_string(MaskedPlan::new(original.as_bytes(), masked.as_bytes()).for_diff());
         assert_eq!(read.unwrap(), r#"["*******(1) *****","****(1)"]"#);
         assert_eq!(split_mask("***** ****() ****(12)!"), Some(("***** ****() ", "****(12)", "!")));
+    }
+
+    #[test]
+    fn wildcards_beside_a_secret_are_kept() {
+        let read = MaskedPlan::new(&b"hunter1 *hunter1*"[..], &b"******* *********"[..]).for_diff();
+        let read = io::read_to_string(read).unwrap();
+        let (_, first, rest) = split_mask(&read).unwrap();
+        assert_eq!(split_mask(rest), Some((" *", first, "*")));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Replaces masks with the placeholders that a reader sees.
 //!
 //! Values are compared with their masks, which differ if the secrets do. A mask would reveal the length of its secret, so a
-//! finished diff has `(sensitive value)` instead, and `(sensitive value 2)` for another secret in the same edit.
+//! finished diff has `(sensitive value)` instead, and `(sensitive value 2)` for the plan's next secret.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -13,9 +13,12 @@ use crate::masked::{STARS, split_mask};
 use crate::seen::SENSITIVE;
 use crate::{Line, LineKind, Seen, ValueChange, document};
 
-/// Numbers the secrets of one edit.
+/// Numbers the secrets of one plan or state, in the order in which they are shown.
 #[derive(Default)]
-pub(crate) struct Placeholders(HashMap<String, usize>);
+pub(crate) struct Placeholders {
+    numbers: HashMap<String, usize>,
+    is_unnumbered: bool,
+}
 
 fn masks(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
@@ -29,61 +32,62 @@ pub(crate) fn is_mask(text: &str) -> bool {
     matches!(split_mask(text), Some(("", _, "")))
 }
 
-/// Replaces the masks in a text that is not part of a diff.
-pub(crate) fn replace(text: &mut String) {
-    if text.contains(STARS) {
-        *text = Placeholders::default().text(text);
-    }
-}
-
-/// Replaces the masks in the lines of an edit. Returns whether the edit sets a secret that the old value lacks.
-pub(crate) fn replace_in_lines(lines: &mut [Line]) -> bool {
-    if !lines.iter().any(|line| line.text.contains(STARS)) {
-        return false;
-    }
-    let has_new_secret = has_new_secret(lines);
-    let mut placeholders = Placeholders::default();
-    // Changed lines get their numbers first, so that those do not depend on the context.
-    for is_change in [true, false] {
-        for line in lines.iter_mut().filter(|line| line.kind.is_change() == is_change) {
-            placeholders.line(line);
-            line.note = placeholders.text(&line.note);
-        }
-    }
-    has_new_secret
-}
-
-/// Replaces the masks in a changed value.
-pub(crate) fn replace_in_change(change: &mut ValueChange) {
-    let mut placeholders = Placeholders::default();
-    change.path = placeholders.text(&change.path);
-    for side in [&mut change.before, &mut change.after] {
-        match side {
-            Seen::Known(Value::String(text)) if is_mask(text) => *side = Seen::Sensitive,
-            Seen::Known(value) => placeholders.value(value),
-            _ => {}
-        }
-    }
-}
-
-fn has_new_secret(lines: &[Line]) -> bool {
+fn changes_secret(lines: &[Line]) -> bool {
     let (mut old, mut new) = (BTreeSet::new(), BTreeSet::new());
     for Line { kind, text, .. } in lines {
         let (before, after) = match kind {
             LineKind::Added => ("", text.as_str()),
-            LineKind::Changed => text.split_once(" -> ").unwrap_or((text, "")),
-            _ => (text.as_str(), ""),
+            LineKind::Removed => (text.as_str(), ""),
+            LineKind::Changed => text.split_once(" -> ").unwrap_or((text, text)),
+            LineKind::Unchanged | LineKind::Folded => ("", ""),
         };
         old.extend(masks(before));
         new.extend(masks(after));
     }
-    !new.is_subset(&old)
+    old != new
 }
 
 impl Placeholders {
+    /// For values that are not compared with others.
+    pub(crate) fn unnumbered() -> Self {
+        Self { is_unnumbered: true, ..Self::default() }
+    }
+
+    /// Replaces the masks in a text that is not part of a diff.
+    pub(crate) fn replace(&mut self, text: &mut String) {
+        if text.contains(STARS) {
+            *text = self.text(text);
+        }
+    }
+
+    /// Replaces the masks in the lines of an edit. Returns whether the edit adds or removes a secret.
+    pub(crate) fn replace_in_lines(&mut self, lines: &mut [Line]) -> bool {
+        if !lines.iter().any(|line| line.text.contains(STARS)) {
+            return false;
+        }
+        let changes_secret = changes_secret(lines);
+        for line in lines {
+            self.line(line);
+            self.replace(&mut line.note);
+        }
+        changes_secret
+    }
+
+    /// Replaces the masks in a changed value.
+    pub(crate) fn replace_in_change(&mut self, change: &mut ValueChange) {
+        self.replace(&mut change.path);
+        for side in [&mut change.before, &mut change.after] {
+            match side {
+                Seen::Known(Value::String(text)) if is_mask(text) => *side = Seen::Sensitive,
+                Seen::Known(value) => self.value(value),
+                _ => {}
+            }
+        }
+    }
+
     fn of(&mut self, mask: &str) -> String {
-        let next = self.0.len() + 1;
-        match self.0.entry(mask.to_owned()).or_insert(next) {
+        let next = if self.is_unnumbered { 1 } else { self.numbers.len() + 1 };
+        match self.numbers.entry(mask.to_owned()).or_insert(next) {
             1 => SENSITIVE.to_owned(),
             number => format!("(sensitive value {number})"),
         }

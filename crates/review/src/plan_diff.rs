@@ -6,13 +6,14 @@ use std::io::Read;
 use serde::{Deserialize, Serialize};
 
 use crate::layout::Edit;
+use crate::placeholder::Placeholders;
 use crate::read::{Plan, describe};
 use crate::resource_diff::ResourceDiff;
-use crate::secrets::Find;
+use crate::secrets::Secrets;
 use crate::seen::{SENSITIVE, has_placeholder};
 use crate::{
     Action, Change, Error, FailedCheck, Filter, Line, LineKind, PlanSecrets, PlanSteps, Review, Step,
-    StepKind, ValueChange, Warning, placeholder,
+    StepKind, ValueChange, Warning,
 };
 
 /// Everything that a plan does.
@@ -81,7 +82,7 @@ impl Entry {
 }
 
 impl PlanDiff {
-    /// A larger plan is not read into memory, and gets only an [outline](Self::outline).
+    /// A larger plan is not read into memory, and gets only its steps, without their diffs.
     pub const MAX_PLAN_BYTES: u64 = 64 << 20;
     /// The limit on the diffs of one plan.
     pub const MAX_DIFF_BYTES: usize = 4 << 20;
@@ -95,9 +96,10 @@ impl PlanDiff {
         let secrets = PlanSecrets::scan(&mut serde_json::Deserializer::from_slice(json), &mut |_, _, _| {})?;
         secrets.hide(review.free_texts_mut());
         let (mut diffs, mut bytes) = (Vec::new(), 0);
-        let mut add = |diff: &mut dyn FnMut(Option<Find<'_>>) -> ResourceDiff| {
+        let mut placeholders = Placeholders::default();
+        let mut add = |diff: &mut dyn FnMut(Secrets<'_>, &mut Placeholders) -> ResourceDiff| {
             if bytes <= max_bytes {
-                let diff = secrets.with(diff);
+                let diff = secrets.with(|secrets| diff(secrets, &mut placeholders));
                 bytes += diff.bytes();
                 diffs.extend((bytes <= max_bytes).then_some(diff));
             }
@@ -105,15 +107,19 @@ impl PlanDiff {
         for (change, source) in review.changes.iter_mut().zip(&sources.changes) {
             let mut json = source.parse();
             describe(change, &json, false);
-            add(&mut |find| ResourceDiff::of_resource(change, std::mem::take(&mut json), find));
+            add(&mut |secrets, shown| {
+                ResourceDiff::of_resource(change, std::mem::take(&mut json), secrets, shown)
+            });
         }
         for (at, change) in review.relevant_drift() {
-            add(&mut |find| ResourceDiff::of_resource(change, sources.drift[at].parse(), find));
+            add(&mut |secrets, shown| {
+                ResourceDiff::of_resource(change, sources.drift[at].parse(), secrets, shown)
+            });
         }
         for (output, source) in review.outputs.iter().zip(&sources.outputs) {
-            add(&mut |find| ResourceDiff::of_output(&output.name, &source.parse(), find));
+            add(&mut |secrets, shown| ResourceDiff::of_output(&output.name, &source.parse(), secrets, shown));
         }
-        let mut plan = Self::outline(&review);
+        let mut plan = Self::outline(&review, &mut placeholders);
         for (entry, ResourceDiff { identity, edits, values }) in plan.entries.iter_mut().zip(diffs) {
             (entry.identity, entry.edits, entry.values) = (identity, Some(edits), values);
         }
@@ -134,12 +140,11 @@ impl PlanDiff {
         if review.free_texts_mut().next().is_some() {
             PlanSecrets::read(open())?.hide(review.free_texts_mut());
         }
-        Ok(Self::outline(&review))
+        Ok(Self::outline(&review, &mut Placeholders::default()))
     }
 
     /// The steps of a plan, without their diffs.
-    #[must_use]
-    pub fn outline(review: &Review) -> Self {
+    fn outline(review: &Review, placeholders: &mut Placeholders) -> Self {
         let changes = review.changes.iter().enumerate();
         let mut entries: Vec<_> =
             changes.map(|(at, change)| Entry::of_change(StepKind::Resource, at, change)).collect();
@@ -171,7 +176,7 @@ impl PlanDiff {
         }));
         let mut plan =
             Self { entries, warnings: review.failed_checks.iter().flat_map(FailedCheck::warnings).collect() };
-        plan.replace_masks();
+        plan.replace_masks(placeholders);
         plan
     }
 
@@ -236,13 +241,13 @@ impl PlanDiff {
             .chain(checks)
     }
 
-    fn replace_masks(&mut self) {
-        self.addresses_mut().for_each(placeholder::replace);
-        self.warnings.iter_mut().for_each(|warning| placeholder::replace(&mut warning.detail));
+    fn replace_masks(&mut self, placeholders: &mut Placeholders) {
+        self.addresses_mut().for_each(|text| placeholders.replace(text));
+        self.warnings.iter_mut().for_each(|warning| placeholders.replace(&mut warning.detail));
         self.entries
             .iter_mut()
             .filter_map(|entry| entry.previous_address.as_mut())
-            .for_each(placeholder::replace);
+            .for_each(|text| placeholders.replace(text));
     }
 }
 
@@ -258,7 +263,7 @@ fn without_values(Edit { mut path, shape, lines, .. }: Edit) -> Edit {
         path,
         shape,
         lines: vec![Line::new(LineKind::Changed, 0, format!("{:x}{sensitive}", hasher.finish()))],
-        has_new_secret: false,
+        changes_secret: false,
     }
 }
 

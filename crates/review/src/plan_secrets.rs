@@ -11,8 +11,9 @@ use serde_json::value::RawValue;
 use crate::credential::Name;
 use crate::finder::Finder;
 use crate::marked::{Marked, name_of_resource};
+use crate::placeholder::Placeholders;
 use crate::read::Source;
-use crate::secrets::{Find, Secrets};
+use crate::secrets::{Numbers, Secrets};
 use crate::sensitive::SIDES;
 use crate::{Error, Json, placeholder};
 
@@ -30,6 +31,7 @@ type Each<'e> = &'e mut dyn FnMut(&str, Key, Source);
 pub struct PlanSecrets {
     pub(crate) texts: BTreeSet<String>,
     finder: Finder,
+    numbers: Numbers,
 }
 
 impl PlanSecrets {
@@ -44,33 +46,36 @@ impl PlanSecrets {
     pub(crate) fn scan<'de, D: Deserializer<'de>>(json: D, each: Each<'_>) -> Result<Self, D::Error> {
         let mut scan = Scan { marked: Marked::default(), each };
         json.deserialize_map(&mut scan)?;
-        let mut texts = scan.marked.credentials;
+        let mut texts = scan.marked.with_predecessors();
         // A masked secret is already hidden everywhere.
         texts.retain(|text| !placeholder::is_mask(text) && !text.trim_matches('*').is_empty());
-        Ok(Self { finder: Finder::new(&texts), texts })
+        Ok(Self { finder: Finder::new(&texts), texts, numbers: Numbers::default() })
     }
 
-    /// Calls `read` with what finds the credentials, if there are any.
-    pub(crate) fn with<T>(&self, read: impl FnOnce(Option<Find<'_>>) -> T) -> T {
-        read((!self.finder.is_empty()).then_some(&|text| self.finder.matches(text)))
+    /// Calls `read` with what masks the credentials.
+    pub(crate) fn with<T>(&self, read: impl FnOnce(Secrets<'_>) -> T) -> T {
+        let find = |text: &str| self.finder.matches(text);
+        read(if self.finder.is_empty() { Secrets::default() } else { Secrets::new(&find, &self.numbers) })
     }
 
     /// Replaces each credential in these texts with a placeholder.
     pub fn hide<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
+        let mut placeholders = Placeholders::default();
         for text in texts {
-            if let Some(hidden) = self.with(|find| Secrets::new(find).hidden(text)) {
+            if let Some(hidden) = self.with(|secrets| secrets.hidden(text)) {
                 *text = hidden;
-                placeholder::replace(text);
+                placeholders.replace(text);
             }
         }
     }
 
-    /// Masks the credentials in the strings of these values. Different credentials get different masks.
-    pub fn mask<'v>(&self, values: impl IntoIterator<Item = &'v mut Json>) {
-        self.with(|find| {
-            let secrets = Secrets::new(find);
-            values.into_iter().filter(|_| find.is_some()).for_each(|value| secrets.hide_in(value));
-        });
+    /// Masks the credentials in the values of a `change` object. Different credentials get different masks.
+    pub fn mask(&self, change: &mut Json) {
+        let Json::Object(members) = change else { return };
+        let is_value = |key: &str| !self.finder.is_empty() && !matches!(key, "actions" | "replace_paths");
+        for (_, value) in members.iter_mut().filter(|(key, _)| is_value(key)) {
+            self.with(|secrets| secrets.hide_in(value));
+        }
     }
 }
 
@@ -96,6 +101,11 @@ impl Scan<'_> {
             for (value, marks) in SIDES {
                 self.marked.add(name, change.member(value), change.member(marks));
             }
+            self.marked.add_rotations(
+                change.member("before"),
+                change.member("after"),
+                change.member("before_sensitive"),
+            );
         }
         (self.each)(list, key, source);
     }
@@ -120,7 +130,12 @@ impl<'de> Visitor<'de> for &mut Scan<'_> {
                 OUTPUTS => {
                     let outputs: Option<BTreeMap<String, Box<RawValue>>> = map.next_value()?;
                     for (name, change) in outputs.unwrap_or_default() {
-                        self.change(OUTPUTS, (name.clone(), None), Name::of(&name), Source { change });
+                        self.change(
+                            OUTPUTS,
+                            (name.clone(), None),
+                            Name::of(&name),
+                            Source { resource_type: String::new(), change },
+                        );
                     }
                 }
                 "variables" => values = map.next_value()?,
@@ -220,7 +235,7 @@ impl<'de> Visitor<'de> for Resources<'_, '_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
         while let Some(Resource { address, kind, name, index, deposed, change }) = list.next_element()? {
             let name = name_of_resource(&kind, &name, &index);
-            self.scan.change(self.list, (address, deposed), name, Source { change });
+            self.scan.change(self.list, (address, deposed), name, Source { resource_type: kind, change });
         }
         Ok(())
     }

@@ -13,8 +13,7 @@ use crate::counts::Counts;
 use crate::invocation::{Deferred, RawInvocation};
 use crate::notation::path_text;
 use crate::relevance::{Reference, Relevance, drifted_attributes};
-use crate::sensitive::shorten_replace_paths;
-use crate::{Json, Review};
+use crate::{Json, Review, complete_marks};
 
 /// The mode of resources that OpenTofu lists in a plan, although they exist only during a run.
 pub(crate) const EPHEMERAL: &str = "ephemeral";
@@ -43,6 +42,8 @@ pub(crate) struct Plan<const VALUES: bool> {
 
 /// The `change` object of a resource or an output.
 pub(crate) struct Source {
+    /// Empty for an output.
+    pub(crate) resource_type: String,
     pub(crate) change: Box<RawValue>,
 }
 
@@ -156,6 +157,8 @@ struct Resource {
     previous_address: Option<String>,
     deposed: Option<String>,
     action_reason: Option<String>,
+    #[serde(default, rename = "type")]
+    kind: String,
     change: Box<RawValue>,
 }
 
@@ -183,7 +186,7 @@ impl Importing {
 impl Resource {
     /// The change, without what [`describe`] adds.
     fn change(self, head: ChangeHead) -> Option<(Change, Source)> {
-        let Self { address, previous_address, deposed, action_reason, change: source, .. } = self;
+        let Self { address, previous_address, deposed, action_reason, kind, change: source, .. } = self;
         let previous_address = previous_address.filter(|previous| *previous != address);
         let change = Change {
             address,
@@ -197,14 +200,15 @@ impl Resource {
             also_changed: Vec::new(),
             relevant_attributes: None,
         };
-        Some((change, Source { change: source }))
+        Some((change, Source { resource_type: kind, change: source }))
     }
 }
 
 impl Source {
+    /// Parses the change, and completes its marks.
     pub(crate) fn parse(&self) -> Json {
         let mut change = Json::of(&self.change);
-        shorten_replace_paths(&mut change);
+        complete_marks(&mut change, &self.resource_type);
         change
     }
 }
@@ -314,7 +318,7 @@ impl<'de, const VALUES: bool> Visitor<'de> for Outputs<VALUES> {
                 Some(_) => OutputAction::Update,
             };
             self.list.push(OutputChange { name, action });
-            self.sources.extend(VALUES.then(|| Source { change }));
+            self.sources.extend(VALUES.then(|| Source { resource_type: String::new(), change }));
         }
         Ok(self)
     }

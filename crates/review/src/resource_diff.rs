@@ -2,9 +2,10 @@
 
 use crate::layout::{self, Edit};
 use crate::notation::short;
-use crate::secrets::Find;
+use crate::placeholder::Placeholders;
+use crate::secrets::Secrets;
 use crate::tree::Node;
-use crate::{Action, Change, Json, Seen, ValueChange, compare, placeholder};
+use crate::{Action, Change, Json, Seen, ValueChange, compare};
 
 /// The attributes that Terraform prints even if they do not change.
 const IDENTITY: [&str; 3] = ["id", "name", "tags"];
@@ -31,12 +32,26 @@ impl ResourceDiff {
         self.identity.len() + lines.chain(texts).sum::<usize>()
     }
 
-    pub(crate) fn of_output(name: &str, json: &Json, secrets: Option<Find<'_>>) -> Self {
+    pub(crate) fn of_output(
+        name: &str,
+        json: &Json,
+        secrets: Secrets<'_>,
+        placeholders: &mut Placeholders,
+    ) -> Self {
         let tree = compare::change(json, Some(name), secrets);
-        Self { identity: String::new(), edits: layout::edits(&tree), values: tree.values() }
+        Self {
+            identity: String::new(),
+            edits: layout::edits(&tree, placeholders),
+            values: tree.values(placeholders),
+        }
     }
 
-    pub(crate) fn of_resource(change: &Change, mut json: Json, secrets: Option<Find<'_>>) -> Self {
+    pub(crate) fn of_resource(
+        change: &Change,
+        mut json: Json,
+        secrets: Secrets<'_>,
+        placeholders: &mut Placeholders,
+    ) -> Self {
         if let (Action::Forget, Json::Object(sides)) = (&change.action, &mut json) {
             // The resource itself stays as it is.
             for (before, after) in [("before", "after"), ("before_sensitive", "after_sensitive")] {
@@ -45,7 +60,8 @@ impl ResourceDiff {
             }
         }
         let mut tree = compare::change(&json, None, secrets);
-        let (values, mut identity, mut context) = (tree.values(), String::new(), Vec::new());
+        let values = tree.values(placeholders);
+        let (mut identity, mut context) = (String::new(), Vec::new());
         if let Node::Object(_, members) = &mut tree {
             identity = identity_of(members);
             if change.import_id.is_some() || change.action == Action::Forget {
@@ -59,9 +75,9 @@ impl ResourceDiff {
                 });
             }
         }
-        let mut edits = layout::edits(&tree);
-        placeholder::replace_in_lines(&mut context);
-        placeholder::replace(&mut identity);
+        let mut edits = layout::edits(&tree, placeholders);
+        placeholders.replace_in_lines(&mut context);
+        placeholders.replace(&mut identity);
         edits.extend((!context.is_empty()).then(|| Edit { lines: context, ..Edit::default() }));
         Self { identity, edits, values }
     }

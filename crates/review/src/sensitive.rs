@@ -6,8 +6,8 @@ use crate::masked::MASKED_NUMBER;
 /// Each side of a change, with the member that marks its sensitive parts.
 pub(crate) const SIDES: [(&str, &str); 2] = [("before", "before_sensitive"), ("after", "after_sensitive")];
 
-/// Prepares a `change` object for the redacted plan: adds the sensitivity marks that terraform leaves out, and shortens its
-/// `replace_paths`. `resource_type` is empty for an output.
+/// Adds the sensitivity marks that terraform leaves out to a `change` object, and shortens its `replace_paths`.
+/// `resource_type` is empty for an output.
 pub fn complete_marks(change: &mut Json, resource_type: &str) {
     let Json::Object(members) = change else { return };
     let mut output_was_sensitive = false;
@@ -15,7 +15,7 @@ pub fn complete_marks(change: &mut Json, resource_type: &str) {
         let Some(mut marks) = members.remove(name) else { continue };
         let value = members.get(side).unwrap_or(&Json::Null);
         mark_masked_numbers(value, &mut marks);
-        // `terraform_data.output` is an unmarked copy of `input`.
+        // `terraform_data.output` only repeats `input`, so hiding it hides no edit.
         if resource_type == "terraform_data"
             && let Json::Object(marks) = &mut marks
         {
@@ -36,7 +36,7 @@ pub fn complete_marks(change: &mut Json, resource_type: &str) {
 }
 
 /// Shortens each path that leads into a sensitive value, whose keys are sensitive too.
-pub(crate) fn shorten_replace_paths(change: &mut Json) {
+fn shorten_replace_paths(change: &mut Json) {
     let Json::Object(members) = change else { return };
     if let Some(mut paths) = members.remove("replace_paths") {
         if let Json::List(paths) = &mut paths {

@@ -11,10 +11,10 @@ use crate::finder::Finder;
 use crate::marked::{Marked, name_of_resource};
 use crate::placeholder::Placeholders;
 use crate::plan_marks::Paths;
-use crate::secrets::Find;
+use crate::secrets::{Find, Numbers, Secrets};
 use crate::state_marks::{has_unmarked_secret, mark_names, mark_path, stores_schema_marks, without_types};
 use crate::tree::{Node, plain};
-use crate::{Json, Line, LineKind, PlanMarks, Seen, ValueChange, compare, layout};
+use crate::{Json, Line, LineKind, PlanMarks, Seen, ValueChange, compare, complete_marks, layout};
 
 /// The paths under which changes of an instance's status and provider are listed.
 pub const METADATA: [&str; 2] = ["(status)", "(provider)"];
@@ -92,6 +92,8 @@ struct Instance<'s> {
     /// Whether its engine also stores the marks that come from a provider's schema.
     #[serde(skip)]
     has_schema_marks: bool,
+    #[serde(skip)]
+    is_data_source: bool,
     /// The marks that a plan has added.
     #[serde(skip)]
     planned_marks: Option<Paths>,
@@ -163,9 +165,10 @@ impl<'s> State<'s> {
         for Resource { module, mode, kind, name, provider, instances } in file.resources.unwrap_or_default() {
             let module =
                 module.filter(|module| !module.is_empty()).map(|module| module + ".").unwrap_or_default();
+            let is_data_source = mode == "data";
             let has_schema_marks =
-                stores_schema_marks(&version, provider.as_deref().unwrap_or_default(), mode == "data");
-            let mode = if mode == "data" { "data." } else { "" };
+                stores_schema_marks(&version, provider.as_deref().unwrap_or_default(), is_data_source);
+            let mode = if is_data_source { "data." } else { "" };
             for instance in instances.unwrap_or_default() {
                 let mut address = format!("{module}{mode}{kind}.{name}");
                 if let key @ (Json::Number(_) | Json::Text(_)) = &instance.index_key {
@@ -175,7 +178,8 @@ impl<'s> State<'s> {
                     address += &format!(" (deposed {key})");
                 }
                 let (kind, name, provider) = (kind.clone(), name.clone(), provider.clone());
-                let instance = Instance { kind, name, provider, has_schema_marks, ..instance };
+                let instance =
+                    Instance { kind, name, provider, has_schema_marks, is_data_source, ..instance };
                 state.instances.insert(address, instance);
             }
         }
@@ -199,6 +203,11 @@ impl<'s> State<'s> {
     #[must_use]
     pub fn lacks_marks(&self) -> bool {
         self.instances.values().any(Instance::lacks_marks)
+    }
+
+    /// Whether a managed resource lacks marks. Any other resource may then hold a copy of its credentials.
+    fn has_unknown_credentials(&self) -> bool {
+        self.instances.values().any(|instance| !instance.is_data_source && instance.lacks_marks())
     }
 
     /// Gives a plan's marks to the instances that may lack some.
@@ -228,7 +237,7 @@ impl<'s> State<'s> {
         let instance =
             self.instances.get(address).or_else(|| Some(self.instances.iter().find(is_deposed)?.1));
         let instance = instance.ok_or(NotShown::Absent)?;
-        if instance.lacks_marks() {
+        if instance.lacks_marks() || self.has_unknown_credentials() {
             return Err(NotShown::Unmarked);
         }
         let (object, credentials) = (instance.object(), Finder::new(&self.credentials()));
@@ -244,12 +253,13 @@ impl<'s> State<'s> {
             _ => None,
         });
         let values = Json::Object(set.collect());
-        let lines =
-            layout::edits(&compare::redacted(None, Some(&values))).into_iter().flat_map(|edit| edit.lines);
+        let mut placeholders = Placeholders::unnumbered();
+        let lines = layout::edits(&compare::redacted(None, Some(&values)), &mut placeholders)
+            .into_iter()
+            .flat_map(|edit| edit.lines);
         let lines = lines.map(|line| Line { kind: LineKind::Unchanged, ..line }).collect();
         let mut values = plain(&values);
-        let attributes = values.as_object_mut().into_iter().flat_map(|all| all.values_mut());
-        attributes.for_each(|value| Placeholders::default().value(value));
+        placeholders.value(&mut values);
         Ok(Attributes { status, provider, values, lines })
     }
 
@@ -258,6 +268,7 @@ impl<'s> State<'s> {
     pub fn changes_since(&self, earlier: &Self) -> Vec<(String, &'static str, Vec<ValueChange>)> {
         let credentials = Finder::new(&(&earlier.credentials() | &self.credentials()));
         let (before, after) = (earlier.objects(), self.objects());
+        let hides_all = earlier.has_unknown_credentials() || self.has_unknown_credentials();
         let mut changes = Vec::new();
         for address in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
             let sides = [before.get(address), after.get(address)];
@@ -268,16 +279,16 @@ impl<'s> State<'s> {
                 _ => "changed",
             };
             let [mut old, mut new] = sides.map(|side| side.cloned().unwrap_or_default());
-            if [earlier, self]
-                .iter()
-                .any(|state| state.instances.get(address).is_some_and(Instance::lacks_marks))
-            {
+            let lacks_marks = |state: &Self| state.instances.get(address).is_some_and(Instance::lacks_marks);
+            if hides_all || lacks_marks(earlier) || lacks_marks(self) {
                 old.mark_all();
                 new.mark_all();
             }
-            let values =
-                [metadata_changes(&old, &new), tree(old, new, &|text| credentials.matches(text)).values()]
-                    .concat();
+            let values = [
+                metadata_changes(&old, &new),
+                tree(old, new, &|text| credentials.matches(text)).values(&mut Placeholders::default()),
+            ]
+            .concat();
             if action != "changed" || !values.is_empty() {
                 changes.push((address.clone(), action, values));
             }
@@ -343,5 +354,7 @@ fn tree(old: Object, new: Object, find: Find<'_>) -> Node {
         ("after", new.value),
         ("after_sensitive", new.marks),
     ];
-    compare::change(&Json::Object(sides.map(|(name, side)| (name.to_owned(), side)).into()), None, Some(find))
+    let mut change = Json::Object(sides.map(|(name, side)| (name.to_owned(), side)).into());
+    complete_marks(&mut change, &old.kind.max(new.kind));
+    compare::change(&change, None, Secrets::new(find, &Numbers::default()))
 }

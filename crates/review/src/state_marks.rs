@@ -21,7 +21,7 @@ pub(crate) fn stores_schema_marks(version: &str, provider: &str, is_data_source:
 pub(crate) fn has_unmarked_secret(name: Name, value: &Json) -> bool {
     match value {
         Json::Text(text) => {
-            name == Name::Secret && is_credential(name, text) && !text::word::is_ordinary(text.as_bytes())
+            name >= Name::Secret && is_credential(name, text) && !text::word::is_ordinary(text.as_bytes())
         }
         Json::List(items) => items.iter().any(|item| has_unmarked_secret(name, item)),
         Json::Object(members) => members.iter().any(|(key, member)| {

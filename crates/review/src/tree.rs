@@ -4,8 +4,9 @@ use serde_json::Value;
 
 use crate::notation::path_text;
 use crate::pairing::Move;
+use crate::placeholder::Placeholders;
 use crate::seen::{SENSITIVE, UNKNOWN};
-use crate::{Json, LineKind, Seen, ValueChange, placeholder};
+use crate::{Json, LineKind, Seen, ValueChange};
 
 /// In its values, `Json::Opaque` is the placeholder for a sensitive or unknown part. Strings can have masks.
 pub(crate) enum Node {
@@ -43,10 +44,10 @@ impl Node {
     }
 
     /// The changed values, each with its whole path.
-    pub(crate) fn values(&self) -> Vec<ValueChange> {
+    pub(crate) fn values(&self, placeholders: &mut Placeholders) -> Vec<ValueChange> {
         let mut changes = Vec::new();
         self.collect(&mut Vec::new(), &mut changes);
-        changes.iter_mut().for_each(placeholder::replace_in_change);
+        changes.iter_mut().for_each(|change| placeholders.replace_in_change(change));
         changes
     }
 

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::masked::without_first_numbers;
+use crate::placeholder::Placeholders;
 use crate::plan_secrets::{CHANGES, DRIFT, Key, OUTPUTS, PlanSecrets};
 use crate::read::Source;
 use crate::resource_diff::ResourceDiff;
@@ -59,9 +60,12 @@ impl Values {
     pub fn read(json: impl Read, of: &[Change], of_drift: bool) -> Result<Vec<Self>, Error> {
         let key = |change: &Change| (without_first_numbers(&change.address), change.deposed.clone());
         let (found, secrets) = find(json, if of_drift { DRIFT } else { CHANGES }, of.iter().map(key))?;
+        let mut placeholders = Placeholders::default();
         let of_change = |change: &Change| {
             let diff = |source: &Source| {
-                secrets.with(|find| ResourceDiff::of_resource(change, source.parse(), find))
+                secrets.with(|secrets| {
+                    ResourceDiff::of_resource(change, source.parse(), secrets, &mut placeholders)
+                })
             };
             Self::new(&change.address, found.get(&key(change)).map(diff))
         };
@@ -74,9 +78,13 @@ impl Values {
     /// [`Error`] when the input is not a plan, or can't be read.
     pub fn read_outputs(json: impl Read, of: &[OutputChange]) -> Result<Vec<Self>, Error> {
         let (found, secrets) = find(json, OUTPUTS, of.iter().map(|output| (output.name.clone(), None)))?;
+        let mut placeholders = Placeholders::default();
         let of_output = |OutputChange { name, .. }: &OutputChange| {
-            let diff =
-                |source: &Source| secrets.with(|find| ResourceDiff::of_output(name, &source.parse(), find));
+            let diff = |source: &Source| {
+                secrets.with(|secrets| {
+                    ResourceDiff::of_output(name, &source.parse(), secrets, &mut placeholders)
+                })
+            };
             Self::new(name, found.get(&(name.clone(), None)).map(diff))
         };
         Ok(of.iter().map(of_output).collect())

@@ -27,6 +27,7 @@ impl<'s> Redactor<'s> {
         let Json::Object(mut members) = resource else { return Json::Null };
         if let Some(mut change) = members.remove("change") {
             let kind = if let Some(Json::Text(kind)) = members.get("type") { kind.as_str() } else { "" };
+            self.credentials.mask(&mut change);
             complete_marks(&mut change, kind);
             members.insert("change".to_owned(), self.change(&change, shape));
         }
@@ -41,6 +42,7 @@ impl<'s> Redactor<'s> {
     }
 
     pub(super) fn output(&self, mut change: Json) -> Json {
+        self.credentials.mask(&mut change);
         complete_marks(&mut change, "");
         self.change(&change, Shape::DYNAMIC)
     }
@@ -86,11 +88,7 @@ impl<'s> Redactor<'s> {
             };
             Some((key.clone(), value))
         });
-        let mut members = BTreeMap::from_iter(redacted);
-        let values =
-            members.iter_mut().filter(|(key, _)| !matches!(key.as_str(), "actions" | "replace_paths"));
-        self.credentials.mask(values.map(|(_, value)| value));
-        Json::Object(members)
+        Json::Object(redacted.collect())
     }
 }
 

@@ -43,14 +43,14 @@ struct Variants {
     /// The edit's index in the first resource that had it, and that target.
     order: (usize, usize),
     forms: HashMap<Vec<Line>, Vec<usize>>,
-    has_new_secret: bool,
+    changes_secret: bool,
 }
 
 struct Part {
     path: String,
     order: (usize, usize),
     forms: Forms,
-    has_new_secret: bool,
+    changes_secret: bool,
 }
 
 impl Part {
@@ -64,8 +64,8 @@ impl Part {
 }
 
 impl From<Variants> for Part {
-    fn from(Variants { path, order, forms, has_new_secret }: Variants) -> Self {
-        Self { path, order, forms: forms.into_iter().collect(), has_new_secret }
+    fn from(Variants { path, order, forms, changes_secret }: Variants) -> Self {
+        Self { path, order, forms: forms.into_iter().collect(), changes_secret }
     }
 }
 
@@ -128,7 +128,7 @@ impl Grouper {
                 Some(whole) => whole.edits.entry(shape).or_insert_with(new),
                 None => self.divided.entry((kind, shape)).or_insert_with(new),
             };
-            variants.has_new_secret |= edit.has_new_secret;
+            variants.changes_secret |= edit.changes_secret;
             let targets = variants.forms.entry(edit.lines).or_insert_with_key(|lines| {
                 self.bytes += lines.iter().map(|line| OVERHEAD + line.text.len()).sum::<usize>();
                 Vec::new()
@@ -144,7 +144,7 @@ impl Grouper {
         let Self { targets, divided, whole, mut warnings, .. } = self;
         let mut updates = HashMap::<(StepKind, Vec<usize>), Vec<Part>>::new();
         for ((kind, _), variants) in divided {
-            let Part { path, order, forms, has_new_secret } = variants.into();
+            let Part { path, order, forms, changes_secret } = variants.into();
             for forms in merge::by_related_addresses(forms, |target| &targets[target].address) {
                 let mut own: Vec<_> = forms.iter().flat_map(|(_, targets)| targets).copied().collect();
                 own.sort_unstable();
@@ -152,7 +152,7 @@ impl Grouper {
                     path: path.clone(),
                     order,
                     forms,
-                    has_new_secret,
+                    changes_secret,
                 });
             }
         }
@@ -172,7 +172,7 @@ impl Grouper {
                 lines: is_included.then(|| {
                     parts
                         .iter()
-                        .flat_map(|part| merge::lines(&part.forms, &own, part.has_new_secret))
+                        .flat_map(|part| merge::lines(&part.forms, &own, part.changes_secret))
                         .collect()
                 }),
             };

@@ -48,9 +48,9 @@ pub(super) fn by_related_addresses<'t>(forms: Forms, address: impl Fn(usize) -> 
     groups.into_values().collect()
 }
 
-/// Lists the variants of each line, the rarest first. `all` are the sorted targets of the block. If the edit sets a
+/// Lists the variants of each line, the rarest first. `all` are the sorted targets of the block. If the edit changes a
 /// masked secret, equal lines may stand for different values, so each target gets its own.
-pub(super) fn lines<'l>(forms: &'l Forms, all: &[usize], has_new_secret: bool) -> Vec<SharedLine> {
+pub(super) fn lines<'l>(forms: &'l Forms, all: &[usize], changes_secret: bool) -> Vec<SharedLine> {
     // By the number of changed lines so far, and the number of unchanged ones since.
     let mut slots = BTreeMap::<(usize, usize), HashMap<&Line, Vec<usize>>>::new();
     for (lines, targets) in forms {
@@ -64,7 +64,7 @@ pub(super) fn lines<'l>(forms: &'l Forms, all: &[usize], has_new_secret: bool) -
     let mut shared = Vec::new();
     for variants in slots.into_values() {
         let apart = |(line, targets): (&'l Line, Vec<usize>)| {
-            let is_apart = has_new_secret && line.kind.is_change() && has_placeholder(&line.text);
+            let is_apart = changes_secret && line.kind.is_change() && has_placeholder(&line.text);
             let size = if is_apart { 1 } else { targets.len().max(1) };
             Vec::from_iter(targets.chunks(size).map(|targets| (line, targets.to_vec())))
         };

@@ -189,7 +189,7 @@ fn secrets_are_hidden_inside_base64_and_context() {
         visible(&lines(change.clone())),
         [
             "~ rule",
-            "   auth = (sensitive value), token = (sensitive value), url = \"db://(sensitive value 2)@x\"",
+            "   auth = (sensitive value 2), token = (sensitive value), url = \"db://(sensitive value)@x\"",
             " ~ port = 1 -> 2",
             "~ script # decoded from base64",
             "   login (sensitive value)",

@@ -2,7 +2,7 @@
 
 use review::edits::Printer;
 use review::state::{NotShown, State};
-use review::{Maskable, PlanDiff, Review, Values};
+use review::{Maskable, PlanDiff, Review, Seen, Values};
 use serde_json::{Value, json};
 
 use crate::reading::plan;
@@ -92,7 +92,7 @@ fn encoded_copies_and_numbers_are_hidden_but_edits_beside_them_are_not() {
     let leaks =
         [SECRET, "73914628", "Gen3rated99", &encoded("")[2..10], &encoded("u")[4..12], &encoded("u:")[4..12]];
     assert!(!leaks.iter().any(|leak| shown.contains(leak)), "{shown}");
-    assert!(shown.contains(r#"@db-a\" -> \"db://(sensitive value)@db-b"#), "{shown}");
+    assert!(shown.contains(r#"@db-a\" -> \"db://(sensitive value 5)@db-b"#), "{shown}");
 }
 
 #[test]
@@ -170,6 +170,7 @@ fn masking_never_makes_two_edits_look_equal() {
     };
 
     let to_plain = printed([(SECRET, "10.0.0.0/8"), (SECRET, "0.0.0.0/0")]);
+    assert_eq!(printed([("hunter2", "none"), ("hunter3", "none")]).len(), 2);
     let to_secrets = printed([(SECRET, "hunter2"), (SECRET, "hunter3")]);
 
     assert!(
@@ -178,4 +179,63 @@ fn masking_never_makes_two_edits_look_equal() {
     );
     let is_rotation = |line: &String| line.contains("(sensitive value) -> (sensitive value 2)");
     assert!(to_secrets.len() == 2 && to_secrets.iter().all(is_rotation), "{to_secrets:?}");
+}
+
+/// A plan in which `a.copy` changes from `before` to `after`, and has these sensitive variables.
+fn with_variables(variables: &Value, before: &str, after: &str) -> Value {
+    let change = json!({ "actions": ["update"], "before": { "copy": before }, "after": { "copy": after } });
+    let mut plan = plan(vec![json!({ "address": "a.copy", "change": change })]);
+    for (name, value) in variables.as_object().unwrap() {
+        plan["variables"][name] = json!({ "value": value });
+        plan["configuration"]["root_module"]["variables"][name] = json!({ "sensitive": true });
+    }
+    plan
+}
+
+#[test]
+fn credential_is_found_in_maps_urls_and_lines_and_hidden_in_urls() {
+    let token = "0123456789abcdef0123456789abcdef01234567";
+    for (variables, copy) in [
+        (json!({ "db_passwords": { "app": "summer-garden" } }), "summer-garden"),
+        (json!({ "webhook_url": format!("https://example.com/ingest/{token}") }), token),
+        (json!({ "repo_url": format!("https://{token}@example.com/a.git") }), token),
+        (json!({ "token": "first-half\nsecond-half" }), "second-half"),
+        (json!({ "password": "a#b&c d/e" }), "a%23b%26c+d%2Fe"),
+    ] {
+        let shown = shown(&with_variables(&variables, "", &format!("x:{copy}@host")));
+        assert!(!shown.contains(copy) && shown.contains("@host"), "{shown}");
+    }
+}
+
+#[test]
+fn value_that_a_credential_replaces_is_one_too() {
+    let mut plan = with_variables(&json!({ "db_password": "garden-v2" }), "x:garden-v1", "");
+    let side = |input: &str| json!({ "input": input });
+    let marks = json!({ "input": true });
+    let change = json!({ "actions": ["update"], "before": side("garden-v1"), "after": side("garden-v2"), "before_sensitive": marks, "after_sensitive": marks });
+    plan["resource_changes"].as_array_mut().unwrap().push(json!({ "address": "a.db", "change": change }));
+
+    assert!(!shown(&plan).contains("garden"));
+    assert_eq!(Maskable::of(plan.to_string().as_bytes(), b"").all, ["garden-v1", "garden-v2"]);
+}
+
+#[test]
+fn secret_has_one_number_in_the_whole_plan() {
+    let mut plan = with_variables(&json!({ "tokens": ["hunter2", "hunter3"] }), "", "*hunter2*");
+    for (address, after) in [("b.admin", "*hunter3*"), ("c.same", "*hunter2*")] {
+        let change = json!({ "actions": ["update"], "before": { "copy": "" }, "after": { "copy": after } });
+        plan["resource_changes"]
+            .as_array_mut()
+            .unwrap()
+            .push(json!({ "address": address, "change": change }));
+    }
+
+    let steps = PlanDiff::read(plan.to_string().as_bytes(), usize::MAX).unwrap().steps();
+
+    let after = Vec::from_iter(steps.0.into_iter().map(|(_, mut values)| values.remove(0).after));
+    assert_eq!(
+        after,
+        ["*(sensitive value)*", "*(sensitive value 2)*", "*(sensitive value)*"]
+            .map(|text| Seen::Known(text.into()))
+    );
 }
