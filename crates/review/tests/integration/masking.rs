@@ -57,7 +57,7 @@ fn diff(plan: &str, secrets: &[String]) -> PlanDiff {
     let mut masked = plan.as_bytes().to_vec();
     let is_masked = Mask::of(secrets).is_some_and(|mask| mask.apply_to_plan(&mut masked).unwrap());
     let stored = stored_diff::write(plan.as_bytes(), is_masked.then_some(&masked));
-    stored_diff::read(&stored.expect("the review builds")).unwrap()
+    stored_diff::read(&stored.unwrap()).unwrap()
 }
 
 fn actions(diff: &PlanDiff) -> Vec<String> {
