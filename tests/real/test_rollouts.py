@@ -223,8 +223,6 @@ def test_a_pull_request_names_its_triggered_runs_and_their_destruction_waits(dae
     await_status(repository, merged, "pending", "signalbox/db (apply)", "1 to destroy")
     assert daemon.outputs("db") == {"database": "10.0"}
 
-    # The newest change has nothing to confirm.
-    signalbox("run", "start", "n*", "--plan-only", "--follow")
     assert "add --include db" in signalbox("change", "confirm", "latest", "--yes", status=1)
     signalbox("change", "confirm", "latest", "--yes", "--include", "db", "--follow")
     assert daemon.outputs("db") == {"database": "10.1"}

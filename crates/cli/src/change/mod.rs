@@ -9,10 +9,11 @@ mod wake;
 use client::Decision;
 use lifecycle::id::ChangeId;
 
-use crate::args::change::{ChangeArg, ChangeCommand, DecisionArgs};
+use crate::args::change::{ChangeArg, ChangeCommand};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::review::View;
+use crate::terminal;
 
 const LATEST: &str = "latest";
 
@@ -28,11 +29,11 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
                 .map(|()| Exit::Success)
         }
         ChangeCommand::Confirm { decision, include, shown, follow } => {
-            let id = match latest_to_confirm(&decision, context).await? {
-                Some(id) => id,
-                None => resolve(&decision.change, context).await?,
-            };
+            let id = resolve(&decision.change, context).await?;
             let change = show::fetch(&id, &View::default(), context).await?;
+            if decision.change.change == LATEST && change.runs.iter().all(|run| run.token.is_empty()) {
+                return Err(nothing_waits(&id, context).await?);
+            }
             let selected =
                 decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
             if shown.is_none()
@@ -90,22 +91,23 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
     }
 }
 
-/// For `latest`, the newest change with a plan that the user can confirm.
-async fn latest_to_confirm(decision: &DecisionArgs, context: &Context) -> Result<Option<String>, Failure> {
-    if decision.change.change != LATEST {
-        return Ok(None);
-    }
+/// The error if no plan of the latest change waits. It names the changes that the user may have meant.
+async fn nothing_waits(latest: &str, context: &Context) -> Result<Failure, Failure> {
+    const MAX_NAMED: usize = 5;
     let waits =
         |count: &wire::StateCount| count.state.known().is_some_and(lifecycle::State::waits_for_person);
-    for summary in context.client.list_changes(1, 100).await?.changes {
-        if summary.states.iter().any(waits) {
-            let change = context.client.change(&summary.id, false).await?;
-            if change.runs.iter().any(|run| run.can_confirm && decide::matches(run, &decision.only)) {
-                return Ok(Some(summary.id));
-            }
-        }
-    }
-    Ok(None)
+    let changes = context.client.list_changes(1, 100).await?.changes;
+    let waiting = changes.iter().filter(|change| change.states.iter().any(waits)).take(MAX_NAMED);
+    let named =
+        Vec::from_iter(waiting.map(|change| terminal::line(&format!("{} ({})", change.id, change.title))));
+    let help = match named.is_empty() {
+        true => format!("see its runs with: signalbox change show {latest}"),
+        false => format!("plans wait in {}; review one with: signalbox change show ID", named.join(", ")),
+    };
+    Ok(Failure::refused(
+        format!("no plan is selected, because none waits for a confirmation in the latest change, {latest}"),
+        help,
+    ))
 }
 
 async fn resolve(ChangeArg { change: name }: &ChangeArg, context: &Context) -> Result<String, Failure> {

@@ -79,15 +79,27 @@ pub(super) async fn confirm(
 }
 
 /// Refuses to confirm a plan unseen: the name `meant` may now resolve to a different run than the one that the user reviewed.
-/// `command` is the same action with the ID.
-pub(super) fn require_reviewed(
+/// `yes` accepts that, unless the branch has replaced the plan's commit. `command` is the same action with the ID.
+pub(super) async fn require_reviewed(
     meant: &str,
     id: &str,
+    yes: bool,
     command: &str,
     context: &Context,
 ) -> Result<(), Failure> {
-    if context.output.can_prompt || meant.starts_with("run-") {
+    if meant.starts_with("run-") || !yes && context.output.can_prompt {
         return Ok(());
+    }
+    if yes {
+        let run = context.client.run(id).await?;
+        let has_plan = run.state().is_some_and(lifecycle::State::has_waiting_plan) && !run.is_destroy;
+        let Some(newer) = run.signalbox.newer_commit.as_ref().filter(|_| has_plan) else { return Ok(()) };
+        return Err(Failure::refused(
+            format!(
+                "{meant} refers to {id}, whose commit has been replaced by {newer:.10}; nothing was confirmed"
+            ),
+            format!("review it with `signalbox run show {id}`; to apply it anyway, name the run: {command}"),
+        ));
     }
     Err(Failure::refused(
         format!(

@@ -25,10 +25,8 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
-            if !yes {
-                let id = &action.run.run;
-                act::require_reviewed(&meant, id, &crate::next_steps::confirm_command(id), context)?;
-            }
+            let id = &action.run.run;
+            act::require_reviewed(&meant, id, yes, &crate::next_steps::confirm_command(id), context).await?;
             Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
         }
         RunCommand::Withdraw { mut action } => {

@@ -32,8 +32,9 @@ async fn codes(args: &OverrideArgs, meant: &str, reason: &str, context: &Context
     // Otherwise the daemon reports the code that it refuses.
     if args.codes.iter().all(|code| chosen.iter().any(|one| one.code == *code)) {
         let confirms = chosen.iter().any(|one| one.confirms);
-        if confirms && !args.yes {
-            require_reviewed(meant, id, &override_command(id, &args.codes.join(" ")), context)?;
+        if confirms {
+            require_reviewed(meant, id, args.yes, &override_command(id, &args.codes.join(" ")), context)
+                .await?;
         }
         let prompts = output.can_prompt && !args.yes;
         if confirms && prompts {
