@@ -29,6 +29,19 @@ async fn trigger(world: &World) -> Run {
     .await
 }
 
+/// Uploads a configuration to `net`, without queueing a run.
+async fn upload(world: &World, user: &str, main_tf: &str) {
+    let path = format!("workspaces/{}/configuration-versions", world.workspace("net").await.id);
+    let announce = json!({ "data": { "attributes": { "auto-queue-runs": false } } });
+    let (_, version) = world.api(user, "POST", &path, announce).await;
+    std::fs::write(world.path().join("main.tf"), main_tf).unwrap();
+    let mut tar = std::process::Command::new("tar");
+    let archive = tar.args(["cz", "main.tf"]).current_dir(world.path()).output().unwrap().stdout;
+    let url = version["data"]["attributes"]["upload-url"].as_str().unwrap();
+    let sent = crate::support::http().build().unwrap().put(url).body(archive).send().await.unwrap();
+    assert!(sent.status().is_success());
+}
+
 async fn assert_timeline(world: &World, run: &Run, state: &str, note: &str) {
     world.reaches(run, state).await;
     let events: Vec<_> = world.events(run).await.iter().map(|event| event.description.clone()).collect();
@@ -72,6 +85,23 @@ async fn rejected_upload_is_never_auto_applied() {
 }
 
 #[tokio::test]
+async fn new_upload_resumes_auto_apply() {
+    let world = following(Setup::new(), None);
+    let run = async |main_tf: &str| {
+        upload(&world, "operator", main_tf).await;
+        world.queue("net").await
+    };
+    world.reaches(&run(terraform::SIMPLE).await, "Applied").await;
+    assert_waits_and_discard(&world, &run("").await, "destroys every resource").await;
+    assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap()[0].by, "operator");
+    assert_eq!(world.client("stranger").auto_apply_pauses().await.unwrap(), []);
+
+    world.reaches(&run(CHANGED).await, "Applied").await;
+
+    assert_eq!(world.client("operator").auto_apply_pauses().await.unwrap(), []);
+}
+
+#[tokio::test]
 async fn trigger_requires_fully_accepted_upload() {
     let world = following(Setup::new(), None);
     let always = "resource \"terraform_data\" \"always\" { input = timestamp() }";
@@ -87,15 +117,7 @@ async fn trigger_requires_fully_accepted_upload() {
 #[tokio::test]
 async fn planner_upload_needs_confirmation() {
     let world = following(Setup::new(), None);
-    let path = format!("workspaces/{}/configuration-versions", world.workspace("net").await.id);
-    let announce = json!({ "data": { "attributes": { "auto-queue-runs": false } } });
-    let (_, version) = world.api("planner", "POST", &path, announce).await;
-    std::fs::write(world.path().join("main.tf"), CHANGED).unwrap();
-    let mut tar = std::process::Command::new("tar");
-    let archive = tar.args(["cz", "main.tf"]).current_dir(world.path()).output().unwrap().stdout;
-    let url = version["data"]["attributes"]["upload-url"].as_str().unwrap();
-    let sent = crate::support::http().build().unwrap().put(url).body(archive).send().await.unwrap();
-    assert!(sent.status().is_success());
+    upload(&world, "planner", CHANGED).await;
     assert_waits_and_discard(&world, &world.queue("net").await, "has accepted").await;
 }
 

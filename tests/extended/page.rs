@@ -274,9 +274,15 @@ async fn run_form_requires_explicit_auto_apply() {
         Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true")).start();
     let visitor = Visitor::sign_in(&world, "operator").await;
     assert!(visitor.get("/app/acme/workspaces/net").await.1.contains("Plan and apply automatically"));
+    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=auto-apply").await.0, 303);
+    world.reaches(&crate::support::newest(&world).await, "Applied").await;
+    std::fs::write(world.source("net").join("more.tf"), r#"resource "terraform_data" "more" {}"#).unwrap();
     assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=apply").await.0, 303);
     let run = world.reaches(&crate::support::newest(&world).await, "Needs Confirmation").await;
     world.cancel(&run).await;
-    assert_eq!(visitor.post("/app/acme/workspaces/net/runs", "kind=auto-apply").await.0, 303);
-    world.reaches(&crate::support::newest(&world).await, "Applied").await;
+    let page = visitor.get("/app/acme/workspaces/net").await.1;
+    assert!(
+        page.contains("Auto-apply paused by operator") && !page.contains("apply automatically"),
+        "{page}"
+    );
 }

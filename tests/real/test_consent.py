@@ -217,9 +217,9 @@ def test_a_schedule_does_not_apply_a_triggered_plan_that_a_user_discarded(daemon
     rejected = nth_run(daemon, "app", 2).expect("Needs Confirmation").act("discard")
 
     fire_schedules(daemon, 1)
-    scheduled = nth_run(daemon, "app", 3).waits_for("rejected-plan")
+    scheduled = nth_run(daemon, "app", 3).waits_for("auto-apply-paused")
     shown = signalbox("run", "show", scheduled.id)
-    assert f"a change that a user rejected in {rejected.id}" in shown
+    assert f"paused by owner, who discarded or canceled {rejected.id}" in shown
     assert daemon.outputs("app") == {"size": "small"}
     signalbox(*suggested(shown, "run confirm"), "--yes", "--follow")
     assert daemon.outputs("app") == {"size": "large"}
@@ -375,7 +375,9 @@ def test_a_later_push_does_not_ship_a_rejected_destruction(daemon, signalbox, cl
     end = freeze(signalbox)
     await_frozen(run_of(daemon, "app", push(daemon, clone, {"envs/app/db.tf": ""}))).act("discard")
     signalbox(*end)
-    run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")})).waits_for("rejected-plan")
+    run_of(daemon, "app", push(daemon, clone, {"envs/app/main.tf": server("2")})).waits_for(
+        "auto-apply-paused"
+    )
 
 
 def test_roots_that_are_deleted_together_are_destroyed_in_order(daemon, clone):

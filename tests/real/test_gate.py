@@ -168,11 +168,11 @@ def test_external_state_must_be_the_expected_one(site, scratch):
     site.push().expect("Applied")
     newest = path.read_text()
     unrelated = newest.replace('"lineage": "', '"lineage": "other-')
-    # Each later plan also creates the resource of a discarded push.
+    # The first discard pauses auto-apply.
     for state, *codes in [
         ("", "empty-state"),
-        (unrelated, "unrelated-state", "rejected-plan"),
-        (older, "older-state", "rejected-plan"),
+        (unrelated, "unrelated-state", "auto-apply-paused"),
+        (older, "older-state", "auto-apply-paused"),
     ]:
         path.write_text(state)
         run = site.push()
@@ -180,7 +180,7 @@ def test_external_state_must_be_the_expected_one(site, scratch):
         discard(run)
     path.write_text(newest)
     run = site.push()
-    held(run, "rejected-plan")
+    held(run, "auto-apply-paused")
     run.confirm().expect("Applied")
     site.push().expect("Applied")
 

@@ -336,6 +336,9 @@ pub(crate) struct WorkspaceJson<'a> {
     name: &'a str,
     description: &'a str,
     auto_apply: bool,
+    /// Present only while auto-apply is paused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    auto_apply_pause: Option<&'a wire::AutoApplyPause>,
     /// The version that runs use; `latest` if unknown.
     terraform_version: &'a str,
     /// The directory in which Terraform runs, relative to the source root.
@@ -394,6 +397,7 @@ impl<'a> WorkspaceJson<'a> {
             name: &workspace.name,
             description: workspace.description.as_deref().unwrap_or_default(),
             auto_apply: workspace.auto_apply,
+            auto_apply_pause: warnings.pause(&workspace.id),
             terraform_version: workspace.terraform_version_in_use(),
             working_directory: &workspace.working_directory,
             locked: workspace.locked,

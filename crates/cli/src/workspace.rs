@@ -242,7 +242,7 @@ fn show_text(
             &format!("{}, {checked}", paint.with(paint::drift(drift.status), drift.status.as_str())),
         );
     }
-    field("Auto-apply", if workspace.auto_apply { "on" } else { "off" });
+    field("Auto-apply", &auto_apply(workspace, warnings, now));
     match workspace.source() {
         Some(WorkspaceSource::Git { url, r#ref }) => {
             field("Source", &terminal::line(url));
@@ -262,6 +262,19 @@ fn show_text(
     field("Created", &time::exact_and_ago(workspace.created_at, now));
     field("Changed", &time::exact_and_ago(workspace.latest_change_at, now));
     text
+}
+
+fn auto_apply(workspace: &Workspace, warnings: &Warnings, now: Timestamp) -> String {
+    let Some(pause) = warnings.pause(&workspace.id) else {
+        return if workspace.auto_apply { "on" } else { "off" }.to_owned();
+    };
+    let run = pause.run.as_ref().map(|run| format!(" in {run}")).unwrap_or_default();
+    let since = time::exact_and_ago(pause.at, now);
+    let name = &workspace.name;
+    terminal::line(&format!(
+        "paused by {}{run} since {since}; to resume, confirm a plan of `signalbox run start {name}`",
+        pause.by
+    ))
 }
 
 fn lock(workspace: &Workspace, now: Timestamp) -> String {

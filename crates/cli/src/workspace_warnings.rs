@@ -2,20 +2,22 @@
 
 use client::{Client, ClientError, LabeledWorkspace};
 use jiff::Timestamp;
-use wire::{Interruption, WorkspaceNotice};
+use wire::{AutoApplyPause, Interruption, WorkspaceNotice};
 
-use super::time;
+use super::{terminal, time};
 
-/// The notices and interruptions of all visible workspaces.
+/// The notices, interruptions and pauses of all visible workspaces.
 pub(crate) struct Warnings {
     notices: Vec<WorkspaceNotice>,
     interruptions: Vec<Interruption>,
+    pauses: Vec<AutoApplyPause>,
 }
 
 impl Warnings {
     pub(crate) async fn load(client: &Client) -> Result<Self, ClientError> {
-        let (notices, interruptions) = tokio::try_join!(client.workspace_notices(), client.interruptions())?;
-        Ok(Self { notices, interruptions })
+        let (notices, interruptions, pauses) =
+            tokio::try_join!(client.workspace_notices(), client.interruptions(), client.auto_apply_pauses())?;
+        Ok(Self { notices, interruptions, pauses })
     }
 
     pub(crate) fn notice(&self, workspace: &str) -> Option<&WorkspaceNotice> {
@@ -26,11 +28,17 @@ impl Warnings {
         self.interruptions.iter().find(|one| one.affects(workspace))
     }
 
+    pub(crate) fn pause(&self, workspace: &str) -> Option<&AutoApplyPause> {
+        self.pauses.iter().find(|pause| pause.workspace == workspace)
+    }
+
     /// What follows a workspace's name in a list.
     pub(crate) fn label(&self, workspace: &str) -> String {
         let notice = self.notice(workspace).map(WorkspaceNotice::label);
-        let labels =
-            Vec::from_iter(notice.into_iter().chain(self.interruption(workspace).map(Interruption::label)));
+        let interruption = self.interruption(workspace).map(Interruption::label);
+        let pause =
+            self.pause(workspace).map(|pause| format!("auto-apply paused by {}", terminal::line(&pause.by)));
+        let labels = Vec::from_iter(notice.into_iter().chain(interruption).chain(pause.as_deref()));
         if labels.is_empty() { String::new() } else { format!(" ({})", labels.join(", ")) }
     }
 

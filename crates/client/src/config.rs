@@ -50,4 +50,13 @@ impl Client {
             notices => notices,
         }
     }
+
+    /// The pauses of auto-apply in the visible workspaces. An older daemon reports none.
+    pub async fn auto_apply_pauses(&self) -> Result<Vec<wire::AutoApplyPause>, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "auto-apply-pauses"]);
+        match self.get_json(url, &[]).await {
+            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
+            pauses => pauses,
+        }
+    }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::fingerprints::describe_changes;
 pub use crate::fingerprints::{Fingerprints, Values};
 use crate::id::{RunId, StateVersionId};
+use crate::pause::Provenance;
 use crate::revision::{Ancestry, Verdicts};
 use crate::rollout::Rollout;
 
@@ -47,9 +48,11 @@ pub struct Basis {
     /// Set if the plan's commit is not known to be at least as new as the one that was applied last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ancestry: Option<Ancestry>,
-    /// A run that a user has discarded or canceled, and whose plan had one of this plan's changes.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub rejected_in: Option<RunId>,
+    /// How the plan's code relates to the workspace's source.
+    pub provenance: Provenance,
+    /// Whether a user who may apply has just uploaded the plan's code.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_new_upload: bool,
     /// The policy sets that were to check the plan. Earlier releases did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_sets: Option<Vec<String>>,
@@ -105,7 +108,7 @@ pub struct Baseline {
     pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
-    /// Which commits were accepted or rejected.
+    /// Which commit was accepted.
     pub verdicts: Verdicts,
     /// The run outcomes that downstream workspaces depend on.
     pub rollout: Rollout,

@@ -121,6 +121,8 @@ catalog! {
     ReasonKind {
         Off: "auto-apply-off", User, "auto-apply is off",
             "Review the plan, then use `signalbox run confirm {run}`.";
+        Paused: "auto-apply-paused", User, "a user discarded or canceled a run, or applied older code",
+            "Review the plan, then use `signalbox run confirm {run}`, which resumes auto-apply. If it still has the unwanted change, push a fix or a revert.";
         SavedPlan: "saved-plan", User, "the plan is a saved plan",
             "Apply the plan file with Terraform, or use `signalbox run confirm {run}`.";
         NoPermission: "no-permission", User, "the user who queued the run may not apply",
@@ -163,10 +165,8 @@ catalog! {
             "Review the plan, then use `signalbox run confirm {run}`.";
         Dependents: "dependents-have-resources", User, "workspaces that depend on this one still have resources",
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
-        Rejected: "rejected-commit", User, "an earlier run of this code was discarded or canceled",
+        Rejected: "rejected-commit", User, "the plan replaces a run whose change a user has discarded",
             "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
-        RejectedPlan: "rejected-plan", User, "an automatic plan repeats a change that a user rejected",
-            "Remove the cause of the change, and use `signalbox run discard {run}`. To apply it after all, use `signalbox run confirm {run}`.";
         Rollback: "rollback-commit", User, "the commit is a rollback to older code",
             "If the rollback is intended, use `signalbox run confirm {run}`.";
         Unreviewed: "unreviewed-commit", User, "the pushed code was neither reviewed nor confirmed",

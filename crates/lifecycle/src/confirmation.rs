@@ -6,6 +6,7 @@ use crate::baseline::Hazard;
 use crate::catalog::ReasonKind;
 use crate::doubts::{Setback, Suspicion};
 use crate::id::RunId;
+use crate::pause::Pause;
 use crate::requirement::Tally;
 use crate::revision::Objection;
 
@@ -14,6 +15,7 @@ use crate::revision::Objection;
 #[expect(missing_docs, reason = "the catalog describes the variants")]
 pub enum Reason {
     Off,
+    Paused(Box<Pause>),
     SavedPlan,
     NoPermission,
     WasWithheld,
@@ -39,8 +41,8 @@ pub enum Reason {
     NewerCommit(String),
     /// With their names.
     VariablesChanged(Vec<String>),
-    /// With the rejected run.
-    RejectedPlan(RunId),
+    /// With the run that the discarded change has in this workspace.
+    DiscardedChange(RunId),
     DiffersFromReview {
         /// The pull request's number.
         number: u64,
@@ -67,6 +69,7 @@ impl ReasonKind {
     pub const fn force(self) -> Force {
         match self {
             Self::Off
+            | Self::Paused
             | Self::SavedPlan
             | Self::NoPermission
             | Self::WasWithheld
@@ -91,7 +94,6 @@ impl ReasonKind {
             | Self::UnreviewedDestruction
             | Self::Dependents
             | Self::Rejected
-            | Self::RejectedPlan
             | Self::Rollback
             | Self::Unreviewed
             | Self::Unverified
@@ -107,6 +109,7 @@ impl Reason {
     pub const fn kind(&self) -> ReasonKind {
         match self {
             Self::Off => ReasonKind::Off,
+            Self::Paused(_) => ReasonKind::Paused,
             Self::SavedPlan => ReasonKind::SavedPlan,
             Self::NoPermission => ReasonKind::NoPermission,
             Self::WasWithheld => ReasonKind::WasWithheld,
@@ -127,7 +130,7 @@ impl Reason {
             Self::UpstreamDoubt(..) => ReasonKind::UpstreamDoubt,
             Self::UnreviewedDestruction => ReasonKind::UnreviewedDestruction,
             Self::Dependents(_) => ReasonKind::Dependents,
-            Self::Commit(Objection::Rejected) => ReasonKind::Rejected,
+            Self::DiscardedChange(_) => ReasonKind::Rejected,
             Self::Commit(Objection::Rollback) => ReasonKind::Rollback,
             Self::Commit(Objection::Unreviewed) => ReasonKind::Unreviewed,
             Self::Commit(Objection::Unverified) => ReasonKind::Unverified,
@@ -136,7 +139,6 @@ impl Reason {
             Self::NewerCommit(_) => ReasonKind::NewerCommit,
             Self::Lapsed(..) => ReasonKind::Lapsed,
             Self::VariablesChanged(_) => ReasonKind::VariablesChanged,
-            Self::RejectedPlan(_) => ReasonKind::RejectedPlan,
             Self::DiffersFromReview { .. } => ReasonKind::DiffersFromReview,
         }
     }
@@ -151,7 +153,7 @@ impl Reason {
         let subject = match self {
             Self::Hazard(Hazard::IncompleteApply(run) | Hazard::PartialChange(run), _)
             | Self::UpstreamDoubt(_, Suspicion { run, .. })
-            | Self::RejectedPlan(run) => run.to_string(),
+            | Self::DiscardedChange(run) => run.to_string(),
             Self::Hazard(Hazard::StateReplaced(version), _) => version.to_string(),
             Self::NewerCommit(sha) => sha.clone(),
             Self::VariablesChanged(names) => names.join(" "),
@@ -175,6 +177,7 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Off => "auto-apply is off",
+            Self::Paused(pause) => return pause.fmt(f),
             Self::SavedPlan => "a saved plan is never auto-applied",
             Self::NoPermission => "the user who queued the run lacks the permission to apply",
             Self::WasWithheld => "the plan could not be auto-applied when it finished",
@@ -208,7 +211,7 @@ impl fmt::Display for Reason {
             Self::VariablesChanged(names) => {
                 return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
             }
-            Self::RejectedPlan(run) => return write!(f, "the plan repeats a change that a user rejected in {run}"),
+            Self::DiscardedChange(run) => return write!(f, "the plan may contain the code of {run}, whose change was discarded"),
             Self::DiffersFromReview { number, was_unrefreshed } => {
                 let cause = if *was_unrefreshed { ", possibly because that was not refreshed" } else { "" };
                 return write!(f, "it differs from the plan of pull request #{number}{cause}");

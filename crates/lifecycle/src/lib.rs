@@ -56,6 +56,7 @@ pub mod job;
 pub mod names;
 pub mod option_kinds;
 mod option_table;
+pub mod pause;
 mod plan_options;
 mod progress;
 pub mod queue;

@@ -1,13 +1,10 @@
-//! A commit's origin, and whether users accepted or rejected it. Every run of the commit is checked against both.
+//! A commit's origin, and whether it was accepted. Every run of the commit is checked against both.
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
 use serde::{Deserialize, Serialize};
 
 use crate::RunCause;
-
-/// How many rejections a workspace remembers.
-const MAX_REJECTED: usize = 100;
 
 /// The last push that changed a workspace's code. Later commits that do not affect the workspace have the same revision.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,8 +43,6 @@ pub enum Ancestry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Objection {
-    #[error("an earlier run of this code was discarded or canceled")]
-    Rejected,
     #[error("the commit is a rollback to older code")]
     Rollback,
     #[error("the pushed code has not been reviewed or confirmed")]
@@ -73,21 +68,15 @@ pub struct Candidate<'a> {
     pub lacks_review: bool,
 }
 
-/// A workspace's decisions about revisions, by hash.
+/// The revision that a workspace accepted last.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Verdicts {
     accepted: Option<String>,
-    rejected: Vec<String>,
-    /// Whether no other code has succeeded since the last rejection. A later commit may then still contain the rejected code.
-    has_open_rejection: bool,
-    /// Whether a commit of an unknown revision was rejected since code was last accepted.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    has_unplaced_rejection: bool,
 }
 
 impl Verdicts {
-    /// The revision that was accepted last.
+    /// The revision's hash.
     pub fn accepted(&self) -> Option<&str> {
         self.accepted.as_deref()
     }
@@ -97,57 +86,18 @@ impl Verdicts {
         self.accepted.as_deref() == Some(sha)
     }
 
-    /// Whether a user has rejected the revision, and not accepted it since.
-    pub fn is_rejected(&self, sha: &str) -> bool {
-        self.rejected.iter().any(|rejected| rejected == sha)
-    }
-
-    /// Records an apply that was not canceled.
+    /// Records an apply that was not canceled, or an approved plan without changes.
     pub fn accept(&mut self, sha: &str) {
         self.accepted = Some(sha.to_owned());
-        self.rejected.retain(|rejected| rejected != sha);
-        self.has_open_rejection = false;
-        self.has_unplaced_rejection = false;
-    }
-
-    /// Records a user's discard or cancel. For accepted code, that rejects only the plan.
-    pub fn reject(&mut self, sha: &str) {
-        if self.is_accepted(sha) {
-            return;
-        }
-        self.rejected.retain(|rejected| rejected != sha);
-        self.rejected.insert(0, sha.to_owned());
-        self.rejected.truncate(MAX_REJECTED);
-        self.has_open_rejection = true;
-    }
-
-    /// Like [`Self::reject`], for a run whose revision is unknown. Other commits may have the same code.
-    pub fn reject_commit(&mut self, sha: &str) {
-        self.reject(sha);
-        self.has_unplaced_rejection |= self.is_rejected(sha);
-    }
-
-    /// Records a plan without changes. That alone accepts nothing, because the code may act once its inputs change.
-    pub fn record_no_changes(&mut self, sha: &str, is_approved: bool) {
-        if is_approved {
-            self.accept(sha);
-        } else if !self.is_rejected(sha) {
-            self.has_open_rejection = false;
-        }
     }
 
     /// Why no workspace setting may apply this run, if there is a reason.
     pub fn objection(&self, run: Candidate<'_>) -> Option<Objection> {
-        let is_indirect = run.origin.is_indirect();
-        // Only a push is known to bring other code.
-        let may_be_rejected = is_indirect && self.has_open_rejection
-            || self.has_unplaced_rejection && run.is_watched && run.origin != RunCause::Push;
         match run.arrival {
             _ if self.is_accepted(run.sha) => None,
-            _ if self.is_rejected(run.sha) || may_be_rejected => Some(Objection::Rejected),
             Some(Arrival::Rollback) => Some(Objection::Rollback),
             Some(Arrival::Push) if run.lacks_review => Some(Objection::Unreviewed),
-            None if run.is_watched && (is_indirect || run.lacks_review || self.has_open_rejection) => {
+            None if run.is_watched && (run.origin.is_indirect() || run.lacks_review) => {
                 Some(Objection::Unverified)
             }
             _ => None,
@@ -159,52 +109,19 @@ impl Verdicts {
 mod tests {
     use super::*;
 
-    fn pushed(sha: &str) -> Candidate<'_> {
-        Candidate {
-            sha,
+    #[test]
+    fn unreviewed_code_waits_until_it_is_accepted() {
+        let mut verdicts = Verdicts::default();
+        let run = Candidate {
+            sha: "a",
             arrival: Some(Arrival::Push),
             is_watched: true,
             origin: RunCause::Push,
-            lacks_review: false,
-        }
-    }
-
-    #[test]
-    fn rejection_lasts_until_that_code_is_accepted() {
-        let mut verdicts = Verdicts::default();
-        verdicts.reject("a");
-        verdicts.record_no_changes("a", false);
-        assert_eq!(verdicts.objection(pushed("b")), None);
-        assert_eq!(
-            verdicts.objection(Candidate { origin: RunCause::Schedule, ..pushed("b") }),
-            Some(Objection::Rejected)
-        );
-        verdicts.accept("b");
-        assert_eq!(verdicts.objection(pushed("a")), Some(Objection::Rejected));
-        verdicts.accept("a");
-        verdicts.reject("a");
-        assert_eq!(verdicts.objection(pushed("a")), None);
-    }
-
-    #[test]
-    fn rejection_without_a_revision_covers_all_but_pushes() {
-        let (mut verdicts, run) = (Verdicts::default(), Candidate { origin: RunCause::User, ..pushed("a") });
-        verdicts.reject_commit("after a");
-        verdicts.record_no_changes("a", false);
-        assert_eq!(verdicts.objection(run), Some(Objection::Rejected));
-        assert_eq!(verdicts.objection(Candidate { is_watched: false, ..run }), None);
-        assert_eq!(verdicts.objection(pushed("b")), None);
-        verdicts.accept("b");
-        assert_eq!(verdicts.objection(Candidate { sha: "c", ..run }), None);
-    }
-
-    #[test]
-    fn empty_plan_is_not_review() {
-        let (mut verdicts, run) = (Verdicts::default(), Candidate { lacks_review: true, ..pushed("a") });
-        verdicts.record_no_changes("a", false);
+            lacks_review: true,
+        };
         assert_eq!(verdicts.objection(run), Some(Objection::Unreviewed));
         assert_eq!(verdicts.objection(Candidate { arrival: None, ..run }), Some(Objection::Unverified));
-        verdicts.record_no_changes("a", true);
+        verdicts.accept("a");
         assert_eq!(verdicts.objection(run), None);
     }
 }

@@ -154,13 +154,6 @@ impl Fingerprint {
         self.0.contains_key(address)
     }
 
-    /// Whether both plans make exactly the same change at some address.
-    pub fn overlaps(&self, other: &Self) -> bool {
-        self.0.iter().any(|(address, planned)| {
-            planned.action != Action::Read.as_str() && other.0.get(address) == Some(planned)
-        })
-    }
-
     /// How this plan differs from the reviewed ones, taken together. Empty if it changes the same addresses, each exactly as one of
     /// them does.
     pub fn differences_from(&self, reviewed: &[Self]) -> Vec<Difference> {

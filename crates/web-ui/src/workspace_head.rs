@@ -2,7 +2,7 @@
 
 use client::{Client, LockedBy, Workspace};
 use serde::Deserialize;
-use wire::{Interruption, Project, WorkspaceNotice, WorkspaceSource};
+use wire::{AutoApplyPause, Interruption, Project, WorkspaceNotice, WorkspaceSource};
 
 use crate::form::{defined_in, require};
 use crate::frame::Layout;
@@ -51,6 +51,8 @@ pub(crate) struct WorkspaceHeader {
     pub(crate) notice: Option<WorkspaceNotice>,
     /// Set while pushes do not reach the workspace.
     pub(crate) interruption: Option<Interruption>,
+    /// Set while auto-apply is paused.
+    pub(crate) pause: Option<AutoApplyPause>,
     /// The active tab.
     pub(crate) tab: &'static str,
 }
@@ -63,12 +65,16 @@ impl WorkspaceHeader {
     ) -> Result<(Client, Layout, Self)> {
         let client = visitor.client.in_organization(&place.organization);
         let workspace = client.workspace(&place.workspace).await?;
-        let (notices, interruptions) =
-            futures::try_join!(client.workspace_notices(), client.interruptions())?;
+        let (notices, interruptions, pauses) = futures::try_join!(
+            client.workspace_notices(),
+            client.interruptions(),
+            client.auto_apply_pauses()
+        )?;
+        let pause = pauses.into_iter().find(|pause| pause.workspace == workspace.id);
         let notice = notices.into_iter().find(|notice| notice.id == workspace.id);
         let interruption = interruptions.into_iter().find(|one| one.affects(&workspace.id));
         let frame = Layout::new(visitor, &place.organization, "workspaces");
-        Ok((client, frame, Self { address: place.address(), workspace, notice, interruption, tab }))
+        Ok((client, frame, Self { address: place.address(), workspace, notice, interruption, pause, tab }))
     }
 
     /// Whether the workspace was removed from the config file.

@@ -107,6 +107,7 @@ struct WorkspacesPage {
     pages: PageLinks,
     notices: Vec<wire::WorkspaceNotice>,
     interruptions: Vec<wire::Interruption>,
+    pauses: Vec<wire::AutoApplyPause>,
     /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
@@ -224,12 +225,13 @@ pub(crate) async fn list(
     let project = text(&wanted.project);
     let attention =
         WorkspaceFilter { run_statuses: Group::NeedsAttention.filter(), ..WorkspaceFilter::default() };
-    let (found, attention, counts, notices, interruptions, projects) = futures::try_join!(
+    let (found, attention, counts, notices, interruptions, pauses, projects) = futures::try_join!(
         client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE_SIZE),
         client.workspaces(&attention, 1, 1),
         client.workspace_counts(),
         client.workspace_notices(),
         client.interruptions(),
+        client.auto_apply_pauses(),
         client.projects()
     )?;
     let pages = PageLinks::of(&found, |page| wanted.address(&organization, &wanted.show, page));
@@ -244,6 +246,7 @@ pub(crate) async fn list(
         ),
         notices,
         interruptions,
+        pauses,
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),
         projects,

@@ -188,6 +188,7 @@ pub use vcs::{
     RunCommit, SyncedRepository, TriggerPath, UnappliedCommits, VcsExplanation, VcsRepoSettings,
 };
 pub use workspace::{
-    CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,
-    WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions, WorkspaceRelationships, WorkspaceSource,
+    AutoApplyPause, CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes,
+    WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions, WorkspaceRelationships,
+    WorkspaceSource,
 };

@@ -240,6 +240,23 @@ pub struct WorkspaceExtension {
     pub drift: Option<crate::Drift>,
 }
 
+/// A pause of auto-apply. It ends when a plan of the current code is confirmed, or has no changes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct AutoApplyPause {
+    /// The workspace's ID.
+    pub workspace: String,
+    /// The user who discarded or canceled a run, or applied older code.
+    pub by: String,
+    /// When they did.
+    pub at: Timestamp,
+    /// The ID of that run, if it is known.
+    pub run: Option<String>,
+    /// The same in words.
+    pub message: String,
+}
+
 /// The source of a workspace's Terraform configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind")]

@@ -33,6 +33,7 @@ pub(crate) fn workspace() -> Workspace {
         access: BTreeMap::new(),
         removed_at: None,
         restored_at: None,
+        pause: None,
         conflict: None,
         orphaned: None,
     }

@@ -4,6 +4,7 @@ mod addresses;
 mod agent;
 mod agent_pools;
 mod audit_log;
+mod auto_apply_pauses;
 mod changes;
 mod config_file;
 mod controls;
@@ -99,6 +100,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
             .summary("Lists workspaces that a config conflict blocks, or that were removed with resources.")
             .to(workspace_notices::list),
+        get("/api/signalbox/v1/organizations/{organization}/auto-apply-pauses", Visible)
+            .summary("Lists the workspaces in which a user has paused auto-apply.")
+            .to(auto_apply_pauses::list),
         get("/api/signalbox/v1/organizations/{organization}/search", Visible)
             .summary("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)

@@ -27,7 +27,6 @@ pub(crate) enum ChangeCommand {
     /// Confirm the waiting plans of a change
     ///
     /// Shows the plans and prompts first. Plans that are destructive or have warnings are left out, unless --include names them.
-    /// `latest` is the newest change with a plan that you can confirm.
     /// The exit status is 1 if a confirmation was refused. With --follow, it also reports the results of the confirmed runs.
     Confirm {
         #[command(flatten)]
@@ -44,7 +43,8 @@ pub(crate) enum ChangeCommand {
     },
     /// Discard the waiting plans and pending runs of a change
     ///
-    /// This includes plans that are confirmed, frozen or queued. The exit status is 1 if a run could not be stopped.
+    /// This includes plans that are confirmed, frozen or queued. It pauses auto-apply in each workspace that has not applied the
+    /// change, also where a later push has replaced its run. The exit status is 1 if a run could not be stopped.
     Discard {
         #[command(flatten)]
         decision: DecisionArgs,

@@ -71,16 +71,19 @@ pub fn plans_to_confirm<'c>(
     }
 }
 
-/// Selects every unfinished run, so that the daemon reports each one that it cannot discard. The runs that wait for others come
-/// first, so that none starts in between.
+/// Selects every unfinished run, so that the daemon reports each one that it cannot discard, and the finished ones whose code a
+/// later run could still apply. The runs that wait for others come first, so that none starts in between.
 pub(super) fn runs_to_discard<'c>(
     change: &'c ChangeReview,
     only: &[String],
 ) -> Result<Vec<&'c ChangeRun>, Failure> {
     check_patterns(change, only)?;
-    let is_unfinished = |run: &ChangeRun| run.state.known().is_none_or(|state| !state.is_final());
-    let runs: Vec<_> =
-        change.runs.iter().rev().filter(|run| is_unfinished(run) && matches(run, only)).collect();
+    let runs: Vec<_> = change
+        .runs
+        .iter()
+        .rev()
+        .filter(|run| (is_unfinished(run) || run.can_discard) && matches(run, only))
+        .collect();
     if runs.iter().all(|run| !run.can_discard) {
         let named =
             runs.iter().map(|run| format!("; {} of {} is {}", run.id, run.workspace, run.state_label()));
@@ -90,6 +93,10 @@ pub(super) fn runs_to_discard<'c>(
         ));
     }
     Ok(runs)
+}
+
+fn is_unfinished(run: &ChangeRun) -> bool {
+    run.state.known().is_none_or(|state| !state.is_final())
 }
 
 /// What to do about runs that could not be discarded.
@@ -189,6 +196,9 @@ pub async fn send(
             let outcome = match (&result.error, waiting.get(&run.id)) {
                 (Some(error), _) => format!("not {verb}ed: {error}"),
                 (None, Some(what)) => format!("confirmation recorded; the apply waits for {what}"),
+                (None, None) if !is_unfinished(run) => {
+                    "had ended; later plans now need a new confirmation".to_owned()
+                }
                 (None, None) => format!("{verb}ed"),
             };
             output.print(&(terminal::line(&format!("{}: {} {outcome}", run.workspace, run.id)) + "\n"))?;

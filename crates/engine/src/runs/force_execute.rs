@@ -57,8 +57,11 @@ impl Engine {
             let can_be_declined = step(current.state, current.facts, Event::Discard).is_ok();
             let event = if can_be_declined { Event::Discard } else { Event::Cancel };
             self.authorize_on(caller, &current, &workspace, Action::Cancel)?;
-            let update =
-                RunUpdate { force_cancel_from: Some(self.force_cancel_from()), ..RunUpdate::default() };
+            let update = RunUpdate {
+                force_cancel_from: Some(self.force_cancel_from()),
+                is_displacement: true,
+                ..RunUpdate::default()
+            };
             let (by, why) = (Actor::User(caller.name()), Some(why.clone()));
             match self.context.record_decision(&current, event, by, why, update).await {
                 // It has ended, or is about to.

@@ -7,6 +7,7 @@ mod changed_variables;
 pub(crate) mod compared_variables;
 mod consent;
 pub(crate) mod creation;
+mod discard_change;
 pub(crate) mod ending;
 pub(crate) mod force_execute;
 mod order;

@@ -228,6 +228,7 @@ impl Context {
             low_space: *self.low_space.borrow(),
             is_recording_push: self.watched.is_recording_wide_push(workspace.id),
             is_restored: workspace.restored_at.is_some(),
+            pause: workspace.pause.clone(),
             ..WorkspaceSnapshot::default()
         }
     }

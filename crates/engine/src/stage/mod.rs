@@ -3,6 +3,7 @@
 //! `job` describes a stage to the runner, and each `conclude` turns its result into an event for
 //! [`lifecycle::step`](fn@lifecycle::step). Both are idempotent, because the daemon can crash at any point.
 
+mod ancestry;
 mod apply;
 mod basis;
 pub(crate) mod checkouts;
@@ -17,7 +18,7 @@ mod plan_files;
 mod policy_check;
 mod policy_sets;
 pub(crate) mod policy_versions;
-mod precedents;
+mod provenance;
 mod provider_schemas;
 mod recover;
 mod reviewed;

@@ -14,7 +14,7 @@ use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{basis, inputs, precedents, verify};
+use super::{ancestry, basis, inputs, provenance, verify};
 use crate::context::Context;
 use crate::controls::approvals_of;
 use crate::logs::secrets;
@@ -91,8 +91,9 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
             let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;
             if !run.facts.plan_only {
-                basis.ancestry = Box::pin(precedents::ancestry(context, run, code)).await?;
-                basis.rejected_in = Box::pin(precedents::rejection(context, run, json)).await?;
+                basis.ancestry = Box::pin(ancestry::of(context, run, code)).await?;
+                basis.provenance = Box::pin(provenance::of(context, run, workspace)).await?;
+                basis.is_new_upload = Box::pin(provenance::is_new_upload(context, run, workspace)).await?;
                 basis.policy_sets = Some(context.authorizer().policy_set_keys(workspace));
             }
             plan.basis = Some(Box::new(basis));

@@ -49,11 +49,9 @@ pub(super) async fn compare(
     };
     let mirror = &repository.live.mirror;
     let Ok(mut commits) = mirror.commits(previous, &commit.sha).await else { return Ok(None) };
-    // The run was expected to replace an earlier one, which a user may have applied or rejected instead.
+    // The run was expected to replace an earlier one, which a user may have applied instead.
     let verdicts = context.store.baseline(run.workspace).await?.verdicts;
-    let is_decided = |sha: &&String| {
-        Some(sha.as_str()) != run.pinned_key() && (verdicts.is_accepted(sha) || verdicts.is_rejected(sha))
-    };
+    let is_decided = |sha: &&String| Some(sha.as_str()) != run.pinned_key() && verdicts.is_accepted(sha);
     for decided in Vec::from_iter(commits.iter().filter(is_decided).cloned()) {
         commits = &commits - &mirror.commits(previous, &decided).await.unwrap_or_default();
     }

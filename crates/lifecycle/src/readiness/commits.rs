@@ -46,10 +46,6 @@ pub(super) fn objection(
             && tracking.tip.as_ref() != Some(&commit.key);
         return (is_unplaced && is_behind).then_some(Objection::Superseded);
     }
-    // A run without a revision was rejected under its commit.
-    if commit.pinned.as_ref().is_some_and(|sha| verdicts.is_rejected(sha)) {
-        return Some(Objection::Rejected);
-    }
     let candidate = Candidate {
         sha: &commit.key,
         arrival: commit.arrival,
@@ -61,7 +57,7 @@ pub(super) fn objection(
     if objection.is_some() || commit.arrival.is_some() || !tracking.is_watched {
         return objection;
     }
-    // The run fetched its own commit. Only the workspace's position can show that this is neither rejected code nor a rollback.
+    // The run fetched its own commit. Only the workspace's position can show that this is no rollback.
     match tracking.revision.as_ref().filter(|_| tracking.tip.as_ref() == Some(&commit.key)) {
         Some(revision) => {
             verdicts.objection(Candidate { sha: &revision.sha, arrival: Some(revision.arrival), ..candidate })

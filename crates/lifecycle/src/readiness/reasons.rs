@@ -6,7 +6,7 @@ use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
 use crate::revision::{Ancestry, Arrival, Objection};
-use crate::{Consent, RunCause, State, gate};
+use crate::{Consent, RunCause, State, gate, pause};
 
 /// Every reason, even those that the run's consent covers.
 pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Vec<Reason> {
@@ -28,6 +28,8 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
         number: review.number,
         was_unrefreshed: review.was_unrefreshed,
     }));
+    // Last, because what is wrong with the plan matters more.
+    all.extend(paused(workspace, run, plan).filter(|_| after_authorization == 0));
     let controls = with_warnings(&run.controls, &all);
     let unmet = controls.unmet(&run.approvals).map(Box::new).map(Reason::Unapproved);
     all.splice(after_authorization..after_authorization, unmet);
@@ -74,6 +76,14 @@ fn missing_authorization(
         }
         Consent::TriggerSetting => (!settings.triggered_runs).then_some(Reason::Off),
     }
+}
+
+/// A new upload is a person's consent, because CI jobs routinely cancel their older runs.
+fn paused(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot) -> Option<Reason> {
+    let is_new_upload = plan.basis.as_ref().is_some_and(|basis| basis.is_new_upload);
+    let pause =
+        workspace.pause.as_ref().filter(|_| relies_on_setting(run.facts.consent) && !is_new_upload)?;
+    Some(Reason::Paused(Box::new(pause.clone())))
 }
 
 /// Before the first accepted plan there is no baseline, so a wrong state or wrong variables cannot be detected.
@@ -131,6 +141,8 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
     let is_unreviewed_destruction =
         lacks_review && run.origin.is_indirect() && plan.destroys_any && !destroys;
     let dependents = &run.relations.dependents;
+    // As a warning, this ends the confirmations that the plan already has.
+    let discarded = workspace.pause.as_ref().filter(|pause| pause.cause == pause::Cause::ChangeDiscarded);
     let reasons = [
         is_unreviewed_push.then_some(Reason::NotReviewed),
         (destroys && relies_on_setting(run.facts.consent)).then_some(Reason::Destroys),
@@ -140,7 +152,7 @@ fn of_code(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSnapshot
         (is_rollback || objection == Some(Objection::Rollback))
             .then_some(Reason::Commit(Objection::Rollback)),
         of_upload,
-        basis.and_then(|basis| basis.rejected_in).map(Reason::RejectedPlan),
+        discarded.and_then(|pause| pause.run).filter(|_| !run.facts.destroy).map(Reason::DiscardedChange),
     ];
     reasons.into_iter().flatten().collect()
 }

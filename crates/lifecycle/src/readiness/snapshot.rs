@@ -9,6 +9,7 @@ use crate::consent::AutoApplySettings;
 use crate::controls::Controls;
 use crate::doubts::Suspicion;
 use crate::id::RunId;
+use crate::pause::Pause;
 use crate::queue::Entry;
 use crate::revision::{Arrival, Revision};
 use crate::rollout;
@@ -34,6 +35,8 @@ pub struct WorkspaceSnapshot {
     pub awaits_first_fetch: bool,
     /// Whether no plan has been accepted since a restore.
     pub is_restored: bool,
+    /// Set while auto-apply is paused.
+    pub pause: Option<Pause>,
     /// What earlier runs established.
     pub baseline: Baseline,
     /// The current settings.

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 28] = [
+pub(super) const SQLITE: [Step; 29] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -41,6 +41,7 @@ pub(super) const SQLITE: [Step; 28] = [
     (26, "workspace columns", include_str!("../../migrations/0026_workspace_columns.sql")),
     (27, "archive parts", include_str!("../../migrations/0027_archive_parts.sql")),
     (28, "resource changes", include_str!("../../migrations/0028_resource_changes.sql")),
+    (29, "pauses", include_str!("../../migrations/0029_pauses.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -50,7 +51,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 11] = [
+pub(super) const POSTGRES: [Step; 12] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -62,6 +63,7 @@ pub(super) const POSTGRES: [Step; 11] = [
     (26, "workspace columns", include_str!("../../migrations/postgres/0026_workspace_columns.sql")),
     (27, "archive parts", include_str!("../../migrations/postgres/0027_archive_parts.sql")),
     (28, "resource changes", include_str!("../../migrations/postgres/0028_resource_changes.sql")),
+    (29, "pauses", include_str!("../../migrations/postgres/0029_pauses.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

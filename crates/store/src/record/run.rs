@@ -9,6 +9,7 @@ use lifecycle::baseline::Basis;
 use lifecycle::doubts::Code;
 use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::inputs::Input;
+use lifecycle::pause::Provenance;
 use lifecycle::readiness::Stall;
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
@@ -152,6 +153,14 @@ impl Run {
             && !self.has_launched_apply()
             && self.cancel.is_none()
             && self.error.is_none()
+    }
+
+    /// How its code relates to its workspace's source.
+    pub fn provenance(&self) -> Provenance {
+        match &self.options.commit {
+            Some(commit) if commit.was_outdated => Provenance::Older,
+            _ => self.basis().map(|basis| basis.provenance).unwrap_or_default(),
+        }
     }
 
     /// Whether a push queued it.

@@ -61,6 +61,8 @@ pub struct RunEvent {
 pub struct RunUpdate {
     /// For a cancel event, when force-cancel becomes available. See [`Run::cancel`](super::Run::cancel).
     pub force_cancel_from: Option<Timestamp>,
+    /// Whether the user stops the run only so that another can go first. That does not pause auto-apply.
+    pub is_displacement: bool,
     /// See [`Run::plan`](super::Run::plan).
     pub plan: Option<PlanSummary>,
     /// See [`Run::configuration_version`](super::Run::configuration_version).

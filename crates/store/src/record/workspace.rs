@@ -114,6 +114,8 @@ pub struct Workspace {
     /// When a backup was restored, until a user next decides on a plan. The state lacks anything applied after the
     /// backup, so a plan might recreate it.
     pub restored_at: Option<Timestamp>,
+    /// Set while auto-apply is paused.
+    pub pause: Option<lifecycle::pause::Pause>,
     /// Why a block of the config file that names it cannot take effect, and the fix.
     pub conflict: Option<String>,
     /// The resources that remain after removal from the config file, if any.

@@ -19,6 +19,7 @@ pub(crate) mod journal;
 mod object_rows;
 pub(crate) mod objects;
 mod pattern;
+pub(crate) mod pauses;
 pub(crate) mod plaintext;
 mod read;
 pub(crate) mod recovery;

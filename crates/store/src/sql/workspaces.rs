@@ -26,6 +26,7 @@ fn select(now: Timestamp) -> Statement {
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) \
          AS current_state_version, ",
     );
+    select.push(super::pauses::COLUMNS).push(", ");
     push_access_is_active(&mut select, "w", now);
     select.push(" AS access_stands FROM workspaces w");
     select
@@ -52,6 +53,7 @@ fn read(row: &Row) -> Result<(Workspace, bool), Error> {
         updated_at: record.parse("updated_at")?,
         removed_at: record.parse_some("removed_at")?,
         restored_at: record.parse_some("restored_at")?,
+        pause: super::pauses::read(&record)?,
         conflict: record.get("conflict")?,
         orphaned: record.json_some("orphaned")?,
     };
@@ -102,6 +104,12 @@ pub(crate) async fn held_or_orphaned(db: &mut Db) -> Result<Vec<Workspace>, Erro
     select
         .push(" WHERE w.resources_stamp IS NOT NULL AND (w.conflict IS NOT NULL OR w.resources IS NOT NULL)");
     select.push(" ORDER BY w.name");
+    fetch(db, select).await
+}
+
+pub(crate) async fn paused(db: &mut Db) -> Result<Vec<Workspace>, Error> {
+    let mut select = select(Timestamp::now());
+    select.push(" WHERE w.paused_by IS NOT NULL AND w.removed_at IS NULL ORDER BY w.name");
     fetch(db, select).await
 }
 

@@ -12,6 +12,7 @@ mod gate;
 mod inventories;
 mod modules;
 mod objects;
+mod pauses;
 mod plaintext;
 mod recovery;
 mod resource_changes;

@@ -1,4 +1,4 @@
-//! Maintains a workspace's verdicts on commits, and the results that downstream workspaces wait for.
+//! Maintains a workspace's accepted commit, and the results that downstream workspaces wait for.
 
 use std::collections::HashMap;
 
@@ -73,8 +73,8 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     let before = sql::baselines::of(tx.sql(), run.workspace).await?;
     let mut baseline = before.clone();
     let code = if run.facts.destroy || run.is_partial() { None } else { code(tx.sql(), run).await? };
-    if let Some(code) = &code {
-        record_verdict(&mut baseline, run, &code.revision, is_rejected);
+    if let Some(code) = code.as_ref().filter(|_| !is_rejected && accepts_code(run)) {
+        baseline.verdicts.accept(&code.revision);
     }
     if let (State::Applied | State::NoChanges, Some(change)) = (run.state, run.options.change) {
         baseline.rollout.record_success_of(change);
@@ -120,18 +120,12 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     if baseline == before { Ok(()) } else { sql::baselines::set(tx.sql(), run.workspace, &baseline).await }
 }
 
-fn record_verdict(baseline: &mut Baseline, run: &Run, revision: &str, is_rejected: bool) {
+/// A plan without changes alone accepts nothing, because the code may act once its inputs change.
+fn accepts_code(run: &Run) -> bool {
     let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
     let is_approved = review.is_some_and(|review| review.matches())
         || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
-    let has_revision = run.options.commit.as_ref().is_some_and(|commit| commit.revision.is_some());
-    match run.state {
-        _ if is_rejected && has_revision => baseline.verdicts.reject(revision),
-        _ if is_rejected => baseline.verdicts.reject_commit(revision),
-        State::Applied | State::ApplyErrored => baseline.verdicts.accept(revision),
-        State::NoChanges => baseline.verdicts.record_no_changes(revision, is_approved),
-        _ => {}
-    }
+    matches!(run.state, State::Applied | State::ApplyErrored) || run.state == State::NoChanges && is_approved
 }
 
 /// Whether an unsuccessful run says something about its code, and not only about its own plan.

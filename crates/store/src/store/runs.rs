@@ -170,6 +170,7 @@ pub(super) async fn record(
     }
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     rollout::update(tx, &run, &happened).await?;
+    super::pauses::update(tx, &run, &happened).await?;
     // No other transition changes the workspace's current run.
     if matches!(rule, Rule::Started | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;

@@ -1,6 +1,6 @@
 //! Confirms or discards a selection. Each run has its own transaction and audit entry.
 
-use engine::{DECIDED_AT_ONCE, Refusal, RunAction, Selected};
+use engine::{DECIDED_AT_ONCE, Refusal, Selected};
 use futures::{FutureExt as _, StreamExt as _};
 use lifecycle::id::RunId;
 use store::{AuditEvent, AuditResource};
@@ -66,10 +66,10 @@ async fn decide(
     let decision = async {
         if confirms {
             let selected = Selected { run: id, token: &selected.token, is_explicit: selected.explicit };
-            engine.confirm_selected(user.principal(), selected, comment).await
+            engine.confirm_selected(user.principal(), selected, comment).await.map(drop)
         } else {
-            engine.act(user.principal(), id, RunAction::Discard, comment).await
+            engine.discard_in_change(user.principal(), id, comment).await
         }
     };
-    store::audited(event, Box::pin(decision)).await.0.map(drop)
+    store::audited(event, Box::pin(decision)).await.0
 }

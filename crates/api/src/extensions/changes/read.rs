@@ -115,6 +115,16 @@ pub(super) async fn review(
         .zip(&readiness)
         .map(|((run, workspace), readiness)| row(&reader.user, run, workspace, readiness, place(run).clone()))
         .collect();
+    let undecided = reader
+        .api
+        .store()
+        .undecided_runs(&Vec::from_iter(runs.iter().map(|(run, _)| *run).filter(|run| run.state.is_final())))
+        .await?;
+    for (row, (_, workspace)) in
+        rows.iter_mut().zip(&runs).filter(|(_, (run, _))| undecided.contains(&run.id))
+    {
+        row.can_discard = reader.user.access(workspace).allows(Action::Discard);
+    }
     let is_settled = Box::pin(engine.are_settled(&runs, &readiness, followed_up)).await?;
     let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await;
     let summary = summary(&outline, &runs, runs.iter().map(|(run, _)| run.state).zip(&readiness));

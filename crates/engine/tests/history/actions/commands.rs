@@ -8,6 +8,7 @@ use store::Run;
 use super::users::run_request;
 use crate::OWNER;
 use crate::oracle::facts::Request;
+use crate::oracle::seen::SeenRun;
 use crate::settings::Kind;
 use crate::simulation::controls::Person;
 use crate::world::World;
@@ -40,6 +41,12 @@ impl World {
                 self.discard(run.id);
             } else if self.oracle.seen(run.id).has_waiting_plan() {
                 self.outside.lock().ledger.run(run.id).is_rejected = true;
+            }
+        }
+        let is_left = |run: &&SeenRun| run.change == Some(change) && !run.has_succeeded();
+        for id in Vec::from_iter(self.oracle.seen.iter().filter(is_left).map(|run| run.id)) {
+            if self.call_engine(async |engine| engine.discard_in_change(OWNER, id, None).await).is_ok() {
+                self.oracle.refuse(id);
             }
         }
         self.oracle.count("discarded changes");

@@ -75,12 +75,7 @@ impl Oracle {
         let is_indirect = matches!(run.origin, Origin::Trigger | Origin::Schedule) && !run.is_of_push;
         let destroys = || outside.plans[&run.id].changes().values().any(Option::is_none);
         let objections = [
-            (self.rejected.contains(&index) && !is_accepted, "withheld: rejected"),
             (!is_accepted && (revision.is_rollback || accepted > Some(index)), "withheld: rollback"),
-            (
-                (is_indirect || run.origin == Origin::Push) && self.repeats_rejected_plan(outside, run),
-                "withheld: rejected plan",
-            ),
             (is_outdated && run.origin == Origin::Retry, "withheld: outdated retry"),
             (
                 is_outdated && run.origin == Origin::Push && settings.has(Feature::Supersede),
@@ -96,19 +91,6 @@ impl Oracle {
             ),
         ];
         objections.into_iter().find_map(|(applies, why)| applies.then_some(why))
-    }
-
-    /// Whether a user has discarded a plan with the same changes, and nothing was applied since.
-    fn repeats_rejected_plan(&self, outside: &Outside, run: &RunFacts) -> bool {
-        let earlier = self.runs_of(run.workspace).rev().skip_while(|other| other.id != run.id);
-        earlier.take_while(|other| other.state != lifecycle::State::Applied).any(|other| {
-            outside.ledger.runs[&other.id].is_rejected
-                && outside.plans.get(&other.id).is_some_and(|plan| {
-                    plan.ended_at > plan.started_at
-                        && !plan.has_failed()
-                        && plan.changes() == outside.plans[&run.id].changes()
-                })
-        })
     }
 
     /// Whether each change was in a plan of a pull request's last head before its merge.

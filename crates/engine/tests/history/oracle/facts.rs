@@ -123,7 +123,6 @@ pub struct Oracle {
     pub approved: BTreeSet<(Workspace, Commit)>,
     /// Workspaces in which no run has left the queue since a parent's apply triggered them.
     pub triggered: BTreeSet<Workspace>,
-    pub rejected: BTreeSet<usize>,
     /// Runs that a user rejected, or whose plan, apply or hook failed.
     pub unsuccessful: BTreeSet<RunId>,
     /// Each workspace's applies whose hook has failed since one last passed.

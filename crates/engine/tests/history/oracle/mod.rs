@@ -8,6 +8,7 @@ mod inputs;
 pub mod ledger;
 mod order;
 mod promises;
+mod refusals;
 pub mod reports;
 pub mod revisions;
 mod runs;

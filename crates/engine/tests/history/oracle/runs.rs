@@ -116,13 +116,8 @@ impl Oracle {
         if state == State::Applied && !has_failed {
             self.unsuccessful.remove(&id);
         }
-        if is_rejected
-            && run.kind != Kind::Destroy
-            && let Some(revision) = run.revision
-            && self.accepted.get(&workspace) != Some(&revision)
-        {
+        if is_rejected {
             self.count("rejections");
-            self.rejected.insert(revision);
         }
         self.judge(outside, &run, entry)
     }
@@ -230,7 +225,6 @@ impl Oracle {
 
     fn accept(&mut self, run: &RunFacts) {
         if let Some(revision) = run.revision.filter(|_| run.kind != Kind::Destroy) {
-            self.rejected.remove(&revision);
             self.accepted.insert(run.workspace, revision);
         }
     }

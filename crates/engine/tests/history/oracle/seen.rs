@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use lifecycle::id::RunId;
+use lifecycle::id::{ChangeId, RunId};
 use lifecycle::{Consent, RunCause, State, Work};
 use store::{Actor, JournalEntry, Run};
 
@@ -19,6 +19,7 @@ pub struct SeenRun {
     pub id: RunId,
     pub workspace: Workspace,
     pub cause: RunCause,
+    pub change: Option<ChangeId>,
     pub is_destroy: bool,
     /// Whether the daemon may apply it without a confirmation.
     pub has_consent: bool,
@@ -33,6 +34,9 @@ pub struct SeenRun {
     pub state: State,
     /// Whether a user ended it.
     pub is_stopped: bool,
+    /// Whether a user said no to its changes.
+    pub is_refused: bool,
+    is_plan_only: bool,
     /// The features that have acted on it.
     pub switches: BTreeSet<Switch>,
 }
@@ -96,6 +100,7 @@ impl Oracle {
             id: run.id,
             workspace,
             cause: facts.cause,
+            change: run.options.change,
             is_destroy: facts.destroy,
             has_consent,
             pinned,
@@ -109,6 +114,8 @@ impl Oracle {
             is_recorded: false,
             state: State::Pending,
             is_stopped: false,
+            is_refused: false,
+            is_plan_only: facts.plan_only,
             switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
         });
     }
@@ -118,9 +125,12 @@ impl Oracle {
         // The runs of a proposed workspace are deleted with it.
         let Some(run) = self.seen.iter_mut().find(|run| run.id == entry.run) else { return Ok(()) };
         (run.state, run.is_recorded) = (entry.to, true);
-        run.is_stopped |= matches!(entry.by, Actor::User(_))
+        let stops = matches!(entry.by, Actor::User(_))
             && entry.from.is_some()
             && (entry.to.is_final() || entry.to.execution().is_some());
+        let is_displaced = entry.why.as_ref().is_some_and(|why| why.ends_with(" goes first"));
+        run.is_refused |= stops && !(run.is_stopped || is_displaced || run.is_plan_only || run.is_destroy);
+        run.is_stopped |= stops;
         if run.workspace.is_discovered() && entry.to.execution().is_none() {
             let (SeenRun { id, workspace, cause, pinned, .. }, why) =
                 (&*run, entry.why.as_deref().unwrap_or_default());
@@ -128,6 +138,7 @@ impl Oracle {
         }
         run.switches.extend(conditions(outside, run, entry.at));
         if entry.from == Some(State::Applying(Work::Queued)) && entry.to.execution().is_some() {
+            self.check_refusals(outside, self.seen(entry.run))?;
             return self.check_launch(outside, self.seen(entry.run), entry.at);
         }
         Ok(())

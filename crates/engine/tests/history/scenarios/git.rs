@@ -152,7 +152,7 @@ fn trigger_does_not_apply_discarded_push() {
 }
 
 #[test]
-fn rejection_lasts_until_next_revision() {
+fn rejection_outlasts_the_next_revision() {
     net(Manual, &[])
         .after(&[PUSH, User(Net, Confirm)])
         .after(&[
@@ -164,7 +164,7 @@ fn rejection_lasts_until_next_revision() {
             User(Net, Discard),
             PUSH,
         ])
-        .expect_runs(Net, &[Applied, DISCARDED, DISCARDED, Applied]);
+        .expect_runs(Net, &[Applied, DISCARDED, DISCARDED, NeedsConfirmation]);
 }
 
 #[test]

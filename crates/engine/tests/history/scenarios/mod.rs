@@ -5,5 +5,6 @@ mod expect;
 mod git;
 mod layouts;
 mod machines;
+mod refusals;
 mod rollouts;
 mod upkeep;

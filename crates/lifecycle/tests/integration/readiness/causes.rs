@@ -9,6 +9,7 @@ use lifecycle::catalog::{BlockerKind, ReasonKind};
 use lifecycle::consent::{AutoApplySettings, Decision};
 use lifecycle::controls::Freeze;
 use lifecycle::doubts::Suspicion;
+use lifecycle::pause::{Cause, Pause};
 use lifecycle::readiness::{
     self, AgentWait, CommitSnapshot, Ending, LowSpace, Removal, Review, RunSnapshot, Stall, Upload,
     WorkspaceSnapshot,
@@ -137,7 +138,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             run.approvals.confirmations.push(Confirmation { by: "ada".into(), ..Confirmation::default() });
         }
         ReasonKind::VariablesChanged => plan.changed_variables.push("size".into()),
-        ReasonKind::RejectedPlan => basis.rejected_in = Some(id(1)),
+        ReasonKind::Paused => workspace.pause = Some(pause(Cause::Stopped)),
         ReasonKind::Restored => workspace.is_restored = true,
         ReasonKind::IncompleteApply => baseline.open_hazard = Some(Hazard::IncompleteApply(id(1))),
         ReasonKind::PartialChange => baseline.open_hazard = Some(Hazard::PartialChange(id(1))),
@@ -177,11 +178,7 @@ fn withhold(kind: ReasonKind, workspace: &mut WorkspaceSnapshot, run: &mut RunSn
             return [0, 0, 0, 0, 1, 1, 0];
         }
         ReasonKind::Dependents => run.relations.dependents.push("app".into()),
-        ReasonKind::Rejected => {
-            // A later commit may still contain the rejected code.
-            baseline.verdicts.reject("0");
-            return [0, 0, 0, 0, 1, 1, 0];
-        }
+        ReasonKind::Rejected => workspace.pause = Some(pause(Cause::ChangeDiscarded)),
         ReasonKind::Rollback => commit.arrival = Some(Arrival::Rollback),
         ReasonKind::Unverified => (commit.arrival, workspace.tracking.is_watched) = (None, true),
         ReasonKind::Superseded => commit.was_outdated = true,
@@ -223,27 +220,29 @@ fn each_reason_concerns_the_causes_in_its_row() {
     }
 }
 
-#[test]
-fn rejected_code_concerns_every_cause_that_can_apply() {
-    for cause in CAUSES {
-        let (mut workspace, mut run) = unblocked(*cause, State::PolicyChecked);
-        withhold(ReasonKind::Rejected, &mut workspace, &mut run);
-        workspace.baseline.verdicts.reject("1");
-        assert_eq!(
-            readiness::of(&workspace, &run).warnings().count(),
-            usize::from(!run.facts.plan_only),
-            "{cause:?}"
-        );
-    }
+fn pause(cause: Cause) -> Pause {
+    Pause { by: "bob".into(), at: jiff::Timestamp::UNIX_EPOCH, cause, run: Some(id(1)), seq: 1 }
 }
 
 #[test]
-fn rejected_rollback_has_both_reasons() {
-    let (mut workspace, mut run) = unblocked(Push, State::PolicyChecked);
-    withhold(ReasonKind::Rollback, &mut workspace, &mut run);
-    workspace.baseline.verdicts.reject("1");
-    let kinds: Vec<_> = readiness::of(&workspace, &run).warnings().map(|reason| reason.kind()).collect();
-    assert_eq!(kinds, [ReasonKind::Rejected, ReasonKind::Rollback]);
+fn pause_spares_a_new_upload() {
+    let (mut workspace, mut run) = unblocked(User, State::PolicyChecked);
+    withhold(ReasonKind::Paused, &mut workspace, &mut run);
+    run.plan.as_mut().unwrap().basis.as_mut().unwrap().is_new_upload = true;
+    assert_eq!(readiness::of(&workspace, &run).auto_apply, Decision::Allowed);
+}
+
+#[test]
+fn only_a_discarded_change_ends_a_confirmation() {
+    for (cause, is_confirmed) in
+        [(Cause::Stopped, true), (Cause::OlderCode, true), (Cause::ChangeDiscarded, false)]
+    {
+        let (mut workspace, mut run) = unblocked(Push, State::NeedsConfirmation);
+        let confirmation = readiness::of(&workspace, &run).confirmation_by("ada");
+        run.approvals.confirmations.push(confirmation);
+        workspace.pause = Some(pause(cause));
+        assert_eq!(readiness::of(&workspace, &run).is_confirmed, is_confirmed, "{cause:?}");
+    }
 }
 
 #[test]
@@ -274,7 +273,7 @@ fn confirmation_in_advance_covers_code_but_not_state() {
         Unverified,
         Superseded,
         NotAccepted,
-        ReasonKind::RejectedPlan,
+        ReasonKind::Paused,
         DiffersFromReview,
         ReasonKind::UnreviewedDestruction,
         ReasonKind::Dependents,

@@ -1,0 +1,36 @@
+//! The workspaces in which a user has paused auto-apply.
+
+use engine::PublicSettings;
+use lifecycle::access::Action;
+use store::Workspace;
+use wire::AutoApplyPause;
+
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+
+pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<AutoApplyPause>>> {
+    let InOrganization { reader, id, .. } = on;
+    let mut all = reader.api.store().paused_workspaces().await?;
+    all.retain(|workspace| {
+        workspace.organization == id && reader.user.access(workspace).allows(Action::Read)
+    });
+    let settings = reader.api.engine().public_settings(&Vec::from_iter(&all)).await?;
+    // A pause makes no difference where nothing would be auto-applied.
+    all.retain(|workspace| settings.get(&workspace.id).is_some_and(auto_applies));
+    Ok(Plain(all.iter().filter_map(shown).collect()))
+}
+
+const fn auto_applies(settings: &PublicSettings) -> bool {
+    settings.auto_apply || settings.auto_apply_run_trigger || settings.auto_apply_reviewed
+}
+
+fn shown(workspace: &Workspace) -> Option<AutoApplyPause> {
+    let pause = workspace.pause.as_ref()?;
+    let mut shown = AutoApplyPause::default();
+    shown.workspace = workspace.id.to_string();
+    shown.by.clone_from(&pause.by);
+    shown.at = pause.at;
+    shown.run = pause.run.map(|run| run.to_string());
+    shown.message = pause.to_string();
+    Some(shown)
+}
