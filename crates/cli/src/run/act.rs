@@ -164,8 +164,11 @@ pub(super) async fn cancel(args: &ActionArgs, context: &Context) -> Result<Exit,
 
 /// Says so if stopping the run has paused auto-apply. The run is stopped either way, so a failed request is no error.
 async fn note_pause(args: &ActionArgs, context: &Context) {
+    if context.output.json {
+        return;
+    }
     let pauses = context.client.auto_apply_pauses().await.unwrap_or_default();
-    if !context.output.json && pauses.iter().any(|pause| pause.run.as_ref() == Some(&args.run.run)) {
+    if pauses.iter().any(|pause| pause.run.as_ref() == Some(&args.run.run)) {
         context
             .output
             .note("Auto-apply is paused in this workspace, until a plan is confirmed or has no changes.");

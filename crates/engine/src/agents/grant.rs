@@ -16,12 +16,13 @@ use runner::{RunDir, identity};
 use store::{Blob, JobRecord, JobUpdate, RecordError, Run};
 
 use super::caller::{AgentCaller, AgentError};
-use super::result;
+use super::{result, turn};
 use crate::context::Context;
 use crate::logs::secrets;
 use crate::runs::shared_files;
 use crate::stage::checkouts;
 use crate::stage::job::{self, Target};
+use crate::workspaces::settings;
 use crate::{Engine, fault};
 
 /// A file that a job reads.
@@ -85,12 +86,8 @@ impl Engine {
             let run = context.store.run(run.id).await?;
             if run.state.is_final() {
                 context.clean_up(run.id, run.logs.into_keys().collect()).await;
-            } else if run.state.execution().is_none() {
-                let workspace = context.store.workspace(run.workspace).await?;
-                // Otherwise the agent would get its claim again at once. The run's driver posts it when the run may start.
-                if !Box::pin(context.readiness_of(&run, &workspace)).await?.may_take_slot() {
-                    context.agents.remove(run.id);
-                }
+            } else {
+                Box::pin(turn::set_aside_if_blocked(context, &run)).await?;
             }
             return Err(AgentError::Withdrawn);
         }
@@ -198,8 +195,7 @@ async fn build(
         Box::pin(context.refresh_credentials(run)).await?;
     }
     let settings = job::settings_of(context, run)?;
-    let mut environment = settings.environment.clone();
-    environment.extend(settings.sensitive_environment.clone());
+    let environment = settings::access(&settings).environment;
     let tokens = lifecycle::identity::wanted(&environment, Phase::Plan).unwrap_or_default();
     let features = [
         (

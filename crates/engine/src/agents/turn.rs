@@ -35,11 +35,8 @@ pub(crate) async fn turn(
     may_start: bool,
 ) -> Result<Progress, StageError> {
     let may_start = may_start && requested == Execution::Running;
-    if run.state.execution().is_none() {
-        let workspace = context.store.workspace(run.workspace).await?;
-        if !context.readiness_of(run, &workspace).await?.may_take_slot() {
-            return Ok(Progress::Waiting(None));
-        }
+    if set_aside_if_blocked(context, run).await? {
+        return Ok(Progress::Waiting(None));
     }
     let never_started = || Progress::Ended(Ended::never_started(context.now()));
     let record = match (context.store.job(run.id, stage).await?, &run.options.agent_pool) {
@@ -97,6 +94,20 @@ pub(crate) async fn turn(
             Ok(Progress::Ended(Ended::Unknown(format!("agent {name} did not report a result"))))
         }
     }
+}
+
+/// Takes the job of a run that has to wait off the board, and says whether it did. Otherwise an agent would claim the job
+/// again and again. [`turn`] posts it when the run may start.
+pub(super) async fn set_aside_if_blocked(context: &Context, run: &Run) -> Result<bool, store::Error> {
+    if run.state.execution().is_some() {
+        return Ok(false);
+    }
+    let workspace = context.store.workspace(run.workspace).await?;
+    let is_blocked = !context.readiness_of(run, &workspace).await?.may_take_slot();
+    if is_blocked {
+        context.agents.remove(run.id);
+    }
+    Ok(is_blocked)
 }
 
 /// The fault that holds up an open job.

@@ -1,6 +1,5 @@
 //! Starts the record of a new plan, with its authors and the confirmations that carry over.
 
-use lifecycle::State;
 use lifecycle::approvals::Approvals;
 use lifecycle::hook::{Hook, HookPoint};
 use lifecycle::id::ConfigurationVersionId;
@@ -101,10 +100,7 @@ async fn interrupted(context: &Context, run: &Run) -> Result<Option<Run>, store:
 
 /// Whether the plan had confirmations, and the daemon ended it before its apply. A user's rejection voids them.
 async fn was_interrupted(context: &Context, run: &Run) -> Result<bool, store::Error> {
-    Ok(matches!(run.state, State::Discarded(_) | State::Canceled(_))
-        && !run.has_launched_apply()
-        && !run.approvals().confirmations.is_empty()
-        && context.store.journal(run.id).await?.last().is_some_and(|entry| entry.by == Actor::System))
+    Ok(!run.approvals().confirmations.is_empty() && context.store.was_dropped_by_daemon(run).await?)
 }
 
 /// The run whose confirmations may carry over: this one if it was interrupted, or the previous one until this has a plan.

@@ -33,7 +33,7 @@ pub(crate) struct Request<'a> {
 pub struct Selected<'a> {
     /// The run to confirm.
     pub run: RunId,
-    /// The [`ReviewStatus::token`] that the user was shown.
+    /// The [`crate::ReviewStatus::token`] that the user was shown.
     pub token: &'a str,
     /// Whether the user selected this plan individually, which destructive plans and warnings require.
     pub is_explicit: bool,

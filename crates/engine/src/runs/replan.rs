@@ -6,7 +6,7 @@ use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Consent, Event, RunCause, State};
 use runner::RunDir;
-use store::{Actor, Digest, Operation, Repeated, Run, RunOptions, TriggeredBy, Workspace};
+use store::{Digest, Operation, Repeated, Run, RunOptions, TriggeredBy, Workspace};
 
 use super::pinning::queue_current;
 use super::queue::Submission;
@@ -121,12 +121,11 @@ impl Engine {
     /// The run that may still apply the changes of one that the daemon has ended.
     async fn replacement_of(&self, run: &Run) -> Result<Option<RunId>, store::Error> {
         let store = &self.context.store;
-        let was_dropped =
-            matches!(run.state, State::Discarded(_) | State::Canceled(_)) && !run.has_launched_apply();
-        if !was_dropped || run.facts.plan_only || run.cancel.is_some() || run.damaged.is_some() {
-            return Ok(None);
-        }
-        if store.journal(run.id).await?.last().is_none_or(|entry| entry.by != Actor::System) {
+        if run.facts.plan_only
+            || run.cancel.is_some()
+            || run.damaged.is_some()
+            || !store.was_dropped_by_daemon(run).await?
+        {
             return Ok(None);
         }
         let queue = store.queue(run.workspace).await?;

@@ -114,8 +114,8 @@ pub(crate) async fn apply(
     let plan =
         run.plan.as_ref().ok_or_else(|| StageError::Permanent("there is no plan to apply".to_owned()))?;
     check_still_valid(context, run).await?;
-    let environment = verify::PlanContext::of(context, run)?.environment;
     let settings = settings_of(context, run)?;
+    let environment = verify::PlanContext::with_settings(context, run, &settings)?.environment;
     let identity = identity::issue(context, run, workspace, Phase::Apply, &settings, &environment).await?;
     let run_dir = RunDir::new(&context.data_dir, run.id);
     let restore = match agent {

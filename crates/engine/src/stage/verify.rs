@@ -8,7 +8,7 @@ use lifecycle::{PlanOutcome, Stage};
 use runner::run_files::blocking;
 use runner::{StageSettings, TERRAFORM_WORKSPACE, Workdir};
 use source_fetch::FetchReport;
-use store::{ReadStateError, Run, StateMeta, StateResource, Workspace};
+use store::{ReadStateError, Run, Settings, StateMeta, StateResource, Workspace};
 
 use crate::context::Context;
 use crate::logs::secrets;
@@ -30,13 +30,24 @@ pub(super) struct PlanContext {
 
 impl PlanContext {
     pub(super) fn of(context: &Context, run: &Run) -> Result<Self, StageError> {
-        let run_dir = RunDir::new(&context.data_dir, run.id);
-        if run.facts.on_agent {
-            let gone = || StageError::Permanent("the run's settings are missing; start a new run".to_owned());
-            let settings = settings::of_run(context.store.blobs(), &run_dir)?.ok_or_else(gone)?;
-            return Ok(Self { environment: settings::access(&settings).environment, relocated: false });
+        if !run.facts.on_agent {
+            return Self::on_daemon(context, run);
         }
-        let stages = StageSettings::read(&context.cipher(), &run_dir)?;
+        let gone = || StageError::Permanent("the run's settings are missing; start a new run".to_owned());
+        let settings = settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?;
+        Self::with_settings(context, run, &settings.ok_or_else(gone)?)
+    }
+
+    /// Like [`Self::of`], for a caller that has read the run's settings.
+    pub(super) fn with_settings(context: &Context, run: &Run, settings: &Settings) -> Result<Self, StageError> {
+        if !run.facts.on_agent {
+            return Self::on_daemon(context, run);
+        }
+        Ok(Self { environment: settings::access(settings).environment, relocated: false })
+    }
+
+    fn on_daemon(context: &Context, run: &Run) -> Result<Self, StageError> {
+        let stages = StageSettings::read(&context.cipher(), &RunDir::new(&context.data_dir, run.id))?;
         Ok(Self { environment: stages.environment, relocated: stages.relocated })
     }
 }

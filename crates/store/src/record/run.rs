@@ -247,6 +247,11 @@ impl Run {
         self.timestamps.contains_key("applying-at")
     }
 
+    /// Whether the run was discarded or canceled before its apply.
+    pub fn was_dropped(&self) -> bool {
+        matches!(self.state, State::Discarded(_) | State::Canceled(_)) && !self.has_launched_apply()
+    }
+
     /// Returns the run's operation type.
     pub const fn operation(&self) -> Operation {
         Operation::of(self.facts, self.options.plan.refresh_only)

@@ -353,6 +353,12 @@ impl Records {
         sql::journal::of_run(&mut self.reader().await?, run).await
     }
 
+    /// Whether the daemon, not a user, discarded or canceled the run before its apply.
+    pub async fn was_dropped_by_daemon(&self, run: &Run) -> Result<bool, Error> {
+        Ok(run.was_dropped()
+            && self.journal(run.id).await?.last().is_some_and(|entry| entry.by == Actor::System))
+    }
+
     /// The entry with this ID.
     ///
     /// # Errors

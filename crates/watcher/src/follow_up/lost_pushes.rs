@@ -4,7 +4,6 @@
 
 use engine::repositories::OnPush;
 use engine::{RunRequest, WatcherPort};
-use lifecycle::State;
 use lifecycle::branch::Status;
 use store::{Operation, PageRequest, Run, RunFilter, Workspace};
 use watcher_rules::Cursor;
@@ -54,9 +53,7 @@ fn lost_run<'r>(runs: &'r [Run], revision: &str) -> Option<(&'r Run, &'r [Run])>
     for (index, run) in runs.iter().enumerate() {
         let is_of_branch =
             run.pinned_key() == Some(revision) && run.stands_for_source() && !run.facts.destroy;
-        let was_dropped =
-            matches!(run.state, State::Discarded(_) | State::Canceled(_)) && !run.has_launched_apply();
-        let has_result = !was_dropped && !run.entry().bypasses_queue;
+        let has_result = !run.was_dropped() && !run.entry().bypasses_queue;
         if has_result && (is_of_branch || run.facts.destroy && run.has_launched_apply()) {
             return None;
         }
