@@ -1,12 +1,11 @@
 //! API-managed tokens of users, teams, organizations and agent pools.
 
-use authz::{Principal, new_token};
+use authz::{KnownToken, Principal, new_token};
 use engine::Refusal;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{OrganizationId, TokenId};
-use store::{AgentPool, Digest, Object, Token};
+use store::{AgentPool, Credential, Digest, Object, Token};
 
 use crate::{Admin, or_not_found};
 
@@ -22,6 +21,8 @@ pub struct TokenRequest {
     pub expires_at: Option<Timestamp>,
     /// Whether to revoke the principal's other tokens.
     pub replace_existing: bool,
+    /// The caller's credential, after those that it descends from.
+    pub made_with: Vec<Credential>,
 }
 
 fn default_expiry(now: Timestamp) -> Timestamp {
@@ -72,10 +73,16 @@ impl Admin {
             description: request.description,
             created_by: caller.name(),
             expires_at: Some(request.expires_at.unwrap_or_else(|| default_expiry(now))),
+            made_with: request.made_with,
         };
         let before =
             if request.replace_existing { self.engine.authorizer().tokens_of(owner) } else { Vec::new() };
-        let made = self.create_object(Object::new(organization, parent, None, token, now)).await?;
+        let made = self.store().create_token(Object::new(organization, parent, None, token, now)).await;
+        let made = made.map_err(|error| match error {
+            store::Error::Refused(why) => Refusal::Conflict(why),
+            other => other.into(),
+        })?;
+        self.port().authz().reload_token(made.id).await?;
         for old in before {
             self.delete_object::<Token>(old.id).await?;
         }
@@ -83,22 +90,14 @@ impl Admin {
         Ok((made, secret))
     }
 
-    /// Returns a token that the caller may read and revoke: their own, or that of a team, organization or agent pool
-    /// that they manage.
+    /// Returns a token that the caller may read and revoke: their own, or that of a user, team, organization or agent
+    /// pool that they manage.
     ///
     /// # Errors
     /// [`Refusal::NotFound`] for any other token.
     pub async fn token_for(&self, caller: Principal<'_>, id: TokenId) -> Result<Object<Token>, Refusal> {
         let token: Object<Token> = or_not_found(self.store().object(id).await, || id.described())?;
-        let (authorizer, owner) = (self.engine.authorizer(), Principal::parse(&token.data.who));
-        let manages_pools = || {
-            authorizer
-                .organization_permissions(caller, token.organization)
-                .contains(OrganizationPermissionSet::MANAGE_AGENT_POOLS)
-        };
-        if authorizer.may_manage_tokens_of(caller, owner)
-            || matches!(owner, Principal::AgentPool(_)) && manages_pools()
-        {
+        if self.engine.authorizer().may_revoke(caller, &KnownToken::Stored(token.clone().into())) {
             Ok(token)
         } else {
             Err(Refusal::not_found(id.described()))

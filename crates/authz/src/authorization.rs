@@ -32,6 +32,7 @@ impl Authorizer {
             return OrganizationPermissionSet::NONE;
         }
         let own = match caller {
+            Principal::User(user) if !self.has_access(user) => return OrganizationPermissionSet::NONE,
             Principal::User(user)
                 if self.config.is_owner(user) || self.oidc_teams(user).any(|team| team == config::OWNERS) =>
             {
@@ -39,8 +40,7 @@ impl Authorizer {
             }
             Principal::User(user) => {
                 let mut invited = self.handles(user).filter_map(|handle| self.grants().members.get(handle));
-                let is_member = (is_file && self.config.users.contains_key(user))
-                    || invited.any(|of| of.contains(&organization));
+                let is_member = is_file || invited.any(|of| of.contains(&organization));
                 if is_member { OrganizationPermissionSet::MEMBER } else { OrganizationPermissionSet::NONE }
             }
             // Organization tokens act as owners, except for runs and state: see `workspace_permissions`.
@@ -256,14 +256,19 @@ impl Authorizer {
                 || self.teams_of(caller, team.organization).iter().any(|own| own.id == team.id))
     }
 
-    /// Whether the principal may create, list and revoke the tokens of `owner`.
+    /// Whether the principal may list and revoke the tokens of `owner`, and create them unless `owner` is another user.
     pub fn may_manage_tokens_of(&self, caller: Principal<'_>, owner: Principal<'_>) -> bool {
         match owner {
-            Principal::User(_) => owner == caller,
+            Principal::User(_) => {
+                owner == caller
+                    || self
+                        .organization_permissions(caller, OrganizationId::CONFIG_FILE)
+                        .contains(OrganizationPermissionSet::OWN)
+            }
             Principal::Organization(id) => {
                 self.organization_permissions(caller, id).contains(OrganizationPermissionSet::OWN)
             }
-            // `Engine::token_for` handles agent pool tokens.
+            // Only the token knows the organization of its agent pool: see `may_revoke`.
             Principal::AgentPool(_) | Principal::Run(_) | Principal::Task(..) => false,
             Principal::Team(id) => self.team(id).is_some_and(|team| {
                 let permissions = self.organization_permissions(caller, team.organization);

@@ -10,6 +10,7 @@ use tokio::sync::{Mutex, watch};
 
 use crate::Authorizer;
 use crate::grants::StoredGrants;
+use crate::token_uses::TokenUses;
 
 /// Holds the current [`Authorizer`], and replaces it when tokens, grants or the configuration change.
 pub struct AuthorizerCache {
@@ -19,6 +20,7 @@ pub struct AuthorizerCache {
     reloading: Mutex<()>,
     /// Set if a reload failed, so a stored change may be missing.
     is_stale: AtomicBool,
+    uses: TokenUses,
 }
 
 impl AuthorizerCache {
@@ -26,7 +28,13 @@ impl AuthorizerCache {
     pub async fn load(store: Records, config: Arc<Config>) -> Result<Self, store::Error> {
         let granted = Arc::new(StoredGrants::read(&store).await?);
         let current = watch::Sender::new(Arc::new(Authorizer::new(config, granted)));
-        Ok(Self { store, current, reloading: Mutex::default(), is_stale: AtomicBool::new(false) })
+        let uses = TokenUses::new(store.tracked(store::ACCOUNTS).await?);
+        Ok(Self { store, current, reloading: Mutex::default(), is_stale: AtomicBool::new(false), uses })
+    }
+
+    /// When each token was last used.
+    pub const fn uses(&self) -> &TokenUses {
+        &self.uses
     }
 
     /// Returns the current snapshot.

@@ -8,8 +8,9 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
-    Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records,
-    SignIn, StoredRelations, Team, TeamAccess, TeamProjectAccess, Token,
+    ACCOUNTS, Access, Credential, Digest, ExecutionMode, Link, Membership, Object, Organization, Person,
+    PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess, TeamProjectAccess,
+    Token,
 };
 
 /// Derives a stable ID from the name of a config file team.
@@ -78,6 +79,9 @@ pub(crate) struct Grants {
     pub(crate) teams_of: HashMap<String, Vec<TeamId>>,
     /// Single sign-on groups, keyed by email address.
     pub(crate) sign_ins: HashMap<String, SignIn>,
+    /// The last holder of each user name.
+    pub(crate) people: HashMap<String, Person>,
+    pub(crate) revoked: HashSet<Credential>,
     pub(crate) members: HashMap<String, HashSet<OrganizationId>>,
     pub(crate) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspacePermissionSet>>,
     pub(crate) in_projects:
@@ -131,6 +135,10 @@ impl Grants {
         for sign_in in store.readable_objects::<SignIn>().await? {
             granted.sign_ins.insert(sign_in.name().to_owned(), sign_in.data);
         }
+        granted.people =
+            store.people().await?.into_iter().map(|person| (person.name.clone(), person)).collect();
+        granted.revoked =
+            store.tracked(ACCOUNTS).await?.into_iter().map(|Revoked(credential)| credential).collect();
         for membership in store.readable_objects::<Membership>().await? {
             let handle = membership.name().to_owned();
             granted.members.entry(handle).or_default().insert(membership.organization);

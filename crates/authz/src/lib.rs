@@ -16,8 +16,11 @@ mod defaults;
 mod grants;
 mod membership;
 mod new_token;
+mod people;
 mod policy_sets;
 mod principals;
+pub mod roster;
+mod token_uses;
 mod tokens;
 
 use std::sync::Arc;
@@ -29,7 +32,8 @@ use grants::{Grants, StoredGrants};
 pub use grants::{KnownTeam, access_permissions, config_team_id, organization_permissions_of};
 pub use new_token::new_token;
 pub use principals::{ActingRun, Principal};
-pub use tokens::config_pool_id;
+pub use token_uses::TokenUses;
+pub use tokens::{KnownToken, config_pool_id, stored_digest};
 
 /// An immutable snapshot of tokens, memberships and permissions.
 #[derive(Debug, Clone)]
@@ -37,11 +41,13 @@ pub struct Authorizer {
     /// The configuration that this snapshot was built from.
     pub config: Arc<Config>,
     stored: Arc<StoredGrants>,
+    /// See [`Self::as_if_active`].
+    reinstated: Option<String>,
 }
 
 impl Authorizer {
     pub(crate) fn new(config: Arc<Config>, granted: Arc<StoredGrants>) -> Self {
-        Self { config, stored: granted }
+        Self { config, stored: granted, reinstated: None }
     }
 
     fn grants(&self) -> &Grants {

@@ -80,6 +80,7 @@ impl Authorizer {
     pub fn teams_of(&self, caller: Principal<'_>, organization: OrganizationId) -> Vec<KnownTeam> {
         let teams: Vec<KnownTeam> = match caller {
             Principal::Team(team) => self.team(team).into_iter().collect(),
+            Principal::User(user) if !self.has_access(user) => Vec::new(),
             Principal::User(user) => {
                 let of_file =
                     self.config.teams(user).chain(self.oidc_teams(user)).map(|name| self.config_team(name));
@@ -96,9 +97,10 @@ impl Authorizer {
         teams.into_iter().filter(|team| team.organization == organization).collect()
     }
 
-    /// Whether the user is in one of these teams of the config file.
+    /// Whether the user has access, and is in one of these teams of the config file.
     pub fn is_in_any(&self, user: &str, teams: &[String]) -> bool {
-        self.config.teams(user).chain(self.oidc_teams(user)).any(|own| teams.iter().any(|team| team == own))
+        let mut own = self.config.teams(user).chain(self.oidc_teams(user));
+        self.has_access(user) && own.any(|own| teams.iter().any(|team| team == own))
     }
 
     /// The teams of the config file that the user is in only through their groups.

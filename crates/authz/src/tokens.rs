@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use config::TokenDigest;
 use jiff::Timestamp;
+use lifecycle::OrganizationPermissionSet;
 use lifecycle::id::{AgentPoolId, TokenId};
-use store::{Digest, Object, Token};
+use store::{Credential, Digest, Object, Token};
 
 use crate::Authorizer;
 use crate::grants::StoredGrants;
@@ -14,6 +15,65 @@ use crate::principals::Principal;
 /// The ID of a pool in the config file.
 pub fn config_pool_id(name: &str) -> AgentPoolId {
     AgentPoolId::from_entropy(Digest::of(format!("agent_pool {name}").as_bytes()).first_half())
+}
+
+/// A token's digest, as the store has it.
+pub const fn stored_digest(token: &TokenDigest) -> Digest {
+    Digest::new(token.bytes())
+}
+
+/// A token that can be listed and revoked. Those of runs, and of the config file's agent pools, cannot.
+#[derive(Debug, Clone)]
+pub enum KnownToken {
+    /// One of a `user` block.
+    Configured {
+        /// The user's name.
+        user: String,
+        /// The hash of its secret.
+        digest: Digest,
+    },
+    /// One that was created through the API.
+    Stored(Arc<Object<Token>>),
+}
+
+impl KnownToken {
+    /// The principal that it authenticates.
+    pub fn holder(&self) -> Principal<'_> {
+        match self {
+            Self::Configured { user, .. } => Principal::User(user),
+            Self::Stored(token) => Principal::parse(&token.data.who),
+        }
+    }
+
+    /// The hash of its secret.
+    pub fn digest(&self) -> Digest {
+        match self {
+            Self::Configured { digest, .. } => *digest,
+            Self::Stored(token) => token.data.digest,
+        }
+    }
+
+    /// What the tokens that are made with it refer to.
+    pub fn credential(&self) -> Credential {
+        match self {
+            Self::Configured { digest, .. } => Credential::Configured(*digest),
+            Self::Stored(token) => Credential::Stored(token.id),
+        }
+    }
+
+    /// The [`Token::made_with`] of a token that is created with it.
+    pub fn lineage(&self) -> Vec<Credential> {
+        match self {
+            Self::Configured { .. } => vec![self.credential()],
+            Self::Stored(token) => token.lineage(),
+        }
+    }
+
+    /// Whether the user holds it, or has created it for a team, an organization or an agent pool.
+    pub fn concerns(&self, user: &str) -> bool {
+        self.holder() == Principal::User(user)
+            || matches!(self, Self::Stored(token) if token.data.created_by == user)
+    }
 }
 
 impl Authorizer {
@@ -28,12 +88,13 @@ impl Authorizer {
     /// Returns the principal that owns the token, if it is valid at `now`.
     pub fn authenticate(&self, token: &TokenDigest, now: Timestamp) -> Option<String> {
         if let Some(user) = self.config.user_by_token(token) {
-            return Some(user.name.clone());
+            let is_revoked = self.is_revoked(&Credential::Configured(stored_digest(token)));
+            return (!is_revoked && self.has_access(&user.name)).then(|| user.name.clone());
         }
         let principal = self.holder_of(token, now)?;
         let is_there = match Principal::parse(principal) {
             Principal::Team(team) => self.team(team).is_some(),
-            Principal::User(name) => self.config.users.contains_key(name),
+            Principal::User(name) => self.has_access(name),
             Principal::Organization(_) => true,
             Principal::AgentPool(_) => false,
             // Run and task tokens are tracked separately, and end with the run.
@@ -53,18 +114,38 @@ impl Authorizer {
         }
     }
 
-    /// Identifies a token in the audit log: by ID, or by digest prefix for a config file token. Returns `None` for run
-    /// tokens.
-    pub fn token_id(&self, token: &TokenDigest) -> Option<String> {
-        let digest = token.to_string();
-        if self.config.user_by_token(token).is_some() {
-            return Some(format!("sha256:{digest:.8}"));
+    /// The user's token of the config file, or the stored token, with this digest.
+    pub fn known_token(&self, token: &TokenDigest) -> Option<KnownToken> {
+        let digest = stored_digest(token);
+        match self.config.user_by_token(token) {
+            Some(user) => Some(KnownToken::Configured { user: user.name.clone(), digest }),
+            None => self.stored.tokens.get(&digest).cloned().map(KnownToken::Stored),
         }
-        Some(self.stored.tokens.get(&digest.parse::<Digest>().ok()?)?.id.to_string())
+    }
+
+    /// The users' tokens of the config file, and then all stored tokens, oldest first.
+    pub fn all_tokens(&self) -> Vec<KnownToken> {
+        let mut stored = Vec::from_iter(self.stored.tokens.values().cloned());
+        stored.sort_by_key(|token| token.created_at);
+        let configured = self.config.users.values().flat_map(|user| &user.tokens);
+        configured
+            .filter_map(|token| self.known_token(token))
+            .chain(stored.into_iter().map(KnownToken::Stored))
+            .collect()
+    }
+
+    /// Whether the principal may read and revoke the token.
+    pub fn may_revoke(&self, caller: Principal<'_>, token: &KnownToken) -> bool {
+        match (token.holder(), token) {
+            (Principal::AgentPool(_), KnownToken::Stored(token)) => self
+                .organization_permissions(caller, token.organization)
+                .contains(OrganizationPermissionSet::MANAGE_AGENT_POOLS),
+            (holder, _) => self.may_manage_tokens_of(caller, holder),
+        }
     }
 
     fn holder_of(&self, token: &TokenDigest, now: Timestamp) -> Option<&str> {
-        let token = self.stored.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
+        let token = self.stored.tokens.get(&stored_digest(token))?;
         token.data.expires_at.is_none_or(|at| now < at).then_some(&token.data.who)
     }
 

@@ -45,6 +45,8 @@ mod state_diff;
 mod state_show;
 mod table;
 pub mod terminal;
+pub mod token;
+mod user;
 mod variable;
 mod vcs;
 mod workspace;
@@ -99,6 +101,9 @@ pub fn run(command: Command, global: &Global, output: Output) -> Result<ExitCode
         Command::Freeze(command) => {
             with_daemon(global, output, async |context| freeze::run(command, context).await)
         }
+        Command::User(command) => with_daemon(global, output, async |context| {
+            user::run(command, context).await.map(|()| Exit::Success)
+        }),
         Command::Drift(command) => {
             with_daemon(global, output, async |context| drift::run(command, context).await)
         }

@@ -17,6 +17,7 @@
 //! [`Update::Interrupted`], reconnects with exponential backoff, and fails once the outage exceeds
 //! [`Client::with_reconnect_timeout`]. Disconnecting a client never affects the run that it follows.
 
+mod access;
 mod audit;
 mod changes;
 mod config;

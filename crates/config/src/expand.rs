@@ -55,6 +55,11 @@ impl Config {
         own.map(|other| other.working_directory.as_str()).collect()
     }
 
+    /// Whether [`Self::expand`] may change the configuration.
+    pub fn depends_on(&self, derived: &Derived) -> bool {
+        !self.discover.is_empty() || !derived.units.is_empty() || !derived.users.is_empty()
+    }
+
     /// Replaces the discovered workspaces and the derived dependencies.
     pub fn expand(&self, derived: &Derived) -> Expanded {
         let mut config = self.clone();

@@ -20,6 +20,11 @@ impl TokenDigest {
         Self(Sha256::digest(token).into())
     }
 
+    /// The raw 32 bytes.
+    pub const fn bytes(self) -> [u8; 32] {
+        self.0
+    }
+
     pub(crate) fn parse(hex: &str) -> Option<Self> {
         let mut digest = [0; 32];
         if hex.len() != 64 {

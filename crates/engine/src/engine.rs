@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use authz::Authorizer;
 use config::{Config, TokenDigest};
@@ -20,6 +21,7 @@ use crate::logs::log;
 use crate::logs::secrets;
 use crate::runs::run_variables;
 use crate::upkeep::retention::{Removed, sweep};
+use crate::upkeep::token_uses;
 use crate::workspaces::settings::PublicSettings;
 use crate::workspaces::{derived, sync};
 
@@ -51,6 +53,8 @@ impl Engine {
 
     /// Waits for pending writes, and releases the data directory.
     pub async fn close(&self) {
+        // A database that does not answer must not delay the shutdown for these.
+        let _ = tokio::time::timeout(Duration::from_secs(2), token_uses::save(&self.context)).await;
         self.context.store.clone().close().await;
     }
 
@@ -81,7 +85,15 @@ impl Engine {
 
     /// Returns the principal that owns a valid token: a user, team, organization or active run.
     pub fn authenticate(&self, token: &TokenDigest, now: jiff::Timestamp) -> Option<String> {
-        self.authorizer().authenticate(token, now).or_else(|| self.context.run_tokens.authenticate(token))
+        let holder = self.authorizer().authenticate(token, now);
+        holder
+            .inspect(|_| self.token_uses().note(token, now))
+            .or_else(|| self.context.run_tokens.authenticate(token))
+    }
+
+    /// When each token was last used.
+    pub fn token_uses(&self) -> &authz::TokenUses {
+        self.context.authz.uses()
     }
 
     /// Returns the durations and outcomes of a stage's steps, or `None` if the result is absent or unreadable.

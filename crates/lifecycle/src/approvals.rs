@@ -110,10 +110,7 @@ impl Approvals {
                 Change::Require(by) | Change::Withdraw(by) if !all.is_confirmed_by(&by) => return None,
                 Change::Require(_) => {}
                 Change::Withdraw(by) => {
-                    all.confirmations.retain(|one| one.by != by);
-                    all.overridden.retain(|_, user| *user != by);
-                    all.overridden_rules.retain(|_, user| *user != by);
-                    all.fetch_overridden_by.take_if(|user| *user == by);
+                    all.forget(&by);
                 }
                 Change::Confirm(new) => {
                     all.confirmations.retain(|one| one.by != new.by);
@@ -138,6 +135,28 @@ impl Approvals {
             }
         }
         Some(all)
+    }
+
+    /// Removes a principal's confirmation and overrides. Returns whether there were any.
+    pub fn forget(&mut self, by: &str) -> bool {
+        let before = self.clone();
+        self.confirmations.retain(|one| one.by != by);
+        self.overridden.retain(|_, user| user != by);
+        self.overridden_rules.retain(|_, user| user != by);
+        self.fetch_overridden_by.take_if(|user| user == by);
+        *self != before
+    }
+
+    /// Replaces a user's name wherever it occurs.
+    pub fn relabel(&mut self, name: &str, label: &str) {
+        let overrides = self.overridden.values_mut().chain(self.overridden_rules.values_mut());
+        let all = self.confirmations.iter_mut().map(|one| &mut one.by).chain(overrides);
+        all.chain(&mut self.fetch_overridden_by).filter(|by| *by == name).for_each(|by| label.clone_into(by));
+        for authors in self.authors.iter_mut().flat_map(|authors| &mut authors.all) {
+            if authors.users.remove(name) {
+                authors.users.insert(label.to_owned());
+            }
+        }
     }
 
     /// Takes over the confirmations of an earlier, matching plan.

@@ -59,13 +59,13 @@ impl Pending {
         tx: &'t mut Tx,
     ) -> Job<'t, Result<(), Error>> {
         Box::pin(async move {
-            let created = Vec::from_iter(tx.take_created().into_iter().map(AuditResource::new));
+            let involved = Vec::from_iter(tx.take_involved().into_iter().map(AuditResource::new));
             let mut event = match first {
                 Some(event) => event,
-                None if created.is_empty() => return Ok(()),
+                None if involved.is_empty() => return Ok(()),
                 None => self.described(tx).await?,
             };
-            sql::audit::describe(tx.sql(), &mut event.resources, created).await?;
+            sql::audit::describe(tx.sql(), &mut event.resources, involved).await?;
             sql::audit::insert(tx.sql(), &[event], Timestamp::now()).await
         })
     }

@@ -21,7 +21,8 @@ impl Digest {
         Self(Sha256::digest(bytes).into())
     }
 
-    pub(crate) const fn new(bytes: [u8; 32]) -> Self {
+    /// The digest that consists of these bytes.
+    pub const fn new(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 

@@ -20,7 +20,7 @@
 //! * Writes are acknowledged only once they are durable.
 //! * A run's state changes only through an event ([`Store::record`]), which `lifecycle::step` validates inside the
 //!   transaction that also writes the journal. Setting a state directly does not compile (`does_not_compile.rs`).
-//!   Database triggers make final runs and the journal immutable.
+//!   Database triggers make final runs and the journal immutable, except that a removed user gets a label in them.
 //! * One run holds a workspace at a time. A start is checked against the queue in its transaction, and a unique
 //!   index rejects a second holder.
 //! * A state's serial never decreases, and its lineage changes only on a forced push.
@@ -79,6 +79,10 @@ pub use error::{
 };
 pub use examine::{IntegrityReport, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;
+pub use record::{
+    ACCOUNTS, AccessChange, CreatedUser, Credential, Person, PersonStatus, PinnedAccount, Revoked,
+    TokenSelection, TokenUse,
+};
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, BackendLocation, Cancel, Cause,
     ChangeOutline, ChangeSource, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,

@@ -40,8 +40,8 @@ pub(crate) struct Tx {
     changes: Vec<Change>,
     /// The scope that the current write invalidates.
     extent: Option<Extent>,
-    /// The IDs of the records that the current write has created.
-    created: Vec<String>,
+    /// The IDs of the records that the current write has created, and of the tokens that it has revoked.
+    involved: Vec<String>,
     consent: ConsentInputs,
     /// The inputs of consent that the transaction has changed so far.
     changed_consent: Vec<Extent>,
@@ -81,13 +81,13 @@ impl Tx {
             && !extents.iter().any(|one| self.changed_consent.contains(one))
     }
 
-    /// Names a new record in this write's audit entry, if it has one.
-    pub(crate) fn created(&mut self, id: impl ToString) {
-        self.created.push(id.to_string());
+    /// Names a record in this write's audit entry, if it has one.
+    pub(crate) fn involves(&mut self, id: impl ToString) {
+        self.involved.push(id.to_string());
     }
 
-    pub(crate) fn take_created(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.created)
+    pub(crate) fn take_involved(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.involved)
     }
 
     /// Queues a change to publish if the write commits.
@@ -259,7 +259,7 @@ async fn transact(
         db: shared.primary.begin(db).await?,
         changes: Vec::new(),
         extent: None,
-        created: Vec::new(),
+        involved: Vec::new(),
         consent: shared.consent.clone(),
         changed_consent: Vec::new(),
     };
@@ -267,7 +267,7 @@ async fn transact(
     for write in batch {
         let published = tx.changes.len();
         tx.extent = Some(Extent::All);
-        tx.created.clear();
+        tx.involved.clear();
         tx.db.run("SAVEPOINT write").await?;
         if write.run(&mut tx).await {
             tx.db.run("RELEASE write").await?;

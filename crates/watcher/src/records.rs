@@ -16,7 +16,7 @@ pub(crate) const SOURCE: &str = "tfe-configuration-version";
 /// Whether the owner of a record still needs records of this kind.
 pub(crate) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
     // The engine maintains these.
-    if [discovery::UNITS, store::FREEZES, engine::ACCOUNTS].contains(&owner)
+    if [discovery::UNITS, store::FREEZES, store::ACCOUNTS].contains(&owner)
         || owner.starts_with(&discovery::owner(""))
     {
         return true;

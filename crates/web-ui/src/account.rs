@@ -201,6 +201,9 @@ fn explain(why: NoUser, address: &str) -> String {
         NoUser::Unknown => format!(
             "No user has the email address {address}. Ask an operator to add it to your user block in the config file."
         ),
+        NoUser::Suspended => {
+            format!("An owner has suspended the user of {address}. Ask an owner to resume it.")
+        }
         NoUser::OfAnotherAccount => format!(
             "The user {address} is linked to another account of the identity provider: the issuer or the subject (sub) has \
              changed, as it does with a new app registration. If that user is you, ask an owner to unlink it, then sign in \

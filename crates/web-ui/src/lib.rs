@@ -76,6 +76,7 @@ mod stages;
 mod start_form;
 mod state;
 mod tokens;
+mod user;
 mod values;
 mod workspace;
 mod workspace_head;
@@ -124,6 +125,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/search", get(search::show))
         .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))
+        .route("/app/{organization}/people/{name}", get(user::show).post(user::decide))
         .route("/app/{organization}/policies", get(organization::policies))
         .route("/app/{organization}/workspaces/{workspace}", get(workspace::show))
         .route("/app/{organization}/workspaces/{workspace}/runs", get(workspace::show).post(workspace::start))

@@ -1,14 +1,15 @@
-//! Read-only pages for an organization's members, teams and policy sets.
+//! Pages that list an organization's members, teams and policy sets.
 
 use askama::Template;
 use axum::extract::Path;
 use axum::response::Html;
 use client::Member;
-use wire::{ConfiguredPolicySet, PolicySet, Team};
+use wire::{ConfiguredPolicySet, PolicySet, Team, TokenStatus, UserStatus};
 
 use crate::frame::{Layout, page};
 use crate::problem::Result;
 use crate::session::CurrentUser;
+use crate::tokens::TokenTable;
 
 #[derive(Template)]
 #[template(path = "people.html")]
@@ -16,9 +17,17 @@ struct PeoplePage {
     frame: Layout,
     members: Vec<Member>,
     teams: Vec<Team>,
+    organization: String,
+    /// Only owners get these, and the shared tokens.
+    users: Vec<UserStatus>,
+    table: TokenTable,
 }
 
 impl PeoplePage {
+    fn user(&self, member: &Member) -> Option<&UserStatus> {
+        self.users.iter().find(|user| user.name == member.name)
+    }
+
     /// The names of a member's teams.
     fn teams_of(&self, member: &Member) -> String {
         let names =
@@ -31,7 +40,14 @@ pub(crate) async fn people(visitor: CurrentUser, Path(organization): Path<String
     let client = visitor.client.in_organization(&organization);
     let (members, teams) = futures::try_join!(client.members(), client.teams())?;
     let frame = Layout::new(&visitor, &organization, "people");
-    page(&PeoplePage { frame, members: members.items, teams: teams.items })
+    let (users, mut tokens) = if visitor.is_owner {
+        futures::try_join!(client.users(), client.revocable_tokens())?
+    } else {
+        Default::default()
+    };
+    tokens.retain(TokenStatus::is_shared);
+    let table = TokenTable { tokens, back: format!("/app/{organization}/people") };
+    page(&PeoplePage { frame, members: members.items, teams: teams.items, organization, users, table })
 }
 
 #[derive(Template)]

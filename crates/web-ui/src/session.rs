@@ -142,7 +142,7 @@ pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Resul
         Err(error) => return Err(error.into()),
     };
     let expired_at = Timestamp::now().checked_add(SESSION_TTL).ok();
-    let new = NewToken { description: Some("a browser".to_owned()), expired_at };
+    let new = NewToken { description: Some(wire::SESSION_DESCRIPTION.to_owned()), expired_at };
     let created = match client.create_token(&account.id, new).await {
         Ok(created) => created,
         // A team, organization or run token.

@@ -63,6 +63,8 @@ pub enum NoUser {
     Unknown,
     /// The user with its email address was created for another issuer or subject.
     OfAnotherAccount,
+    /// Its user is suspended.
+    Suspended,
 }
 
 /// A browser session's API token.

@@ -1,28 +1,57 @@
-//! The signed-in user's API tokens.
+//! The signed-in user's API tokens, and the table that lists anyone's.
 
 use askama::Template;
-use axum::extract::{Form, Path};
+use axum::extract::{Form, Path, Query};
 use axum::response::{Html, Redirect};
-use client::{ClientError, Page};
+use client::ClientError;
 use serde::Deserialize;
-use wire::{NewToken, Token};
+use wire::{NewToken, TokenRevocation, TokenStatus};
 
 use crate::frame::{Layout, frame_of, page};
+use crate::parts::query;
 use crate::problem::Result;
-use crate::session::CurrentUser;
+use crate::session::{CurrentUser, safe_redirect};
+
+const PATH: &str = "/app/settings/tokens";
+
+/// The data of `token_table.html`.
+pub(crate) struct TokenTable {
+    pub(crate) tokens: Vec<TokenStatus>,
+    /// The page that a revocation returns to.
+    pub(crate) back: String,
+}
+
+impl TokenTable {
+    /// The address that revokes a token, and with `all`, those that were made with it.
+    pub(crate) fn revocation(&self, token: &TokenStatus, all: bool) -> String {
+        format!("{PATH}/{}/delete?{}", token.id, query([("all", &*all.to_string()), ("next", &self.back)]))
+    }
+
+    /// The tokens that were made with this one, in words.
+    pub(crate) fn descendants(&self, token: &TokenStatus) -> Vec<String> {
+        let named = |id: &String| match self.tokens.iter().find(|other| other.id == *id) {
+            Some(other) if !other.purpose().is_empty() => {
+                format!("{} ({})", other.purpose(), other.acts_as())
+            }
+            _ => id.clone(),
+        };
+        token.descendants.iter().map(named).collect()
+    }
+}
 
 #[derive(Template)]
 #[template(path = "tokens.html")]
 struct TokensPage {
     frame: Layout,
-    tokens: Page<Token>,
+    table: TokenTable,
     /// A newly created token, which is shown only once.
     made: Option<String>,
 }
 
 async fn render(visitor: &CurrentUser, created: Option<String>) -> Result<Html<String>> {
-    let tokens = visitor.client.tokens(&visitor.id).await?;
-    page(&TokensPage { frame: frame_of(visitor, "tokens"), tokens, made: created })
+    let table =
+        TokenTable { tokens: visitor.client.tokens_of_user(&visitor.name).await?, back: PATH.to_owned() };
+    page(&TokensPage { frame: frame_of(visitor, "tokens"), table, made: created })
 }
 
 pub(crate) async fn show(visitor: CurrentUser) -> Result<Html<String>> {
@@ -43,9 +72,24 @@ pub(crate) async fn create(visitor: CurrentUser, Form(new): Form<TokenForm>) -> 
     render(&visitor, created.attributes.token).await
 }
 
-pub(crate) async fn delete(visitor: CurrentUser, Path(id): Path<String>) -> Result<Redirect> {
-    match visitor.client.delete_token(&id).await {
-        Ok(()) | Err(ClientError::NotFound(_)) => Ok(Redirect::to("/app/settings/tokens")),
+#[derive(Deserialize)]
+pub(crate) struct RevocationQuery {
+    #[serde(default)]
+    all: bool,
+    next: Option<String>,
+}
+
+pub(crate) async fn delete(
+    visitor: CurrentUser,
+    Path(id): Path<String>,
+    Query(RevocationQuery { all, next }): Query<RevocationQuery>,
+) -> Result<Redirect> {
+    let mut how = TokenRevocation::default();
+    how.only = !all;
+    match visitor.client.revoke_token(&id, &how).await {
+        Ok(_) | Err(ClientError::NotFound(_)) => {
+            Ok(Redirect::to(safe_redirect(next.as_deref().unwrap_or(PATH))))
+        }
         Err(error) => Err(error.into()),
     }
 }

@@ -22,6 +22,7 @@
 //! To add a resource, define its attributes and relationships structs, and implement `Attributes` with the JSON:API
 //! type.
 
+mod access;
 mod agent;
 mod agent_pool;
 mod assessment;
@@ -82,6 +83,9 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 /// The caller's permissions, under keys such as `can-update`.
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
+pub use access::{
+    SESSION_DESCRIPTION, ShortRule, TokenRevocation, TokenStatus, UserAccess, UserLock, UserRun, UserStatus,
+};
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};

@@ -85,10 +85,14 @@ pub(crate) fn membership(
 }
 
 /// Builds a token resource. `secret` is set only in the creation response.
-pub(crate) fn token(token: &Object<Token>, secret: Option<String>) -> wire::Token {
+pub(crate) fn token(
+    token: &Object<Token>,
+    last_used_at: Option<jiff::Timestamp>,
+    secret: Option<String>,
+) -> wire::Token {
     let attributes = TokenAttributes {
         created_at: token.created_at,
-        last_used_at: None,
+        last_used_at,
         description: Some(token.data.description.clone()).filter(|text| !text.is_empty()),
         token: secret,
         expired_at: token.data.expires_at,

@@ -30,6 +30,7 @@ mod run;
 mod search;
 mod sse;
 mod tfrun;
+mod tokens;
 mod users;
 mod vcs;
 mod workspace_counts;
@@ -39,7 +40,7 @@ use lifecycle::OrganizationPermissionSet;
 
 use crate::compound::RUN_INCLUDES;
 use crate::jsonapi::Parameter;
-use crate::operation::{Action, NO_STATE_VALUES, Operation, Token, Visible, get, post};
+use crate::operation::{Action, NO_STATE_VALUES, Operation, Own, Token, Visible, get, post};
 
 const AFTER: [Parameter; 1] = [Parameter::new(
     "after",
@@ -209,6 +210,29 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Ends a freeze that a user has started.")
             .conflicts()
             .to(controls::end_freeze),
+        get("/api/signalbox/v1/users", OrganizationPermissionSet::OWN)
+            .summary("Lists the users, with their teams, suspensions and last activity.")
+            .to(users::list),
+        get("/api/signalbox/v1/users/{username}", OrganizationPermissionSet::OWN)
+            .summary("Reads a user's tokens, locks and unfinished runs, and the approval rules that need them.")
+            .to(users::show),
+        post("/api/signalbox/v1/users/{username}/actions/suspend", OrganizationPermissionSet::OWN)
+            .summary("Cuts a user off, and ends their sessions, API tokens and confirmations.")
+            .conflicts()
+            .to(users::suspend),
+        post("/api/signalbox/v1/users/{username}/actions/resume", OrganizationPermissionSet::OWN)
+            .summary("Ends a user's suspension.")
+            .to(users::resume),
+        get("/api/signalbox/v1/users/{username}/tokens", Own)
+            .summary("Lists a user's tokens and sessions, and the shared tokens that they created. Owners may name anyone.")
+            .to(tokens::of_user),
+        get("/api/signalbox/v1/tokens", Token)
+            .summary("Lists the tokens and sessions that the caller may revoke, with their last use.")
+            .to(tokens::list),
+        post("/api/signalbox/v1/tokens/{token}/actions/revoke", Own)
+            .summary("Revokes a token, also one of the config file, and those that were made with it.")
+            .conflicts()
+            .to(tokens::revoke),
         post("/api/signalbox/v1/users/actions/unlink", OrganizationPermissionSet::OWN)
             .summary("Unlinks a user that single sign-on has created from its account, and revokes its tokens.")
             .conflicts()

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use authz::{Authorizer, Principal};
+use authz::{Authorizer, KnownToken, Principal};
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use config::TokenDigest;
@@ -51,9 +51,14 @@ impl User {
         Principal::parse(&self.name)
     }
 
+    /// The request's token, unless it is that of a run or a run task.
+    pub(crate) fn token(&self) -> Option<KnownToken> {
+        self.authorizer.known_token(&self.token)
+    }
+
     /// Returns the token's ID for the audit log.
     pub(crate) fn token_id(&self) -> Option<String> {
-        self.authorizer.token_id(&self.token)
+        Some(self.token()?.credential().to_string())
     }
 
     /// Whether policy sets apply to the workspace.

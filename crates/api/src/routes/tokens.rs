@@ -8,8 +8,8 @@ use wire::{Body, NewToken, One, TokenAttributes};
 use crate::document::team;
 use crate::jsonapi::{ApiError, Parameter, Query, Result, paginate};
 use crate::operation::{
-    AuthorizedRequest, Created, NoContent, OnOrganization, OnOwnAccount, OnTeamTokens, OnToken, Operation,
-    Own, Page, delete, get, post,
+    AuthorizedRequest, Created, NoContent, OnOrganization, OnOwnAccount, OnTeamTokens, OnToken, OnUserTokens,
+    Operation, Own, Page, delete, get, post,
 };
 use crate::reader::Reader;
 
@@ -30,10 +30,12 @@ pub(super) fn operations() -> Vec<Operation> {
     const OF_TEAM_ALONE: &str = "/api/v2/teams/{team}/authentication-token";
     const OF_ORGANIZATION: &str = "/api/v2/organizations/{organization}/authentication-token";
     vec![
-        get(OF_USER, Own).summary("Lists the caller's tokens that were created through the API.").to(of_user),
+        get(OF_USER, Own)
+            .summary("Lists a user's tokens that were created through the API. Owners may name anyone.")
+            .to(of_user),
         post(OF_USER, Own).summary("Creates a token for the caller.").to(create_for_user),
         get(ONE, Own).summary("Reads a token, without its secret.").to(read),
-        delete(ONE, Own).summary("Revokes a token.").to(remove),
+        delete(ONE, Own).summary("Revokes a token. Those that were made with it stay valid.").to(remove),
         get(OF_TEAM, TEAMS).summary("Lists the tokens of a team.").to(of_team),
         post(OF_TEAM, TEAMS).summary("Creates another token for a team.").to(create_for_team),
         get(OF_TEAM_ALONE, TEAMS)
@@ -70,17 +72,22 @@ pub(super) async fn issue(
 ) -> Result<Created<One<TokenAttributes>>> {
     let new = body.map(|body| body.data.attributes).unwrap_or_default();
     let request = TokenRequest {
+        made_with: reader.user.token().ok_or_else(ApiError::unauthorized)?.lineage(),
         description: new.description.unwrap_or_default(),
         expires_at: new.expired_at,
         replace_existing: alone,
     };
     let (token, secret) = reader.api.admin().create_token(reader.user.principal(), owner, request).await?;
-    Ok(Created(team::token(&token, Some(secret)).into()))
+    Ok(Created(team::token(&token, None, Some(secret)).into()))
 }
 
 pub(super) fn all(reader: &Reader, owner: Principal<'_>) -> Vec<wire::Token> {
     let tokens = reader.api.engine().authorizer().tokens_of(owner);
-    tokens.iter().map(|token| team::token(token, None)).collect()
+    tokens.iter().map(|token| document(reader, token)).collect()
+}
+
+fn document(reader: &Reader, token: &store::Object<store::Token>) -> wire::Token {
+    team::token(token, reader.api.engine().token_uses().last(token.data.digest), None)
 }
 
 fn newest(reader: &Reader, owner: Principal<'_>) -> Result<One<TokenAttributes>> {
@@ -100,8 +107,8 @@ async fn revoke_all(reader: &Reader, owner: Principal<'_>) -> Result<NoContent> 
     Ok(NoContent)
 }
 
-async fn of_user(on: OnOwnAccount, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
-    let cut = paginate(request.page, all(&on.reader, on.reader.user.principal()));
+async fn of_user(on: OnUserTokens<false>, request: AuthorizedRequest) -> Result<Page<TokenAttributes>> {
+    let cut = paginate(request.page, all(&on.reader, Principal::User(&on.name)));
     Ok(request.paged(cut.total, cut.items))
 }
 
@@ -113,7 +120,7 @@ async fn create_for_user(
 }
 
 async fn read(on: OnToken, _: AuthorizedRequest) -> Result<One<TokenAttributes>> {
-    Ok(team::token(&on.token, None).into())
+    Ok(document(&on.reader, &on.token).into())
 }
 
 async fn remove(on: OnToken, _: AuthorizedRequest) -> Result<NoContent> {

@@ -11,6 +11,7 @@ pub(crate) mod module;
 mod run;
 pub(crate) mod sentinel;
 pub(crate) mod state_filter;
+pub(crate) mod user;
 pub(crate) mod vcs;
 pub(crate) mod workspace;
 
@@ -185,6 +186,9 @@ pub enum Command {
     /// Stop applies during an incident, and list the freezes
     #[command(subcommand)]
     Freeze(freeze::FreezeCommand),
+    /// List the users, and cut one off; needs an owner
+    #[command(subcommand)]
+    User(user::UserCommand),
     /// List the modules in the private registry
     #[command(subcommand)]
     Module(module::ModuleCommand),

@@ -222,6 +222,7 @@ impl WorkspacesState {
             if self.context.sweeps {
                 let context = self.context.clone();
                 async_util::spawn(async move {
+                    crate::upkeep::token_uses::save(&context).await;
                     for workspace in search_index::update(&context).await {
                         crate::upkeep::resource_history::update(&context, workspace).await;
                     }

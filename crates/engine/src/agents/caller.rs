@@ -61,6 +61,7 @@ impl Engine {
     ) -> Result<AgentCaller, AgentError> {
         let digest = TokenDigest::of(token);
         let of_pool = self.authorizer().authenticate_pool(&digest, self.context.now());
+        let of_pool = of_pool.inspect(|_| self.token_uses().note(&digest, self.context.now()));
         let of_job = || {
             let (pool, ticket) = job_token::verify(&self.context.signing_keys.get()?.first.job_key, token)?;
             Some((pool, Credential::Job(ticket)))

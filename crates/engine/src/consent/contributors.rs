@@ -6,30 +6,12 @@ use forge_client::MergeCommit;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::approvals::Authors;
 use serde::{Deserialize, Serialize};
-use store::Tracked;
+use store::{ACCOUNTS, PinnedAccount, Tracked};
 
 use crate::context::Context;
 use crate::repositories::{Error, ForgeApi, Repository};
-use crate::workspaces::derived::ACCOUNTS;
 
 pub(super) const NO_FORGE: &str = "the repository has no connection that identifies authors";
-
-/// The ID that a linked login had when it was first looked up. It stays, because a login can pass to another person.
-#[derive(Serialize, Deserialize)]
-struct PinnedAccount {
-    /// The forge's URL, the user and the login.
-    link: String,
-    id: i64,
-}
-
-impl Tracked for PinnedAccount {
-    const KIND: &'static str = "vcs-account";
-    const AFFECTS_CONSENT: bool = false;
-
-    fn name(&self) -> String {
-        self.link.clone()
-    }
-}
 
 /// The forge's answer for one commit.
 #[derive(Serialize, Deserialize)]
@@ -144,7 +126,7 @@ async fn linked_users(
     let pinned = context.store.tracked::<PinnedAccount>(ACCOUNTS).await?;
     for user in config.users.values() {
         let Some(login) = user.vcs_accounts.get(&connection.name) else { continue };
-        let link = format!("{} {} {}", connection.site.url, user.name, login.to_lowercase());
+        let link = PinnedAccount::link(&connection.site.url, &user.name, login);
         let mut id = pinned.iter().find(|account| account.link == link).map(|account| account.id);
         if id.is_none() {
             id = forge.account_id(login).await?;

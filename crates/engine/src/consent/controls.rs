@@ -20,7 +20,7 @@ use crate::context::Context;
 const MAX_CACHED: usize = 20_000;
 
 /// The rules that cover a workspace, whatever its plan.
-pub(super) fn rules_of<'c>(
+pub(crate) fn rules_of<'c>(
     config: &'c Config,
     workspace: &'c Workspace,
 ) -> impl Iterator<Item = &'c ApprovalConfig> {
@@ -164,7 +164,11 @@ fn actions(change: &review::Change) -> Vec<ChangeAction> {
 }
 
 /// Only users are people, so no team or organization token is among them.
-fn approvers(authorizer: &Authorizer, rule: &ApprovalConfig, workspace: &Workspace) -> BTreeSet<String> {
+pub(crate) fn approvers(
+    authorizer: &Authorizer,
+    rule: &ApprovalConfig,
+    workspace: &Workspace,
+) -> BTreeSet<String> {
     let counts = |user: &&String| {
         let is_member = rule.teams.is_empty() || authorizer.is_in_any(user, &rule.teams);
         is_member && authorizer.workspace_permissions(Principal::User(user), workspace).allows(Action::Apply)

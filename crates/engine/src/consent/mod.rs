@@ -5,7 +5,7 @@ pub(crate) mod auto_apply;
 pub(crate) mod caches;
 pub(crate) mod confirm;
 mod contributors;
-mod controls;
+pub(crate) mod controls;
 mod currency;
 mod decide;
 pub(crate) mod follow;

@@ -60,7 +60,10 @@ pub(crate) async fn approvals_of(
     if (takes_its_place || is_covered && has_same_code) && has_plan(context, &earlier, json, differs).await? {
         approvals.carry_over(earlier.approvals());
         let withdrawn = withdrawn_after_end(context, &earlier).await?;
-        approvals.confirmations.retain(|one| !withdrawn.contains(&one.by));
+        let authorizer = context.authorizer();
+        approvals.confirmations.retain(|one| {
+            !withdrawn.contains(&one.by) && !authorizer.was_suspended_since(&one.by, earlier.created_at)
+        });
     }
     Ok(approvals)
 }

@@ -398,12 +398,19 @@ impl Context {
         batch: &Batch,
     ) -> PlanSnapshot {
         let may_apply = |user: &String| self.access(Principal::parse(user), workspace).allows(Action::Apply);
+        // Whoever had a suspended user's token may have queued the run, or uploaded its code.
+        let vouches =
+            |user: &String, since| may_apply(user) && !self.authorizer().was_suspended_since(user, since);
         let upload = |id| match batch.verdicts.get(&id) {
             Some(Verdict::Accepted) => Upload::Accepted,
             Some(Verdict::Rejected) => Upload::Rejected,
             None => {
-                let uploader = batch.configurations.get(&id).and_then(|version| version.created_by.as_ref());
-                Upload::Undecided { uploader_may_apply: uploader.is_some_and(may_apply) }
+                let is_vouched_for = |version: &store::ConfigurationVersion| {
+                    version.created_by.as_ref().is_some_and(|user| vouches(user, version.created_at))
+                };
+                Upload::Undecided {
+                    uploader_may_apply: batch.configurations.get(&id).is_some_and(is_vouched_for),
+                }
             }
         };
         PlanSnapshot {
@@ -415,12 +422,13 @@ impl Context {
                 matches: one.matches(),
                 was_unrefreshed: one.was_unrefreshed,
             }),
-            creator_may_apply: may_apply(&run.created_by),
+            creator_may_apply: vouches(&run.created_by, run.created_at),
             former_approvers: plan
                 .approvals
                 .confirmations
                 .iter()
                 .map(|one| one.by.clone())
+                .chain(run.confirmed_by.clone())
                 .filter(|by| !may_apply(by))
                 .collect(),
             upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),

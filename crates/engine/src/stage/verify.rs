@@ -39,7 +39,11 @@ impl PlanContext {
     }
 
     /// Like [`Self::of`], for a caller that has read the run's settings.
-    pub(super) fn with_settings(context: &Context, run: &Run, settings: &Settings) -> Result<Self, StageError> {
+    pub(super) fn with_settings(
+        context: &Context,
+        run: &Run,
+        settings: &Settings,
+    ) -> Result<Self, StageError> {
         if !run.facts.on_agent {
             return Self::on_daemon(context, run);
         }

@@ -6,3 +6,4 @@ pub(crate) mod resource_history;
 pub(crate) mod restored;
 pub(crate) mod retention;
 pub(crate) mod search_index;
+pub(crate) mod token_uses;

@@ -4,14 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use config::{Config, Derived, Discovered, Expanded};
-use store::{Store, Tracked as _, TrackedWrite};
+use store::{ACCOUNTS, CreatedUser, Store, Tracked as _, TrackedWrite};
 use watcher_rules::discovery::{PendingDestroy, Scanned, StoredRoot, UNITS, UnitDependencies, owner};
 
 use super::sync::{self, SyncError};
 use crate::context::Context;
-
-/// The owner of the records about users' accounts.
-pub const ACCOUNTS: &str = "accounts";
 
 /// A change to what repositories determine.
 #[derive(Default)]
@@ -28,26 +25,6 @@ pub struct DerivedChange {
     pub unlinked: Option<CreatedUser>,
     /// Written in the same transaction.
     pub progress: Vec<TrackedWrite>,
-}
-
-/// A user without a block.
-#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
-pub struct CreatedUser {
-    /// The email address at the first sign-in.
-    pub name: String,
-    /// The identity provider.
-    pub issuer: String,
-    /// The provider's permanent identifier of the account.
-    pub subject: String,
-}
-
-impl store::Tracked for CreatedUser {
-    const KIND: &'static str = "created-user";
-    const AFFECTS_CONSENT: bool = false;
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
 }
 
 /// The workspaces of a change that were omitted, because their block is invalid for them.
@@ -74,7 +51,7 @@ pub(crate) async fn load(store: &Store) -> Result<Derived, store::Error> {
 
 /// Expands a configuration, and logs the workspaces that it omits.
 pub(crate) fn expanded(config: &Arc<Config>, derived: &Derived) -> Arc<Config> {
-    if config.discover.is_empty() && derived.units.is_empty() && derived.users.is_empty() {
+    if !config.depends_on(derived) {
         return config.clone();
     }
     let Expanded { config, invalid, error } = config.expand(derived);

@@ -10,6 +10,7 @@ pub(crate) mod fingerprints;
 pub(crate) mod layers;
 mod relations;
 mod removed;
+pub(crate) mod roster;
 pub(crate) mod settings;
 pub(crate) mod source_changes;
 pub(crate) mod sync;

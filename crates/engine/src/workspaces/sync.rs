@@ -10,6 +10,7 @@ use runner::RunDir;
 use store::{Conflict, Digest, FileWorkspaces, SyncMode, SyncReport, WorkspaceBlock};
 
 use super::declare::{self, FileManaged};
+use super::roster;
 use crate::Refusal;
 use crate::context::Context;
 use crate::upkeep::clean_up::clean_up;
@@ -90,18 +91,24 @@ pub(crate) async fn dry_run(context: &Context, config: &Arc<Config>) -> Result<S
 pub(crate) async fn reload(context: &Context, config: &Arc<Config>) -> Result<(), Vec<String>> {
     let mut synced = context.synced.lock().await;
     let derived = context.derived.borrow().clone();
-    let config = &match config.discover.is_empty() && derived.units.is_empty() {
-        true => config.clone(),
-        false => {
-            let Expanded { config, invalid, error } = config.expand(&derived);
-            if let Some(name) = invalid.first() {
-                return Err(vec![format!(
-                    "the block of the discovered workspace {name} is invalid ({error}); correct it"
-                )]);
-            }
-            Arc::new(config)
+    let config = &if config.depends_on(&derived) {
+        let Expanded { config, invalid, error } = config.expand(&derived);
+        if let Some(name) = invalid.first() {
+            return Err(vec![format!(
+                "the block of the discovered workspace {name} is invalid ({error}); correct it"
+            )]);
         }
+        Arc::new(config)
+    } else {
+        config.clone()
     };
+    // A removal that was never recorded would be undone by a user of the same name.
+    let running = context.config();
+    if !Weak::ptr_eq(&synced, &Arc::downgrade(&running)) {
+        let unrecorded =
+            |error| vec![format!("the previous reload is not stored yet ({error}); wait for the database")];
+        roster::record(context, &running).await.map_err(unrecorded)?;
+    }
     match store(context, config, None).await {
         Ok(()) => *synced = Arc::downgrade(config),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
@@ -138,7 +145,7 @@ pub(super) fn store<'a>(
             clean_up(&context.pending_cleanup, RunDir::new(&context.data_dir, run), run, BTreeSet::new())
                 .await;
         }
-        Ok(())
+        Ok(roster::record(context, config).await?)
     })
 }
 

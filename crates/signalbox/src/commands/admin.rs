@@ -35,6 +35,13 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         AdminCommand::Token(TokenCommand::New { user, agent_pool }) => {
             token::new(&user, agent_pool, output).map(|()| Exit::Success.into())
         }
+        AdminCommand::Token(TokenCommand::List { user }) => {
+            run_async(cli::token::list(user.as_deref(), &Context::new(global, output)?))
+                .map(|()| Exit::Success.into())
+        }
+        AdminCommand::Token(TokenCommand::Revoke { id, only }) => {
+            run_async(token::revoke(&id, only, &Context::new(global, output)?)).map(|()| Exit::Success.into())
+        }
         AdminCommand::Identity(IdentityCommand::RotateKey { revoke }) => {
             run_async(identity::rotate_key(revoke, &Context::new(global, output)?)).map(Into::into)
         }

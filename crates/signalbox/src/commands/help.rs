@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Settings commands", &["variable", "variable-set", "notification", "team-access"]),
     (
         "Operator commands",
-        &["config", "doctor", "token", "identity", "audit", "terraform", "agent", "agent-pool"],
+        &["config", "doctor", "user", "token", "identity", "audit", "terraform", "agent", "agent-pool"],
     ),
     ("Storage commands", &["backup", "restore", "encryption", "storage"]),
     ("Other commands", &["api", "completions", "man", "version"]),

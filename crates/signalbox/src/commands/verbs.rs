@@ -99,9 +99,12 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
         ("", "validate" | "check") | ("config", "validate" | "test" | "lint") => "signalbox config check",
         ("config", "init" | "new" | "create") => "signalbox init",
         ("token", "create" | "add" | "generate") => "signalbox token new USER",
-        ("token", "revoke" | "delete" | "remove" | "rm") => {
-            "remove `token_sha256` from the user's block in the config file"
+        ("token", "delete" | "remove" | "rm") => "signalbox token revoke ID",
+        ("user", "add" | "create" | "new") => "signalbox token new USER",
+        ("user", "remove" | "delete" | "rm" | "disable" | "block" | "revoke") => {
+            "signalbox user suspend USER"
         }
+        ("user", "enable" | "unsuspend" | "unblock" | "restore") => "signalbox user resume USER",
         _ => return None,
     })
 }
@@ -143,7 +146,7 @@ mod tests {
 
     #[test]
     fn suggested_commands_parse() {
-        let groups = ["", "run", "workspace", "state", "config", "token"];
+        let groups = ["", "run", "workspace", "state", "config", "token", "user"];
         let verbs = include_str!("verbs.rs")
             .split('"')
             .filter(|word| word.chars().all(|char| char.is_ascii_lowercase() || char == '-'));

@@ -3,10 +3,10 @@
 use admin::{Admin, TokenRequest};
 use authz::Principal;
 use config::{Config, OidcConfig};
-use engine::{CreatedUser, Engine};
+use engine::Engine;
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use store::{AuditEvent, SignIn};
+use store::{AuditEvent, CreatedUser, Credential, SignIn};
 use web_ui::{Account, Accounts, NoUser, Provider, SessionToken};
 
 /// Looks up the config file's users by email address, and creates others if that is enabled.
@@ -48,12 +48,16 @@ impl Accounts for ConfigAccounts {
             let Some((name, email)) = Box::pin(user_of(&engine, &account)).await? else {
                 return Ok(Err(why_no_user(&engine, &account)));
             };
+            if !engine.authorizer().has_access(&name) {
+                return Ok(Err(NoUser::Suspended));
+            }
             let Account { issuer, groups, .. } = account;
             let sign_in = SignIn { issuer, groups, expires_at: until };
             let (admin, user) = (Admin::new(engine), Principal::User(&name));
             admin.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
             let request = TokenRequest {
-                description: "a browser".to_owned(),
+                description: wire::SESSION_DESCRIPTION.to_owned(),
+                made_with: vec![Credential::SignIn(email)],
                 expires_at: Some(until),
                 ..TokenRequest::default()
             };
@@ -90,12 +94,18 @@ async fn user_of(engine: &Engine, account: &Account) -> Result<Option<(String, S
     if find().is_none()
         && is_mapped
         && is_valid
+        && !was_cut_off(engine, account)
         && config.server.oidc.as_ref().is_some_and(|oidc| oidc.create_users)
     {
         let user = CreatedUser { name, issuer: issuer.clone(), subject: subject.clone() };
         engine.create_user(user).await.map_err(|error| error.to_string())?;
     }
     Ok(find())
+}
+
+/// Whether the address was that of a user who was suspended and then removed.
+fn was_cut_off(engine: &Engine, account: &Account) -> bool {
+    engine.authorizer().is_revoked(&Credential::SignIn(account.email.to_lowercase()))
 }
 
 fn why_no_user(engine: &Engine, account: &Account) -> NoUser {

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 29] = [
+pub(super) const SQLITE: [Step; 30] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -42,6 +42,7 @@ pub(super) const SQLITE: [Step; 29] = [
     (27, "archive parts", include_str!("../../migrations/0027_archive_parts.sql")),
     (28, "resource changes", include_str!("../../migrations/0028_resource_changes.sql")),
     (29, "pauses", include_str!("../../migrations/0029_pauses.sql")),
+    (30, "people", include_str!("../../migrations/0030_people.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -51,7 +52,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 12] = [
+pub(super) const POSTGRES: [Step; 13] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -64,6 +65,7 @@ pub(super) const POSTGRES: [Step; 12] = [
     (27, "archive parts", include_str!("../../migrations/postgres/0027_archive_parts.sql")),
     (28, "resource changes", include_str!("../../migrations/postgres/0028_resource_changes.sql")),
     (29, "pauses", include_str!("../../migrations/postgres/0029_pauses.sql")),
+    (30, "people", include_str!("../../migrations/postgres/0030_people.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

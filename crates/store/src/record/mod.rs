@@ -14,6 +14,7 @@ mod module;
 mod notification;
 mod object;
 mod organization;
+mod person;
 mod plan_export;
 mod policy;
 mod relations;
@@ -34,6 +35,7 @@ mod stamp_key;
 mod state_binding;
 mod state_version;
 mod tag;
+mod token;
 mod tracked;
 mod variable;
 mod vcs;
@@ -59,9 +61,9 @@ pub use lock::Lock;
 pub use module::{Module, ModuleVersion};
 pub use notification::{Delivery, Notification};
 pub use object::{Link, Links, Object, ObjectData, ObjectFilter, Relink};
-pub use organization::{
-    Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess, Token,
-};
+pub use organization::{Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess};
+pub(crate) use person::Namesake;
+pub use person::{ACCOUNTS, AccessChange, CreatedUser, Person, PersonStatus, PinnedAccount};
 pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use relations::StoredRelations;
@@ -86,6 +88,7 @@ pub use stamp_key::StampKey;
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tag::TagKind;
+pub use token::{Credential, Revoked, Token, TokenSelection, TokenUse};
 pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{
     AppliedSet, SALT, Variable, VariableCategory, VariableSet, VariableSetScope, VariableValue,

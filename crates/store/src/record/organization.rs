@@ -1,4 +1,4 @@
-//! Organizations, projects, teams, access grants and tokens.
+//! Organizations, projects, teams and access grants.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::ObjectData;
-use crate::Digest;
 
 /// An organization created through the API. The config file's organization needs no record.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -105,26 +104,4 @@ pub struct Membership {}
 impl ObjectData for Membership {
     type Kind = id::Membership;
     const GRANTS: bool = true;
-}
-
-/// An API token, whose secret is never stored. Its parent is a team, an organization, an agent pool or
-/// [`Token::USERS`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Token {
-    /// The hash of the secret.
-    pub digest: Digest,
-    /// The principal that the token authenticates.
-    pub who: String,
-    /// The token's description.
-    pub description: String,
-    /// The creator's name.
-    pub created_by: String,
-    /// The expiry time, if any.
-    pub expires_at: Option<jiff::Timestamp>,
-}
-
-impl Token {
-    /// The parent of users' tokens.
-    pub const USERS: &str = "users";
 }

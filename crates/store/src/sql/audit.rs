@@ -4,12 +4,13 @@ use std::collections::HashSet;
 
 use futures::TryStreamExt as _;
 use jiff::Timestamp;
+use lifecycle::id::TokenId;
 
 use super::pattern::literal;
 use super::read::{Record, json, time};
 use crate::Error;
 use crate::db::{Bind as _, Db, Row, Statement, query};
-use crate::record::{AuditCursor, AuditEntry, AuditEvent, AuditResource};
+use crate::record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, Namesake};
 
 const ROWS_PER_INSERT: usize = 200;
 
@@ -112,14 +113,29 @@ pub(crate) async fn newest(
 }
 
 async fn entries(db: &mut Db, select: &Statement) -> Result<Vec<AuditEntry>, Error> {
+    let namesakes = super::people::records::<Namesake>(db).await?;
     let (mut rows, mut entries, mut bytes) = (select.fetch(db), Vec::new(), 0);
     while bytes < PAGE_BYTES
         && let Some(row) = rows.try_next().await?
     {
         bytes += row.raw_texts().map(<[u8]>::len).sum::<usize>();
-        entries.push(read(&row)?);
+        entries.push(labeled(read(&row)?, &namesakes));
     }
     Ok(entries)
+}
+
+/// Replaces the names that have since passed to someone else.
+fn labeled(mut entry: AuditEntry, namesakes: &[Namesake]) -> AuditEntry {
+    let AuditEvent { actor, resources, .. } = &mut entry.event;
+    // A token's name is that of its holder.
+    let tokens = resources.iter_mut().filter(|resource| resource.id.parse::<TokenId>().is_ok());
+    for name in tokens.flat_map(|token| &mut token.name).chain([actor]) {
+        let later = namesakes.iter().filter(|one| one.name == *name && one.last_entry >= entry.cursor.seq);
+        if let Some(holder) = later.min_by_key(|one| one.last_entry) {
+            name.clone_from(&holder.label);
+        }
+    }
+    entry
 }
 
 /// Returns the number of entries removed.

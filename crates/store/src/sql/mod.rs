@@ -20,6 +20,7 @@ mod object_rows;
 pub(crate) mod objects;
 mod pattern;
 pub(crate) mod pauses;
+pub(crate) mod people;
 pub(crate) mod plaintext;
 mod read;
 pub(crate) mod recovery;

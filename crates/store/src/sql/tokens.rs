@@ -2,7 +2,7 @@
 
 use lifecycle::id;
 
-use super::read::time;
+use super::read::{json, time};
 use super::table::{Table, Value};
 use crate::record::{ObjectData, Token};
 
@@ -19,6 +19,7 @@ impl ObjectData for Token {
                 ("description", Value::text(&token.description)),
                 ("created_by", Value::text(&token.created_by)),
                 ("expires_at", Value::Text(token.expires_at.map(time))),
+                ("made_with", Value::text(json(&token.made_with)?)),
             ])
         },
         read: |record| {
@@ -28,6 +29,7 @@ impl ObjectData for Token {
                 description: record.get("description")?,
                 created_by: record.get("created_by")?,
                 expires_at: record.parse_some("expires_at")?,
+                made_with: record.json_some("made_with")?.unwrap_or_default(),
             })
         },
     };

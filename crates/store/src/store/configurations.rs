@@ -148,7 +148,7 @@ impl Records {
 async fn create(tx: &mut Tx, new: NewConfigurationVersion) -> Result<ConfigurationVersion, Error> {
     sql::workspaces::by_id(tx.sql(), new.workspace).await?;
     sql::configurations::insert(tx.sql(), &new).await?;
-    tx.created(new.id);
+    tx.involves(new.id);
     tx.changed(Change::Workspace { id: new.workspace });
     sql::configurations::by_id(tx.sql(), new.id).await
 }

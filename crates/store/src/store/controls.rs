@@ -67,6 +67,18 @@ impl Store {
     }
 }
 
+pub(super) async fn relabel_freezes(tx: &mut Tx, name: &str, label: &str) -> Result<(), Error> {
+    let mut all = freezes(tx.sql()).await?;
+    if !all.iter().any(|freeze| freeze.started_by.as_deref() == Some(name)) {
+        return Ok(());
+    }
+    all.iter_mut()
+        .flat_map(|freeze| &mut freeze.started_by)
+        .filter(|by| *by == name)
+        .for_each(|by| label.clone_into(by));
+    sql::tracked::write(tx.sql(), &[Freezes(all).saved(FREEZES)]).await
+}
+
 /// Makes a [`RunWrite::Record`](crate::RunWrite::Record).
 pub(super) async fn change_record(
     tx: &mut Tx,

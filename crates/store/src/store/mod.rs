@@ -13,6 +13,7 @@ mod inventories;
 mod modules;
 mod objects;
 mod pauses;
+mod people;
 mod plaintext;
 mod recovery;
 mod resource_changes;

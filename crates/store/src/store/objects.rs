@@ -46,7 +46,7 @@ impl Store {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
                 sql::objects::replace_links(tx.sql(), &new.id.to_string(), &links).await?;
-                tx.created(new.id);
+                tx.involves(new.id);
                 sql::objects::by_id(tx.sql(), new.id).await
             })
         })
@@ -134,7 +134,7 @@ impl Store {
         self.write(Lapses::Nowhere, move |tx| {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
-                tx.created(new.id);
+                tx.involves(new.id);
                 sql::objects::insert(tx.sql(), &project).await?;
                 sql::objects::insert(tx.sql(), &owners).await?;
                 let owners = owners.id.to_string();

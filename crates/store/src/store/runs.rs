@@ -46,7 +46,7 @@ impl Store {
                     return Err(Error::Refused(format!("{configuration} belongs to another workspace")));
                 }
                 let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
-                tx.created(run.id);
+                tx.involves(run.id);
                 super::tracked::write(tx, &progress).await?;
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;

@@ -113,7 +113,7 @@ impl Store {
                 }
                 sql::state_uploads::remove_before(tx.sql(), upload.created_at - UPLOAD_TTL).await?;
                 sql::state_uploads::insert(tx.sql(), &upload).await?;
-                tx.created(upload.id);
+                tx.involves(upload.id);
                 Ok(())
             })
         })
@@ -137,7 +137,7 @@ impl Store {
                 if version.id != new.id {
                     // The content is unchanged, but the client will look up the new ID.
                     sql::states::insert(tx.sql(), &new).await?;
-                    tx.created(new.id);
+                    tx.involves(new.id);
                     tx.changed(Change::Workspace { id: new.workspace });
                     version = sql::states::by_id(tx.sql(), new.id).await?;
                 }
@@ -299,7 +299,7 @@ async fn add<E: From<Error> + From<StateConflict>>(
         }
     }
     sql::states::insert(tx.sql(), new).await?;
-    tx.created(new.id);
+    tx.involves(new.id);
     tx.changed(Change::Workspace { id: new.workspace });
     Ok(sql::states::by_id(tx.sql(), new.id).await?)
 }

@@ -32,7 +32,7 @@ impl Store {
                 sql::objects::by_id::<Project>(tx.sql(), new.project).await?;
                 refuse_orphaned_name(tx.sql(), new.organization, &new.name).await?;
                 sql::workspaces::insert(tx.sql(), &new, Origin::Api).await?;
-                tx.created(new.id);
+                tx.involves(new.id);
                 tx.changed(Change::Workspace { id: new.id });
                 sql::workspaces::by_id(tx.sql(), new.id).await
             })

@@ -24,6 +24,7 @@ fn token(secret: &str) -> Token {
         description: "it's for CI".into(),
         created_by: "grace".into(),
         expires_at: Some(at(9)),
+        made_with: vec![store::Credential::SignIn("grace@example.com".into())],
     }
 }
 

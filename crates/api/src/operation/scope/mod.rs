@@ -11,6 +11,7 @@ mod policy;
 mod run;
 mod task;
 mod team;
+mod user;
 mod variable;
 mod vcs;
 mod version;
@@ -35,9 +36,9 @@ pub(crate) use policy::{OnParameter, OnPolicy, OnPolicySet, OnPolicySetUpload, O
 pub(crate) use run::{OnLogUrl, OnRun, OnRunEvent, OnRunPart, OnStage};
 pub(crate) use task::{OnRunTask, OnTaskCallback, OnTaskResult, OnTaskStage, OnWorkspaceTask};
 pub(crate) use team::{
-    OnMembership, OnOwnAccount, OnRequestedProject, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,
-    OnToken, OnUser,
+    OnMembership, OnRequestedProject, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,
 };
+pub(crate) use user::{OnKnownToken, OnNamedUser, OnOwnAccount, OnToken, OnUser, OnUserTokens};
 pub(crate) use variable::{OnNewVariableSet, OnSetVariable, OnVariable, OnVariableById, OnVariableSet};
 pub(crate) use version::{
     AnyStateVersion, JsonState, OnAnyStateVersion, OnConfigurationUpload, OnConfigurationVersion, OnOutput,

@@ -4,14 +4,11 @@ use admin::membership_id;
 use authz::{KnownTeam, Principal};
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::ProjectPermissionSet;
-use lifecycle::id::{
-    MembershipId, OrganizationId, ProjectId, TeamAccessId, TeamId, TeamProjectAccessId, TokenId, UserId,
-};
+use lifecycle::id::{MembershipId, OrganizationId, ProjectId, TeamAccessId, TeamId, TeamProjectAccessId};
 use store::{Object, Project, TeamAccess, TeamProjectAccess, Workspace};
 
-use super::super::permission::{Action, Own, Token};
+use super::super::permission::Action;
 use super::{PathValues, Scope, Variable, id_variable};
-use crate::document::user;
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, or_not_found};
 
@@ -197,73 +194,5 @@ impl Scope for OnMembership {
         let (organization, member) = found.ok_or_else(|| ApiError::not_found(id.described()))?;
         reader.api.admin().authorize_in_organization(reader.user.principal(), organization, permission)?;
         Ok(Self { reader, organization, member, _checked: () })
-    }
-}
-
-/// A user.
-pub(crate) struct OnUser {
-    pub(crate) name: String,
-    _checked: (),
-}
-
-impl Scope for OnUser {
-    type Permission = Token;
-    const NAME: &'static str = "user";
-
-    fn variables() -> Vec<Variable> {
-        vec![id_variable::<UserId>()]
-    }
-
-    async fn resolve(reader: Reader, mut names: PathValues, _: Token) -> Result<Self> {
-        let id: UserId = names.id()?;
-        let name = reader.user.authorizer.config.users.keys().find(|name| user::id(name) == id);
-        let name = name.ok_or_else(|| ApiError::not_found(id.described()))?.clone();
-        Ok(Self { name, _checked: () })
-    }
-}
-
-/// The caller's own account, addressed by user ID. Team, organization and run tokens have no account, so they cannot
-/// create user tokens that would outlive them.
-pub(crate) struct OnOwnAccount {
-    pub(crate) reader: Reader,
-    _checked: (),
-}
-
-impl Scope for OnOwnAccount {
-    type Permission = Own;
-    const NAME: &'static str = "account of the caller";
-
-    fn variables() -> Vec<Variable> {
-        vec![id_variable::<UserId>()]
-    }
-
-    async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
-        let id: UserId = names.id()?;
-        if user::id(&reader.user.name) == id && matches!(reader.user.principal(), Principal::User(_)) {
-            Ok(Self { reader, _checked: () })
-        } else {
-            Err(ApiError::not_found(id.described()))
-        }
-    }
-}
-
-/// A token that the caller may revoke.
-pub(crate) struct OnToken {
-    pub(crate) reader: Reader,
-    pub(crate) token: Object<store::Token>,
-    _checked: (),
-}
-
-impl Scope for OnToken {
-    type Permission = Own;
-    const NAME: &'static str = "token of the caller";
-
-    fn variables() -> Vec<Variable> {
-        vec![id_variable::<TokenId>()]
-    }
-
-    async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
-        let token = reader.api.admin().token_for(reader.user.principal(), names.id()?).await?;
-        Ok(Self { reader, token, _checked: () })
     }
 }

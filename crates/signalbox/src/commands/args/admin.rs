@@ -28,7 +28,7 @@ pub(crate) enum AdminCommand {
     /// Check a config file, or compare it with the running daemon
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Create tokens for users
+    /// Create, list and revoke tokens
     #[command(subcommand)]
     Token(TokenCommand),
     /// Rotate the key that signs workload identity tokens
@@ -234,6 +234,23 @@ pub(crate) enum TokenCommand {
         /// Create the token for an agent pool
         #[arg(long)]
         agent_pool: bool,
+    },
+    /// List tokens and browser sessions, with their last use
+    ///
+    /// Owners see everyone's. Other users see their own, and those of the teams that they manage.
+    List {
+        /// Only this user's, and those that they created for teams, organizations and agent pools
+        user: Option<String>,
+    },
+    /// Revoke a token or session, and the tokens that were made with it
+    ///
+    /// This cannot be undone. It also works for a token in the config file, and needs no edit of that file.
+    Revoke {
+        /// The token's ID, from `token list` or the audit log, or the token itself
+        id: String,
+        /// Keep the tokens that were made with it. Use this only if it was not stolen
+        #[arg(long)]
+        only: bool,
     },
 }
 

@@ -1,7 +1,9 @@
 //! The users that single sign-on creates.
 
+use store::CreatedUser;
+
 use crate::workspaces::derived;
-use crate::{CreatedUser, DerivedChange, Engine, SyncError};
+use crate::{DerivedChange, Engine, SyncError};
 
 impl Engine {
     /// The name of the user that single sign-on has created for this account.

@@ -1,0 +1,103 @@
+//! Lists and revokes the tokens and sessions of anyone whom the caller manages.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use authz::{Authorizer, KnownToken, Principal};
+use store::{AgentPool, Credential, Object, Token};
+use wire::{TokenRevocation, TokenStatus};
+
+use crate::jsonapi::Result;
+use crate::operation::{AuthorizedRequest, OnAccount, OnKnownToken, OnUserTokens, Plain};
+use crate::reader::Reader;
+
+pub(super) async fn list(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
+    Ok(Plain(revocable(&on.reader, |_| true).await?))
+}
+
+pub(super) async fn of_user(on: OnUserTokens<true>, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
+    Ok(Plain(revocable(&on.reader, |token| token.concerns(&on.name)).await?))
+}
+
+pub(super) async fn revoke(
+    OnKnownToken { reader, token, .. }: OnKnownToken,
+    request: AuthorizedRequest<TokenRevocation>,
+) -> Result<Plain<Vec<TokenStatus>>> {
+    let mut others = reader.api.engine().revoke_token(&token, request.body.only).await?;
+    others.retain(|other| Credential::Stored(other.id) != token.credential());
+    Ok(Plain(revoked(&reader, Some(token), others).await?))
+}
+
+/// The selected tokens that the caller may revoke.
+pub(super) async fn revocable(
+    reader: &Reader,
+    select: impl Fn(&KnownToken) -> bool,
+) -> Result<Vec<TokenStatus>> {
+    let authorizer = reader.api.engine().authorizer();
+    let mut tokens = authorizer.all_tokens();
+    tokens.retain(|token| select(token) && authorizer.may_revoke(reader.user.principal(), token));
+    documents(reader, &authorizer, &tokens).await
+}
+
+/// Describes tokens that the request has revoked.
+pub(super) async fn revoked(
+    reader: &Reader,
+    first: Option<KnownToken>,
+    others: Vec<Object<Token>>,
+) -> Result<Vec<TokenStatus>> {
+    let tokens =
+        Vec::from_iter(first.into_iter().chain(others.into_iter().map(Arc::new).map(KnownToken::Stored)));
+    let mut all = documents(reader, &reader.api.engine().authorizer(), &tokens).await?;
+    all.iter_mut().for_each(|token| "revoked".clone_into(&mut token.status));
+    Ok(all)
+}
+
+async fn documents(
+    reader: &Reader,
+    authorizer: &Authorizer,
+    tokens: &[KnownToken],
+) -> Result<Vec<TokenStatus>> {
+    let (engine, pools) = (reader.api.engine(), reader.api.store().readable_objects::<AgentPool>().await?);
+    let mut descendants: HashMap<Credential, Vec<String>> = HashMap::new();
+    for token in authorizer.all_tokens() {
+        let KnownToken::Stored(token) = token else { continue };
+        for ancestor in &token.data.made_with {
+            descendants.entry(ancestor.clone()).or_default().push(token.id.to_string());
+        }
+    }
+    let current = reader.user.token().map(|token| token.digest());
+    let document = |token: &KnownToken| {
+        let mut shown = TokenStatus::default();
+        if let KnownToken::Stored(token) = token {
+            (shown.created_by, shown.created_at) =
+                (Some(token.data.created_by.clone()), Some(token.created_at));
+            (shown.description, shown.expires_at) = (token.data.description.clone(), token.data.expires_at);
+        }
+        let (kind, holder) = match token.holder() {
+            Principal::Team(id) => ("team", authorizer.team(id).map(|team| team.name)),
+            Principal::Organization(id) => {
+                ("organization", Some(authorizer.organization_name(id).to_owned()))
+            }
+            Principal::AgentPool(id) => {
+                ("agent-pool", pools.iter().find(|pool| pool.id == id).map(|pool| pool.name().to_owned()))
+            }
+            _ if matches!(token, KnownToken::Configured { .. }) => ("config-file", None),
+            _ if shown.description == wire::SESSION_DESCRIPTION => ("session", None),
+            _ => ("user", None),
+        };
+        let status = match token.holder() {
+            _ if authorizer.is_revoked(&token.credential()) => "revoked",
+            _ if shown.expires_at.is_some_and(|at| at <= engine.now()) => "expired",
+            Principal::User(user) if !authorizer.has_access(user) => "suspended",
+            _ => "valid",
+        };
+        (shown.kind, shown.status) = (kind.to_owned(), status.to_owned());
+        shown.id = token.credential().to_string();
+        shown.holder = holder.unwrap_or_else(|| token.holder().name());
+        shown.last_used_at = engine.token_uses().last(token.digest());
+        shown.descendants = descendants.get(&token.credential()).cloned().unwrap_or_default();
+        shown.is_current = current == Some(token.digest());
+        shown
+    };
+    Ok(tokens.iter().map(document).collect())
+}

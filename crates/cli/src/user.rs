@@ -1,0 +1,109 @@
+//! `signalbox user`.
+
+use client::Client;
+use wire::{UserAccess, UserStatus};
+
+use super::args::user::UserCommand;
+use super::context::Context;
+use super::failure::Failure;
+use super::json_output::SnakeCase;
+use super::output::Output;
+use super::table::Table;
+use super::{terminal, token};
+
+pub(crate) async fn run(command: UserCommand, Context { client, output }: &Context) -> Result<(), Failure> {
+    let access = match &command {
+        UserCommand::List => return list(client, *output).await,
+        UserCommand::Show { user } => client.user_access(user).await?,
+        UserCommand::Suspend { user } => client.suspend_user(user).await?,
+        UserCommand::Resume { user } => client.resume_user(user).await?,
+    };
+    if output.json {
+        return output.document(&SnakeCase(&access), false);
+    }
+    let (name, organization) = (terminal::line(&access.user.name), client.organization().await.ok());
+    let text = match command {
+        UserCommand::Suspend { .. } => {
+            let revoked = section("Revoked:", access.revoked.iter().map(token::named));
+            format!(
+                "{name} is suspended.\n{revoked}{}{}",
+                left_behind(&access, organization),
+                next_steps(&access.user)
+            )
+        }
+        UserCommand::Resume { .. } => {
+            let valid = access.tokens.iter().filter(|token| !token.is_shared() && token.status == "valid");
+            format!("{name} has access.\n{}", section("These tokens work:", valid.map(token::named)))
+        }
+        UserCommand::List | UserCommand::Show { .. } => {
+            let tokens =
+                (!access.tokens.is_empty()).then(|| format!("\n{}", token::table(&access.tokens, *output)));
+            let user = users(std::slice::from_ref(&access.user), *output);
+            format!("{user}{}{}", tokens.unwrap_or_default(), left_behind(&access, organization))
+        }
+    };
+    output.print(&text)
+}
+
+async fn list(client: &Client, output: Output) -> Result<(), Failure> {
+    let all = client.users().await?;
+    if output.json { output.document(&SnakeCase(&all), false) } else { output.print(&users(&all, output)) }
+}
+
+fn users(all: &[UserStatus], output: Output) -> String {
+    let mut table = Table::new(["USER", "STATUS", "LAST ACTIVE", "TEAMS"]);
+    for user in all {
+        let status =
+            user.suspended_by.as_ref().map_or_else(|| "active".to_owned(), |by| format!("suspended by {by}"));
+        let cells = [&user.name, &status, &token::last_use(user.last_used_at), &user.teams.join(", ")];
+        table.row(cells.map(|text| terminal::line(text).into()));
+    }
+    table.render(output.width, output.paint)
+}
+
+/// A heading and its lines, or nothing if there are none.
+fn section(heading: &str, lines: impl Iterator<Item = String>) -> String {
+    let lines = String::from_iter(lines.map(|line| format!("  {}\n", terminal::line(&line))));
+    if lines.is_empty() { lines } else { format!("\n{}\n{lines}", terminal::line(heading)) }
+}
+
+/// What depends on the user, each with the command that deals with it. `current` is the organization that commands use.
+fn left_behind(access: &UserAccess, current: Option<&str>) -> String {
+    let name = &access.user.name;
+    let within = |organization: &str| match current {
+        Some(current) if current == organization => String::new(),
+        _ => format!(" --organization {organization}"),
+    };
+    let locks = access.locks.iter().map(|lock| {
+        let (workspace, within) = (&lock.workspace, within(&lock.organization));
+        let reason = if lock.reason.is_empty() { String::new() } else { format!(" ({})", lock.reason) };
+        format!("{workspace}{reason}: signalbox workspace unlock {workspace} --force{within}")
+    });
+    let runs = access.runs.iter().map(|run| {
+        let stop = if run.is_discardable { "discard" } else { "cancel" };
+        format!("{} ({}): signalbox run {stop} {}", run.workspace, run.state, run.run)
+    });
+    let shared = access.tokens.iter().filter(|token| token.is_shared() && token.status == "valid");
+    let shared = shared.map(|one| format!("{}: signalbox token revoke {}", token::named(one), one.id));
+    [
+        section(&format!("Locks that {name} holds:"), locks),
+        section(&format!("Unfinished runs that {name} queued or confirmed:"), runs),
+        section(
+            &format!("Approval rules that lack approvers without {name}:"),
+            access.rules.iter().map(wire::ShortRule::describe),
+        ),
+        section(&format!("Shared tokens that {name} created, and may still know:"), shared),
+    ]
+    .concat()
+}
+
+fn next_steps(user: &UserStatus) -> String {
+    let remove = user.defined_at.as_ref().map(|place| {
+        format!("To remove {} for good, delete the block at {place}, and the name from its teams.", user.name)
+    });
+    let resume = format!("To let them back in: signalbox user resume {}", text::shell_word(&user.name));
+    format!(
+        "\n{}",
+        String::from_iter(remove.into_iter().chain([resume]).map(|line| terminal::line(&line) + "\n"))
+    )
+}

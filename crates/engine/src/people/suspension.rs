@@ -1,0 +1,90 @@
+//! Suspends and resumes users, and revokes tokens.
+
+use authz::{KnownToken, Principal};
+use store::{
+    ACCOUNTS, AccessChange, Object, Person, PersonStatus, Revoked, Token, TokenSelection, Tracked as _,
+};
+
+use crate::workspaces::roster;
+use crate::{Engine, Refusal};
+
+impl Engine {
+    /// Cuts a user off, and returns the stored tokens that this revoked. Their tokens of the config file and their sign-in
+    /// work again after [`Self::resume_user`]; their other tokens and their confirmations do not.
+    ///
+    /// # Errors
+    /// [`Refusal::Conflict`] if the user is the caller, who might be the last owner.
+    pub async fn suspend_user(
+        &self,
+        caller: Principal<'_>,
+        name: &str,
+    ) -> Result<Vec<Object<Token>>, Refusal> {
+        if caller == Principal::User(name) {
+            return Err(Refusal::Conflict(
+                "you cannot suspend yourself; ask another owner, or revoke a token with `signalbox token revoke`".to_owned(),
+            ));
+        }
+        let (by, now) = (caller.name(), self.now());
+        self.change_person(name, |person| {
+            if person.status == PersonStatus::Active {
+                (person.status, person.last_suspended_at) =
+                    (PersonStatus::SuspendedBy(by.clone()), Some(now));
+            }
+            let note = format!("{by} suspended {name}, whose decisions on this plan no longer count.");
+            AccessChange {
+                revoked: vec![TokenSelection::HeldBy(name.to_owned())],
+                withdrawn: Some((name.to_owned(), note)),
+                ..AccessChange::default()
+            }
+        })
+        .await
+    }
+
+    /// Ends a user's suspension, if there is one.
+    pub async fn resume_user(&self, name: &str) -> Result<(), Refusal> {
+        let resume = |person: &mut Person| {
+            let was_suspended = std::mem::take(&mut person.status) != PersonStatus::Active;
+            // A plan that was being stored during the suspension may have taken over a confirmation.
+            let note = format!("{name} was suspended, so their decisions on this plan no longer count.");
+            AccessChange {
+                withdrawn: was_suspended.then(|| (name.to_owned(), note)),
+                ..AccessChange::default()
+            }
+        };
+        self.change_person(name, resume).await.map(drop)
+    }
+
+    /// Revokes a token for good, by default with all that were made with it. Returns the stored tokens among them.
+    pub async fn revoke_token(&self, token: &KnownToken, alone: bool) -> Result<Vec<Object<Token>>, Refusal> {
+        let mut change = AccessChange::default();
+        match token {
+            KnownToken::Configured { .. } => change.records.push(Revoked(token.credential()).saved(ACCOUNTS)),
+            KnownToken::Stored(token) => change.revoked.push(TokenSelection::One(token.id)),
+        }
+        change.revoked.extend((!alone).then(|| TokenSelection::MadeWith(token.credential())));
+        self.change_access(change).await
+    }
+
+    async fn change_person(
+        &self,
+        name: &str,
+        decide: impl FnOnce(&mut Person) -> AccessChange,
+    ) -> Result<Vec<Object<Token>>, Refusal> {
+        let context = &*self.context;
+        let _guard = context.synced.lock().await;
+        let config = context.config();
+        roster::record(context, &config).await?;
+        let is_user = |person: &Person| person.name == name && config.users.contains_key(name);
+        let person = context.store.people().await?.into_iter().find(is_user);
+        let mut person = person.ok_or_else(|| Refusal::not_found(format!("user {name:.254}")))?;
+        let mut change = decide(&mut person);
+        change.records.push(person.saved(ACCOUNTS));
+        self.change_access(change).await
+    }
+
+    async fn change_access(&self, change: AccessChange) -> Result<Vec<Object<Token>>, Refusal> {
+        let revoked = self.context.store.change_access(change, self.now()).await?;
+        self.context.authz.reload().await?;
+        Ok(revoked)
+    }
+}

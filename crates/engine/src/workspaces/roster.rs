@@ -1,0 +1,67 @@
+//! Records the users of a configuration, and ends the access of those who have left it.
+
+use std::sync::Arc;
+
+use authz::roster::{self, Event, Step};
+use config::Config;
+use futures::future::BoxFuture;
+use store::{ACCOUNTS, CreatedUser, Revoked, Tracked as _};
+
+use crate::context::Context;
+
+/// The caller holds [`Context::synced`], and reloads the authorizer afterwards.
+pub(crate) fn record<'a>(
+    context: &'a Context,
+    config: &'a Config,
+) -> BoxFuture<'a, Result<(), store::Error>> {
+    Box::pin(store::unaudited(async move {
+        let (store, present) = (&context.store, roster::people_of(config));
+        let mut recorded = store.people().await?;
+        if recorded.is_empty() {
+            store.record_first_people(present.clone()).await?;
+            recorded = store.people().await?;
+        }
+        let revoked = store.tracked::<Revoked>(ACCOUNTS).await?;
+        let is_revoked = |credential: &_| revoked.iter().any(|Revoked(other)| other == credential);
+        let mut notes = Vec::new();
+        for step in roster::steps(&recorded, &present, is_revoked, context.now()) {
+            match step.event {
+                Event::Noted => notes.extend(step.change.records),
+                Event::Removed => take(context, step, "user.remove").await?,
+                Event::CredentialReplaced => take(context, step, "user.replace-credential").await?,
+                Event::NameReused => {
+                    take(context, step, "user.reuse-name").await?;
+                    context.freezes.send_replace(store.freezes().await?);
+                }
+            }
+        }
+        store.track(notes).await?;
+        forget_replaced_accounts(context, config).await
+    }))
+}
+
+async fn take(context: &Context, Step { user, change, .. }: Step, action: &str) -> Result<(), store::Error> {
+    let event = crate::audit::config_event(action, format!("user.{user}"), Vec::new());
+    let revoked = store::audited(event, context.store.change_access(change, context.now())).await.0?;
+    for token in revoked {
+        let (id, of, description) = (token.id, token.data.who, token.data.description);
+        tracing::warn!(%id, of, description, "a token was revoked, because the block of the user {user} has changed");
+    }
+    Ok(())
+}
+
+/// A created user whose address has got a block must not return when that block is deleted.
+async fn forget_replaced_accounts(context: &Context, config: &Config) -> Result<(), store::Error> {
+    let mut derived = context.derived.borrow().clone();
+    if !derived.users.keys().any(|name| config.user_by_email(name).is_some()) {
+        return Ok(());
+    }
+    let replaced =
+        Arc::make_mut(&mut derived).users.extract_if(.., |name, _| config.user_by_email(name).is_some());
+    let writes =
+        replaced.map(|(name, (issuer, subject))| CreatedUser { name, issuer, subject }.removed(ACCOUNTS));
+    let writes = writes.collect();
+    context.store.track(writes).await?;
+    context.derived.send_replace(derived);
+    Ok(())
+}

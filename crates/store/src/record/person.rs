@@ -1,0 +1,145 @@
+//! The people behind user names. The config file says who the users are now; these records say who they were.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::token::{Credential, TokenSelection};
+use super::tracked::{Tracked, TrackedWrite};
+use crate::Digest;
+
+/// The owner of the records about users' accounts.
+pub const ACCOUNTS: &str = "accounts";
+
+/// The last person who had a user name.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Person {
+    /// The user name.
+    pub name: String,
+    /// The digests of their tokens in the config file.
+    pub tokens: Vec<Digest>,
+    /// The email address that they sign in with.
+    pub address: Option<String>,
+    /// Whether single sign-on created the user, which then has no block.
+    pub is_created: bool,
+    /// Whether they have access.
+    pub status: PersonStatus,
+    /// When their last suspension began. It stays after the suspension has ended.
+    pub last_suspended_at: Option<Timestamp>,
+}
+
+/// Whether a person has access.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PersonStatus {
+    /// They have.
+    #[default]
+    Active,
+    /// This principal has cut them off.
+    SuspendedBy(String),
+    /// They stopped being a user at this time.
+    RemovedAt(Timestamp),
+}
+
+impl Person {
+    /// The ways in which they can sign in without a stored token.
+    pub fn credentials(&self) -> impl Iterator<Item = Credential> {
+        let tokens = self.tokens.iter().copied().map(Credential::Configured);
+        tokens.chain(self.address.clone().map(Credential::SignIn))
+    }
+}
+
+impl Tracked for Person {
+    const KIND: &'static str = "person";
+    // The authorizer's cache reports changes of permissions.
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+/// A user without a block.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct CreatedUser {
+    /// The email address at the first sign-in.
+    pub name: String,
+    /// The identity provider.
+    pub issuer: String,
+    /// The provider's permanent identifier of the account.
+    pub subject: String,
+}
+
+impl Tracked for CreatedUser {
+    const KIND: &'static str = "created-user";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+}
+
+/// The ID that a linked login had when it was first looked up. It stays, because a login can pass to another person.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PinnedAccount {
+    /// See [`Self::link`].
+    pub link: String,
+    /// The account's ID on the forge.
+    pub id: i64,
+}
+
+impl PinnedAccount {
+    /// Identifies a user's link to a login on the forge at this URL.
+    pub fn link(forge: impl std::fmt::Display, user: &str, login: &str) -> String {
+        format!("{forge} {user} {}", login.to_lowercase())
+    }
+
+    pub(crate) fn is_of(&self, user: &str) -> bool {
+        self.link.split(' ').nth(1) == Some(user)
+    }
+}
+
+impl Tracked for PinnedAccount {
+    const KIND: &'static str = "vcs-account";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.link.clone()
+    }
+}
+
+/// A removed user whose name has passed to someone else.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) struct Namesake {
+    pub(crate) name: String,
+    /// What the history calls them.
+    pub(crate) label: String,
+    /// The position of the last audit entry in which the name means them. Entries never change, so they are labeled when read.
+    pub(crate) last_entry: i64,
+}
+
+impl Tracked for Namesake {
+    const KIND: &'static str = "namesake";
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.label.clone()
+    }
+}
+
+/// What [`Store::change_access`](crate::Store::change_access) does in one transaction.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AccessChange {
+    /// The records to store or delete, such as a [`Person`].
+    pub records: Vec<TrackedWrite>,
+    /// The stored tokens to revoke.
+    pub revoked: Vec<TokenSelection>,
+    /// A user whose confirmations and overrides of waiting plans end, and the note for each run's timeline.
+    pub withdrawn: Option<(String, String)>,
+    /// The names and addresses that leave their teams and organizations, and lose their forge links and their groups from
+    /// single sign-on.
+    pub handles: Vec<String>,
+    /// The name of a user who was removed at this time, which passes to someone else now.
+    pub reused: Option<(String, Timestamp)>,
+}

@@ -1,0 +1,133 @@
+//! Records who the users are, and ends their access.
+
+use jiff::Timestamp;
+use lifecycle::access::DAEMON;
+
+use super::{Change, Records, Store, controls, tracked};
+use crate::consent_inputs::Lapses;
+use crate::db::Db;
+use crate::record::{
+    ACCOUNTS, AccessChange, Comment, Credential, Object, Person, PersonStatus, Revoked, Token, Tracked as _,
+};
+use crate::writer::Tx;
+use crate::{Error, sql};
+
+impl Records {
+    /// The last holder of each user name, sorted by name.
+    pub async fn people(&self) -> Result<Vec<Person>, Error> {
+        sql::people::all(&mut self.reader().await?).await
+    }
+}
+
+impl Store {
+    /// Records the users of a database that has no [`Person`] yet, and those that only its history still names.
+    ///
+    /// Earlier releases did not record what a token was made with, so it counts as made with all of its creator's credentials.
+    pub async fn record_first_people(&self, mut people: Vec<Person>) -> Result<(), Error> {
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move {
+                for mut token in sql::objects::readable::<Token>(tx.sql()).await? {
+                    let creator = people.iter().find(|person| person.name == token.data.created_by);
+                    if let Some(creator) = creator.filter(|_| token.data.made_with.is_empty()) {
+                        token.data.made_with = creator.credentials().collect();
+                        sql::objects::update(tx.sql(), &token).await?;
+                    }
+                }
+                let mut former = sql::people::names_in_use(tx.sql()).await?;
+                former.retain(|name| people.iter().all(|person| person.name != *name));
+                people.extend(former.into_iter().map(|name| {
+                    // No block's name has an `@`.
+                    let address = name.contains('@').then(|| name.clone());
+                    Person { is_created: address.is_some(), name, address, ..Person::default() }
+                }));
+                tracked::write(tx, &Vec::from_iter(people.iter().map(|person| person.saved(ACCOUNTS)))).await
+            })
+        })
+        .await
+    }
+
+    /// Makes the change, and returns the stored tokens that it revoked.
+    pub async fn change_access(
+        &self,
+        change: AccessChange,
+        now: Timestamp,
+    ) -> Result<Vec<Object<Token>>, Error> {
+        let AccessChange { records, revoked, withdrawn, handles, reused } = change;
+        self.write(Lapses::Anywhere, move |tx| {
+            Box::pin(async move {
+                let mut tokens = sql::objects::readable::<Token>(tx.sql()).await?;
+                tokens.retain(|token| revoked.iter().any(|selection| selection.covers(token)));
+                for token in &tokens {
+                    sql::objects::remove(tx.sql(), &token.id.to_string()).await?;
+                    tx.involves(token.id);
+                }
+                if let Some((user, note)) = &withdrawn {
+                    Box::pin(withdraw(tx, user, note, now)).await?;
+                }
+                for handle in &handles {
+                    sql::people::remove_handle(tx.sql(), handle).await?;
+                }
+                if let Some((name, removed_at)) = &reused {
+                    let label = Box::pin(sql::people::relabel(tx.sql(), name, *removed_at)).await?;
+                    controls::relabel_freezes(tx, name, &label).await?;
+                }
+                tracked::write(tx, &records).await?;
+                Ok(tokens)
+            })
+        })
+        .await
+    }
+
+    /// Creates a token.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] if its creator has lost access since the request began. The token would have escaped that.
+    pub async fn create_token(&self, new: Object<Token>) -> Result<Object<Token>, Error> {
+        self.write(Lapses::Nowhere, move |tx| {
+            Box::pin(async move {
+                if !is_creator_valid(tx.sql(), &new.data).await? {
+                    return Err(Error::Refused("the token of this request has just been revoked".to_owned()));
+                }
+                sql::objects::insert(tx.sql(), &new).await?;
+                tx.involves(new.id);
+                sql::objects::by_id(tx.sql(), new.id).await
+            })
+        })
+        .await
+    }
+}
+
+async fn is_creator_valid(db: &mut Db, token: &Token) -> Result<bool, Error> {
+    let creator = sql::people::all(db).await?.into_iter().find(|person| person.name == token.created_by);
+    if creator.as_ref().is_some_and(|person| person.status != PersonStatus::Active) {
+        return Ok(false);
+    }
+    Ok(match token.made_with.last() {
+        Some(Credential::Stored(id)) => match sql::objects::by_id::<Token>(db, *id).await {
+            Err(Error::NotFound(_)) => false,
+            found => found.map(|_| true)?,
+        },
+        Some(configured @ Credential::Configured(digest)) => {
+            let name = Revoked(configured.clone()).name();
+            creator.is_none_or(|person| person.tokens.contains(digest))
+                && sql::tracked::named(db, Revoked::KIND, ACCOUNTS, &name).await?.is_none()
+        }
+        Some(Credential::SignIn(_)) | None => true,
+    })
+}
+
+/// Ends a user's confirmations and overrides of the plans that wait.
+async fn withdraw(tx: &mut Tx, user: &str, note: &str, now: Timestamp) -> Result<(), Error> {
+    for mut run in sql::runs::non_final(tx.sql()).await? {
+        let Some(plan) = run.plan.as_mut().filter(|_| run.state.has_waiting_plan()) else { continue };
+        if !plan.approvals.forget(user) {
+            continue;
+        }
+        sql::runs::set_plan(tx.sql(), run.id, plan).await?;
+        let organization = sql::workspaces::by_id(tx.sql(), run.workspace).await?.organization;
+        let note = Comment { by: DAEMON.to_owned(), body: note.to_owned(), waiver: None, kind: None };
+        sql::objects::insert(tx.sql(), &Object::new(organization, run.id, None, note, now)).await?;
+        tx.changed(Change::Run { workspace: run.workspace, run: run.id });
+    }
+    Ok(())
+}

@@ -1,0 +1,57 @@
+//! An owner's page about one user.
+
+use askama::Template;
+use axum::extract::{Form, Path};
+use axum::response::{Html, Redirect};
+use serde::Deserialize;
+use wire::UserAccess;
+
+use crate::form::require;
+use crate::frame::{Layout, page};
+use crate::problem::Result;
+use crate::session::CurrentUser;
+use crate::tokens::TokenTable;
+
+#[derive(Template)]
+#[template(path = "user.html")]
+struct UserPage {
+    frame: Layout,
+    organization: String,
+    access: UserAccess,
+    table: TokenTable,
+}
+
+pub(crate) fn path(organization: &str, name: &str) -> String {
+    let encoded = |text: &str| String::from_iter(url::form_urlencoded::byte_serialize(text.as_bytes()));
+    format!("/app/{}/people/{}", encoded(organization), encoded(name))
+}
+
+pub(crate) async fn show(
+    visitor: CurrentUser,
+    Path((organization, name)): Path<(String, String)>,
+) -> Result<Html<String>> {
+    require(visitor.is_owner, "manage users; an owner can")?;
+    let access = visitor.client.user_access(&name).await?;
+    let table = TokenTable { tokens: access.tokens.clone(), back: path(&organization, &name) };
+    page(&UserPage { frame: Layout::new(&visitor, &organization, "people"), organization, access, table })
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "kebab-case")]
+pub(crate) enum Decision {
+    Suspend,
+    Resume,
+}
+
+pub(crate) async fn decide(
+    visitor: CurrentUser,
+    Path((organization, name)): Path<(String, String)>,
+    Form(decision): Form<Decision>,
+) -> Result<Redirect> {
+    require(visitor.is_owner, "manage users; an owner can")?;
+    match decision {
+        Decision::Suspend => visitor.client.suspend_user(&name).await?,
+        Decision::Resume => visitor.client.resume_user(&name).await?,
+    };
+    Ok(Redirect::to(&path(&organization, &name)))
+}

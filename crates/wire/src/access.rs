@@ -1,0 +1,179 @@
+//! Who has access: users, their suspensions, and everyone's tokens.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The description of the token behind a browser session.
+pub const SESSION_DESCRIPTION: &str = "a browser";
+
+/// A user of the daemon.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct UserStatus {
+    /// The user's name.
+    pub name: String,
+    /// The email address that they sign in with.
+    pub email: Option<String>,
+    /// The file and line of their block. A user that single sign-on has created has none.
+    pub defined_at: Option<String>,
+    /// Their teams in the config file's organization. A suspended user has them again when resumed.
+    pub teams: Vec<String>,
+    /// Who suspended them, while they are suspended.
+    pub suspended_by: Option<String>,
+    /// When that suspension began.
+    pub suspended_at: Option<Timestamp>,
+    /// The last use of one of their present tokens and sessions.
+    pub last_used_at: Option<Timestamp>,
+}
+
+/// A token or a browser session, without its secret.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct TokenStatus {
+    /// Its ID, as in the audit log. That of a config file's token is `sha256:` and the start of its digest.
+    pub id: String,
+    /// `config-file`, `session` or `user` for a user's token; otherwise `team`, `organization` or `agent-pool`.
+    pub kind: String,
+    /// The name of the user, team, organization or agent pool that it acts as.
+    pub holder: String,
+    /// What its creator called it.
+    pub description: String,
+    /// Who created it, unless it is in the config file.
+    pub created_by: Option<String>,
+    /// When they did.
+    pub created_at: Option<Timestamp>,
+    /// When it expires.
+    pub expires_at: Option<Timestamp>,
+    /// When it was last used. A crash of the daemon can lose the last five minutes.
+    pub last_used_at: Option<Timestamp>,
+    /// `valid`, `expired`, `revoked`, or `suspended` while its user is.
+    pub status: String,
+    /// The IDs of the tokens that were made with it, or with one of those.
+    pub descendants: Vec<String>,
+    /// Whether it is the token of this request.
+    pub is_current: bool,
+}
+
+impl TokenStatus {
+    /// Whether it acts as a team, an organization or an agent pool.
+    pub fn is_shared(&self) -> bool {
+        matches!(&*self.kind, "team" | "organization" | "agent-pool")
+    }
+
+    /// Its holder in words, such as `sam` or `team platform`.
+    pub fn acts_as(&self) -> String {
+        if self.is_shared() {
+            format!("{} {}", self.kind.replace('-', " "), self.holder)
+        } else {
+            self.holder.clone()
+        }
+    }
+
+    /// What it is for, in words.
+    pub fn purpose(&self) -> &str {
+        match &*self.kind {
+            "config-file" => "in the config file",
+            "session" => "browser session",
+            _ => &self.description,
+        }
+    }
+}
+
+/// The body that revokes a token.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct TokenRevocation {
+    /// Whether the tokens that were made with it stay valid.
+    pub only: bool,
+}
+
+/// A user, with their tokens and what depends on them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct UserAccess {
+    /// The user.
+    pub user: UserStatus,
+    /// Their tokens and sessions, and the tokens that they have created for teams, organizations and agent pools.
+    pub tokens: Vec<TokenStatus>,
+    /// The tokens and sessions that this request has revoked.
+    pub revoked: Vec<TokenStatus>,
+    /// The workspaces that they have locked.
+    pub locks: Vec<UserLock>,
+    /// The unfinished runs that they have queued or confirmed.
+    pub runs: Vec<UserRun>,
+    /// The approval rules that have too few approvers without them.
+    pub rules: Vec<ShortRule>,
+}
+
+/// A lock that a user holds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct UserLock {
+    /// The name of the workspace's organization.
+    pub organization: String,
+    /// The workspace's name.
+    pub workspace: String,
+    /// The reason that they gave, which may be empty.
+    pub reason: String,
+}
+
+/// A user's unfinished run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct UserRun {
+    /// The name of the workspace's organization.
+    pub organization: String,
+    /// The workspace's name.
+    pub workspace: String,
+    /// The run's ID.
+    pub run: String,
+    /// The run's state in words.
+    pub state: String,
+    /// Whether it waits for a decision, so that it is stopped by a discard and not by a cancel.
+    pub is_discardable: bool,
+}
+
+/// An approval rule that some plans cannot meet without a certain user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct ShortRule {
+    /// The rule's name.
+    pub name: String,
+    /// How many approvals it needs.
+    pub count: usize,
+    /// The other users who can approve.
+    pub approvers: Vec<String>,
+    /// The names of the workspaces in which those are the other approvers.
+    pub workspaces: Vec<String>,
+}
+
+impl ShortRule {
+    /// The shortage in words.
+    pub fn describe(&self) -> String {
+        const NAMED: usize = 5;
+        let mut places = Vec::from_iter(self.workspaces.iter().take(NAMED).cloned());
+        places.extend(
+            (self.workspaces.len() > NAMED).then(|| text::count(self.workspaces.len() - NAMED, "other")),
+        );
+        let (name, places, needs) =
+            (&self.name, text::listed(&places, "and"), text::count(self.count, "approval"));
+        let left = match &self.approvers[..] {
+            [] => "no one else can approve".to_owned(),
+            others => format!("only {} can approve", text::listed(others, "and")),
+        };
+        if self.approvers.len() < self.count {
+            format!("{name} cannot be met in {places}: it needs {needs}, and {left}")
+        } else {
+            let authors = text::listed(&self.approvers, "or");
+            format!("{name} cannot be met in {places} for changes by {authors}: it needs {needs}, and {left}")
+        }
+    }
+}
