@@ -199,3 +199,17 @@ def test_a_failed_lookup_is_repeated_while_the_plan_waits(daemon, tmp_path):
         assert wait_for("the plan", lambda: rules_by_workspace(daemon)) == {"prod": (2, list(USERS))}
         forge.fault = lambda method, path: None
         wait_for("its author", lambda: rules_by_workspace(daemon) == {"prod": KNOWN})
+
+
+def test_a_removal_ends_the_link_to_a_forge_account(daemon, repository):
+    def links():
+        rows = daemon.sqlite("SELECT name FROM tracked WHERE kind = 'vcs-account'").splitlines()
+        return sorted(row.split()[1] for row in rows)
+
+    rule_of(daemon, merge(repository, "medium", "maintainer", "squash"))
+    assert links() == ["ada", "bob"]
+
+    daemon.extra_config = daemon.extra_config.replace('"ada"', '"eve"').replace('"maintainer"', '"nobody"')
+    daemon.restart()
+
+    assert links() == ["bob"]

@@ -235,3 +235,60 @@ def test_refusals_name_their_cause_and_an_owner_unlinks_a_user(daemon, provider)
     entries = map(json.loads, daemon.cli("audit").stdout.splitlines())
     unlinks = [(entry["actor"], entry["target"]) for entry in entries if entry["action"] == "oidc.unlink"]
     assert unlinks == [("owner", f"user.{name}")]
+
+
+@pytest.fixture
+def sign_in(daemon, provider):
+    """Turns on `create_users`, and returns what signs in an address with the group `ops`."""
+    oidc = {"issuer": provider.issuer, "client_id": "signalbox", "client_secret": SECRET}
+    configure(daemon, ["ops"], create_users=True, **oidc)
+
+    def sign_in(email):
+        provider.token = {"sub": email, "email": email, "email_verified": True, "groups": ["ops"]}
+        provider.userinfo, browser = {"sub": email}, Browser()
+        browser.open(f"{daemon.url}/app/account")
+        return browser
+
+    return sign_in
+
+
+def is_signed_in(daemon, browser):
+    url = f"{daemon.url}/app/acme/workspaces/app"
+    return browser.open(url) == 200 and browser.url == url
+
+
+def test_a_created_user_outlasts_a_reload_and_can_be_suspended(daemon, sign_in):
+    browser = sign_in("new@example.com")
+    daemon.workspace("other")
+    daemon.reload()
+    assert is_signed_in(daemon, browser)
+
+    daemon.cli("user", "suspend", "New@example.com")
+    assert "has suspended" in sign_in("new@example.com").page
+    daemon.cli("user", "resume", "new@example.com")
+
+    assert not is_signed_in(daemon, browser)
+    assert is_signed_in(daemon, sign_in("new@example.com"))
+
+
+def test_a_suspended_leaver_is_not_created_again(daemon, sign_in):
+    before, created = daemon.extra_config, sign_in("sam@example.com")
+    daemon.extra_config += 'user "sam" { email = "sam@example.com" }\n'
+    daemon.reload()
+    of_block = sign_in("sam@example.com")
+    daemon.cli("user", "suspend", "sam")
+
+    daemon.extra_config = before
+    daemon.reload()
+
+    assert not any(is_signed_in(daemon, one) for one in (created, of_block, sign_in("sam@example.com")))
+
+
+def test_a_new_address_ends_the_sessions_of_the_old_one(daemon, sign_in):
+    browser = sign_in("outsider@example.com")
+
+    daemon.extra_config = daemon.extra_config.replace("outsider@", "successor@")
+    daemon.reload()
+
+    browser.open(f"{daemon.url}/app/settings/tokens")
+    assert "/app/sign-in" in browser.url

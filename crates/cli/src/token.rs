@@ -52,9 +52,7 @@ pub async fn revoke(id: &str, only: bool, Context { client, output }: &Context) 
 
 /// A token in one line, such as `at-… of team platform (CI)`.
 pub(crate) fn named(token: &TokenStatus) -> String {
-    let purpose =
-        Some(token.purpose()).filter(|purpose| !purpose.is_empty()).map(|purpose| format!(" ({purpose})"));
-    terminal::line(&format!("{} of {}{}", token.id, token.acts_as(), purpose.unwrap_or_default()))
+    terminal::line(&format!("{} of {} ({})", token.id, token.acts_as(), token.purpose()))
 }
 
 pub(crate) fn last_use(at: Option<Timestamp>) -> String {

@@ -30,10 +30,8 @@ impl TokenTable {
     /// The tokens that were made with this one, in words.
     pub(crate) fn descendants(&self, token: &TokenStatus) -> Vec<String> {
         let named = |id: &String| match self.tokens.iter().find(|other| other.id == *id) {
-            Some(other) if !other.purpose().is_empty() => {
-                format!("{} ({})", other.purpose(), other.acts_as())
-            }
-            _ => id.clone(),
+            Some(other) => format!("{} ({})", other.purpose(), other.acts_as()),
+            None => id.clone(),
         };
         token.descendants.iter().map(named).collect()
     }

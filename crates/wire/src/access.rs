@@ -77,6 +77,7 @@ impl TokenStatus {
         match &*self.kind {
             "config-file" => "in the config file",
             "session" => "browser session",
+            _ if self.description.is_empty() => "API token",
             _ => &self.description,
         }
     }

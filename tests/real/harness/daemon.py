@@ -7,7 +7,7 @@ import subprocess
 import urllib.request
 
 from .network import Loopback
-from .tools import Account
+from .tools import TOOLS, Account
 from .util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_for, write_files
 
 AWAITING_USER = {"Needs Confirmation", "Policy Override", "Policy Checked", "Planned and Saved"}
@@ -175,6 +175,11 @@ class Daemon(Account):
 
     def outputs(self, workspace):
         return {name: output["value"] for name, output in self.json("output", workspace).items()}
+
+    def sqlite(self, command: str) -> str:
+        """Runs SQL, or a command of the SQLite shell, on the daemon's database."""
+        shell = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", self.data_dir / "signalbox.db")
+        return str(execute(*shell, command).stdout)
 
     def is_locked(self, workspace):
         return self.api(f"organizations/acme/workspaces/{workspace}")["data"]["attributes"]["locked"]

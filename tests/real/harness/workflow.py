@@ -5,8 +5,7 @@ from http import HTTPStatus
 from urllib.error import HTTPError
 
 from .daemon import Daemon, Run
-from .tools import TOOLS
-from .util import execute, hcl_attributes, wait_for
+from .util import hcl_attributes, wait_for
 
 MODULE = 'variable "size" {}\nresource "terraform_data" "server" { input = var.size }\n'
 # Only `fire_schedules` makes it due.
@@ -88,12 +87,11 @@ def nth_run(daemon: Daemon, workspace: str, number: int) -> Run:
 
 def fire_schedules(daemon: Daemon, count: int) -> None:
     """Makes all schedules due at once, by moving their last firing into the past."""
-    sqlite = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", daemon.data_dir / "signalbox.db")
     schedules = "WHERE data LIKE '%0 0 29 2%'"
     recorded = f"SELECT count(*) FROM tracked {schedules}"
-    wait_for("the schedules", lambda: int(execute(*sqlite, recorded).stdout) == count)
+    wait_for("the schedules", lambda: int(daemon.sqlite(recorded)) == count)
     daemon.stop()
-    execute(*sqlite, f"UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z') {schedules}")
+    daemon.sqlite(f"UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z') {schedules}")
     daemon.serve()
 
 

@@ -398,7 +398,7 @@ impl Context {
         batch: &Batch,
     ) -> PlanSnapshot {
         let may_apply = |user: &String| self.access(Principal::parse(user), workspace).allows(Action::Apply);
-        // Whoever had a suspended user's token may have queued the run, or uploaded its code.
+        // What a user did before a suspension may have been done with a stolen token.
         let vouches =
             |user: &String, since| may_apply(user) && !self.authorizer().was_suspended_since(user, since);
         let upload = |id| match batch.verdicts.get(&id) {
@@ -413,6 +413,8 @@ impl Context {
                 }
             }
         };
+        // A queued apply still names the user who released it, after a suspension has removed their confirmation.
+        let unrecorded = run.confirmed_by.clone().filter(|by| !plan.approvals.is_confirmed_by(by));
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
             destroys_any: plan.destructions > 0,
@@ -422,14 +424,15 @@ impl Context {
                 matches: one.matches(),
                 was_unrefreshed: one.was_unrefreshed,
             }),
-            creator_may_apply: vouches(&run.created_by, run.created_at),
+            creator_may_apply: may_apply(&run.created_by),
+            creator_was_suspended: self.authorizer().was_suspended_since(&run.created_by, run.created_at),
             former_approvers: plan
                 .approvals
                 .confirmations
                 .iter()
                 .map(|one| one.by.clone())
-                .chain(run.confirmed_by.clone())
                 .filter(|by| !may_apply(by))
+                .chain(unrecorded.filter(|by| !vouches(by, run.created_at)))
                 .collect(),
             upload: run.configuration_version.filter(|_| run.facts.reuses_upload).map(upload),
         }

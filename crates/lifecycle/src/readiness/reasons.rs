@@ -66,6 +66,7 @@ fn missing_authorization(
     match run.facts.consent {
         _ if run.facts.save_plan => Some(Reason::SavedPlan),
         Consent::None => Some(Reason::Off),
+        _ if plan.creator_was_suspended => Some(Reason::CreatorSuspended),
         _ if !(run.facts.queued_with_apply_right && plan.creator_may_apply) => Some(Reason::NoPermission),
         Consent::Creator => None,
         Consent::WorkspaceSetting => {

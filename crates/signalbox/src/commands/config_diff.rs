@@ -38,6 +38,7 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     } else if diff.errors.is_empty() {
         output.print(&render_changes(&diff.changes, output.paint))?;
         output.print(&render_effects(&preview.workspaces, output.paint))?;
+        diff.changes.iter().filter_map(ended_access).for_each(|line| output.note(&terminal::line(&line)));
     } else {
         diff.errors.iter().for_each(|error| output.note(&terminal::line(error)));
         let bad = output.notes.with(paint::BAD, "error:");
@@ -47,6 +48,21 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     }
     let holds = preview.workspaces.iter().any(|effect| effect.action == WorkspaceEffectKind::Hold);
     Ok(if diff.errors.is_empty() && !holds { Exit::Success } else { Exit::Usage })
+}
+
+/// A warning for a change of a user that reverting the file does not undo.
+fn ended_access(change: &ConfigBlockChange) -> Option<String> {
+    let user = change.address.strip_prefix("user.")?;
+    let has_new_tokens = change.settings.iter().any(|setting| setting.name == "token_sha256");
+    match change.action {
+        ConfigAction::Remove => Some(format!(
+            "warning: removing {user} ends their sessions, API tokens, confirmations and API team memberships for good"
+        )),
+        ConfigAction::Change if has_new_tokens => Some(format!(
+            "warning: a token that leaves the block of {user} revokes all that were made with it; see `signalbox token list {user}`"
+        )),
+        _ => None,
+    }
 }
 
 fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &ConfigPreview) -> Value {
