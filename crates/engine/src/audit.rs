@@ -55,7 +55,7 @@ async fn record(
     changes: Vec<BlockChange>,
     baseline: Checksums,
 ) -> Result<(), store::Error> {
-    let whole = config_event(action, config.file.display().to_string(), Vec::new());
+    let whole = AuditEvent::of_config_file(action, config.file.display().to_string(), Vec::new());
     let blocks = changes.into_iter().map(|BlockChange { address, action, settings }| {
         let action = match action {
             Action::Add => "config.add",
@@ -65,7 +65,11 @@ async fn record(
         let facts = settings.iter().filter_map(fact).collect();
         AuditEvent {
             facts,
-            ..config_event(action, address, settings.into_iter().map(|setting| setting.name).collect())
+            ..AuditEvent::of_config_file(
+                action,
+                address,
+                settings.into_iter().map(|setting| setting.name).collect(),
+            )
         }
     });
     let events = std::iter::once(whole).chain(blocks).collect();
@@ -77,9 +81,4 @@ fn fact(SettingChange { name, after, .. }: &SettingChange) -> Option<(String, se
     let value: serde_json::Value = serde_json::from_str(after.as_ref()?).ok()?;
     let is_flag = value.is_boolean() && (!name.contains('.') || name.starts_with("vcs."));
     (is_flag || name.starts_with("access.")).then(|| (name.clone(), value))
-}
-
-pub(crate) fn config_event(action: &str, target: String, attributes: Vec<String>) -> AuditEvent {
-    let actor = "system:config-file".to_owned();
-    AuditEvent { actor, action: action.to_owned(), target, attributes, ..AuditEvent::default() }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use authz::roster::{self, Event, Step};
 use config::Config;
 use futures::future::BoxFuture;
-use store::{ACCOUNTS, CreatedUser, Revoked, Tracked as _};
+use store::{ACCOUNTS, AuditEvent, CreatedUser, Revoked, Tracked as _};
 
 use crate::context::Context;
 
@@ -41,7 +41,7 @@ pub(crate) fn record<'a>(
 }
 
 async fn take(context: &Context, Step { user, change, .. }: Step, action: &str) -> Result<(), store::Error> {
-    let event = crate::audit::config_event(action, format!("user.{user}"), Vec::new());
+    let event = AuditEvent::of_config_file(action, format!("user.{user}"), Vec::new());
     let revoked = store::audited(event, context.store.change_access(change, context.now())).await.0?;
     for token in revoked {
         let (id, of, description) = (token.id, token.data.who, token.data.description);

@@ -27,6 +27,14 @@ pub struct AuditEvent {
     pub resources: Vec<AuditResource>,
 }
 
+impl AuditEvent {
+    /// An event that a change of the config file has caused.
+    pub fn of_config_file(action: &str, target: String, attributes: Vec<String>) -> Self {
+        let actor = "system:config-file".to_owned();
+        Self { actor, action: action.to_owned(), target, attributes, ..Self::default() }
+    }
+}
+
 /// A record that an [`AuditEvent`] involves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditResource {

@@ -29,6 +29,7 @@ pub struct Token {
     /// The expiry time, if any.
     pub expires_at: Option<Timestamp>,
     /// What it descends from, oldest first, including tokens that have been deleted since.
+    #[serde(default)]
     pub made_with: Vec<Credential>,
 }
 

@@ -224,7 +224,7 @@ impl Fixture {
             ("team_access", access.id.to_string()),
             ("team_project_access", text(&in_project["data"]["id"])),
             ("user", user),
-            ("username", "admin".to_owned()),
+            ("username", "owner".to_owned()),
             ("token", token.clone()),
             ("authentication_token", token),
             ("organization_membership", text(&memberships["data"][0]["id"])),

@@ -67,7 +67,8 @@ impl World {
             let archive = download.headers["x-terraform-get"].to_str().unwrap().trim_start_matches("../");
             return format!("/api/registry/v1/{archive}");
         }
-        let mut address = operation.path.to_owned();
+        // Owners cannot suspend themselves.
+        let mut address = operation.path.replace("{username}/actions/suspend", "reader/actions/suspend");
         for variable in &operation.variables {
             address = address.replace(&format!("{{{}}}", variable.name), self.named(&variable.name));
         }
