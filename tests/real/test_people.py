@@ -174,7 +174,7 @@ def test_a_suspension_cuts_off_at_once_and_names_what_is_left(daemon):
     signalbox(*suggested(report, "workspace unlock"))
 
     assert [works(daemon, token) for token in ["sam", *made]] == [True, False, False]
-    assert "has been suspended since" in queued.waits_for("no-permission").text()
+    assert "has since been suspended" in queued.waits_for("no-permission").text()
     daemon.cli("run", "confirm", waiting.id, "--yes", token="ada")
     assert "owner suspended sam" in waiting.expect("Needs Confirmation").text()
     sam("run", "confirm", waiting.id, "--yes")
@@ -268,3 +268,76 @@ def test_a_routine_rotation_can_keep_the_tokens_that_were_made(daemon):
     daemon.reload()
 
     assert works(daemon, made)
+
+
+@pytest.mark.parametrize("how", ["revoke", "replace"])
+def test_nothing_that_a_stolen_token_queued_or_confirmed_is_applied(daemon, how):
+    staff(daemon, owners=["sam"], sam="stolen")
+    daemon.start()
+    signalbox, made = Console(daemon), Token(daemon, "stolen", path=api_team(daemon, "ci"))
+    signalbox("freeze", "start", "prod", "--reason", "Friday")
+    confirmed = daemon.run("prod").expect("Needs Confirmation")
+    daemon.cli("run", "confirm", confirmed.id, "--yes", token="stolen")
+    signalbox("workspace", "lock", "dev")
+    queued = start(daemon, made, "dev", "--auto-apply")
+
+    if how == "revoke":
+        assert queued.id in signalbox("token", "revoke", "stolen")
+    else:
+        staff(daemon, owners=["sam"], sam="new")
+        daemon.reload()
+    signalbox("workspace", "unlock", "dev")
+
+    assert "starts these applies" not in signalbox("freeze", "end")
+    assert "had a token revoked" in queued.waits_for("no-permission").text()
+    assert "no longer count, because the token sha256:" in confirmed.expect("Needs Confirmation").text()
+
+
+def test_a_revocation_stops_an_auto_apply_that_waits_for_a_freeze(daemon):
+    staff(daemon, sam="stolen")
+    daemon.start()
+    daemon.cli("freeze", "start", "prod", "--reason", "Friday")
+    run = start(daemon, "stolen", "prod", "--auto-apply").waits_for("frozen")
+
+    daemon.cli("token", "revoke", "stolen")
+    daemon.cli("freeze", "end")
+
+    assert "had a token revoked" in run.ends("Canceled", "Discarded").text()
+
+
+def test_a_suspension_is_not_undone_by_a_shared_token_or_a_rename(daemon):
+    staff(daemon, owners=["sam"], sam="sam")
+    daemon.start()
+    [owners] = [
+        one
+        for one in call(daemon, "sam", "organizations/acme/teams")
+        if one["attributes"]["name"] == "owners"
+    ]
+    child = Token(daemon, "sam", path=f"teams/{owners['id']}")
+    grandchild = Token(daemon, child, path=f"teams/{owners['id']}")
+
+    assert grandchild.id in daemon.cli("user", "suspend", "sam").stdout
+
+    for command in (
+        ("user", "resume", "sam"),
+        ("user", "suspend", "owner"),
+        ("token", "revoke", daemon.token),
+    ):
+        assert "who is suspended" in Console(daemon, grandchild)(*command, status=1)
+    staff(daemon, samuel="sam")
+    daemon.reload()
+    assert not works(daemon, "sam")
+    daemon.cli("user", "resume", "samuel")
+    assert works(daemon, "sam")
+
+
+def test_the_last_use_of_a_token_survives_a_crash(daemon):
+    staff(daemon, sam="sam")
+    daemon.start()
+    assert works(daemon, "sam")
+    wait_for("the save", lambda: daemon.sqlite("SELECT name FROM tracked WHERE kind = 'token-use'"))
+
+    daemon.kill()
+    daemon.start()
+
+    assert daemon.json("token", "list", "sam")[0]["last_used_at"]

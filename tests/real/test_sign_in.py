@@ -16,6 +16,7 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 import pytest
 
 from harness.gitea import PASSWORD
+from harness.pages import page
 from harness.util import TIMEOUT_SECONDS, hcl_attributes
 
 USER_TOKEN = "token-of-the-user"
@@ -263,25 +264,28 @@ def test_a_created_user_outlasts_a_reload_and_can_be_suspended(daemon, sign_in):
     daemon.reload()
     assert is_signed_in(daemon, browser)
 
+    [link] = re.findall(r'href="/app/acme/(people/new[^"]*)"', page(daemon, "people"))
+    assert "browser session" in page(daemon, link)
     daemon.cli("user", "suspend", "New@example.com")
-    assert "has suspended" in sign_in("new@example.com").page
+    assert "is suspended" in sign_in("new@example.com").page
     daemon.cli("user", "resume", "new@example.com")
 
     assert not is_signed_in(daemon, browser)
     assert is_signed_in(daemon, sign_in("new@example.com"))
 
 
-def test_a_suspended_leaver_is_not_created_again(daemon, sign_in):
+def test_a_removed_user_who_signs_in_again_is_suspended(daemon, sign_in):
     before, created = daemon.extra_config, sign_in("sam@example.com")
     daemon.extra_config += 'user "sam" { email = "sam@example.com" }\n'
     daemon.reload()
     of_block = sign_in("sam@example.com")
-    daemon.cli("user", "suspend", "sam")
 
     daemon.extra_config = before
     daemon.reload()
 
     assert not any(is_signed_in(daemon, one) for one in (created, of_block, sign_in("sam@example.com")))
+    daemon.cli("user", "resume", "sam@example.com")
+    assert is_signed_in(daemon, sign_in("sam@example.com"))
 
 
 def test_a_new_address_ends_the_sessions_of_the_old_one(daemon, sign_in):

@@ -175,3 +175,12 @@ def test_each_aws_alias_assumes_its_own_role_in_each_phase(daemon, moto, tmp_pat
         daemon.apply("app")
 
     assert daemon.outputs("app") == {"arns": ["main", "dns-reader", "dns-writer"]}
+
+
+def test_a_run_without_a_role_for_its_apply_fails_before_its_plan(daemon):
+    environment = {"TFC_AWS_PROVIDER_AUTH": "true", "TFC_AWS_PLAN_ROLE_ARN": "arn:aws:iam::1:role/plan"}
+    daemon.workspace("app", {"main.tf": 'resource "terraform_data" "one" {}'}, environment=environment)
+    daemon.start()
+
+    assert "TFC_AWS_APPLY_ROLE_ARN is missing" in daemon.run("app").ends("Plan Errored").text()
+    assert daemon.run("app", "--plan-only").finished()["state"] != "Plan Errored"

@@ -8,9 +8,9 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
-    ACCOUNTS, Access, Credential, Digest, ExecutionMode, Link, Membership, Object, Organization, Person,
-    PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess, TeamProjectAccess,
-    Token,
+    ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, Link, Membership, Object, Organization,
+    Person, PolicySet, Project, Records, Revoked, SignIn, StoredRelations, Team, TeamAccess,
+    TeamProjectAccess, Token,
 };
 
 /// Derives a stable ID from the name of a config file team.
@@ -82,6 +82,8 @@ pub(crate) struct Grants {
     /// The last holder of each user name.
     pub(crate) people: HashMap<String, Person>,
     pub(crate) revoked: HashSet<Credential>,
+    /// When each principal's consent was last withdrawn.
+    pub(crate) distrusted: HashMap<String, jiff::Timestamp>,
     pub(crate) members: HashMap<String, HashSet<OrganizationId>>,
     pub(crate) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspacePermissionSet>>,
     pub(crate) in_projects:
@@ -139,6 +141,8 @@ impl Grants {
             store.people().await?.into_iter().map(|person| (person.name.clone(), person)).collect();
         granted.revoked =
             store.tracked(ACCOUNTS).await?.into_iter().map(|Revoked(credential)| credential).collect();
+        granted.distrusted =
+            store.tracked(ACCOUNTS).await?.into_iter().map(|Distrust { of, at }| (of, at)).collect();
         for membership in store.readable_objects::<Membership>().await? {
             let handle = membership.name().to_owned();
             granted.members.entry(handle).or_default().insert(membership.organization);

@@ -2,8 +2,10 @@
 
 use config::{Config, UserConfig};
 use jiff::Timestamp;
+use lifecycle::access::DAEMON;
 use store::{
     ACCOUNTS, AccessChange, Credential, Person, PersonStatus, Revoked, TokenSelection, Tracked as _,
+    Withdrawal,
 };
 
 use crate::tokens::stored_digest;
@@ -44,80 +46,123 @@ pub fn people_of(config: &Config) -> Vec<Person> {
     config.users.values().map(person).collect()
 }
 
-/// The steps that make the recorded people the present ones. Each can be stored alone.
+/// The steps that make the recorded people the present ones. They are stored in this order.
 pub fn steps(
     recorded: &[Person],
     present: &[Person],
     is_revoked: impl Fn(&Credential) -> bool,
     now: Timestamp,
 ) -> Vec<Step> {
-    let is_in_use = |address: &String| present.iter().any(|person| person.address.as_ref() == Some(address));
-    // A created user is also absent while `create_users` is off, and between an unlink and the next sign-in. Only a block with
-    // the same address replaces it.
-    let has_left = |person: &&Person| {
-        !matches!(person.status, PersonStatus::RemovedAt(_))
-            && present.iter().all(|other| other.name != person.name)
-            && (!person.is_created || is_in_use(&person.name))
-    };
-    let removals = recorded.iter().filter(has_left).map(|person| removal(person, is_in_use, now));
-    let others = present.iter().filter_map(|person| {
-        update(recorded.iter().find(|before| before.name == person.name), person, &is_revoked)
+    let (gone, kept): (Vec<_>, Vec<_>) = recorded
+        .iter()
+        .filter(|person| !matches!(person.status, PersonStatus::RemovedAt(_)))
+        .partition(|person| has_left(person, present));
+    let before = |person: &Person| kept.iter().copied().find(|before| before.name == person.name);
+    let newcomers = Vec::from_iter(present.iter().filter(|person| before(person).is_none()));
+    let removals = gone.iter().map(|person| removal(person, &newcomers, now));
+    let updates = present.iter().filter_map(|person| update(before(person)?, person, &is_revoked));
+    let arrivals = newcomers.iter().map(|person| {
+        let removed_at =
+            recorded.iter().find(|earlier| earlier.name == person.name).map(|earlier| match earlier.status {
+                PersonStatus::RemovedAt(at) => at,
+                PersonStatus::Active | PersonStatus::Suspended { .. } => now,
+            });
+        arrival(person, first_status(person, &gone, &is_revoked, now), removed_at)
     });
-    removals.chain(others).collect()
+    removals.chain(updates).chain(arrivals).collect()
+}
+
+fn has_left(person: &Person, present: &[Person]) -> bool {
+    match present.iter().find(|other| other.name == person.name) {
+        // A block with another address and other tokens is another person's.
+        Some(other) => {
+            person.address.is_some()
+                && other.address.is_some()
+                && !person.tokens.is_empty()
+                && !shares_credential(person, other)
+        }
+        // A created user is also absent while `create_users` is off, and between an unlink and the next sign-in. Only a block
+        // with the same address replaces it.
+        None => !person.is_created || present.iter().any(|other| other.address == person.address),
+    }
+}
+
+fn shares_credential(one: &Person, other: &Person) -> bool {
+    one.credentials().any(|own| other.credentials().any(|theirs| own == theirs))
 }
 
 /// The tokens that the person made for teams, organizations and agent pools stay, because other people's work depends on them.
-fn removal(person: &Person, is_in_use: impl Fn(&String) -> bool, now: Timestamp) -> Step {
+fn removal(person: &Person, newcomers: &[&Person], now: Timestamp) -> Step {
     let name = person.name.clone();
+    // A renamed block keeps its credentials, and what was granted to its address.
+    let is_passed_on =
+        |own: &Credential| newcomers.iter().any(|new| new.credentials().any(|theirs| theirs == *own));
+    // An old copy of the config file must not undo a suspension.
+    let is_barred = |own: &Credential| {
+        !is_passed_on(own) && (person.is_suspended() || matches!(own, Credential::SignIn(_)))
+    };
     let removed = Person { name: name.clone(), status: PersonStatus::RemovedAt(now), ..Person::default() };
-    let mut records = vec![removed.saved(ACCOUNTS)];
-    // The suspension ends with the person, and an old copy of the config file must not let them back in.
-    if person.status != PersonStatus::Active {
-        records.extend(person.credentials().map(|credential| Revoked(credential).saved(ACCOUNTS)));
-    }
-    // A renamed block keeps what was granted to its address.
-    let handles = person.address.iter().chain([&name]).filter(|handle| !is_in_use(handle)).cloned().collect();
+    let barred = person.credentials().filter(is_barred).map(|own| Revoked(own).saved(ACCOUNTS));
+    let handles = person.address.iter().chain([&name]).cloned();
     let change = AccessChange {
-        records,
+        records: barred.chain([removed.saved(ACCOUNTS)]).collect(),
         revoked: vec![TokenSelection::HeldBy(name.clone())],
-        withdrawn: Some((
-            name.clone(),
-            format!("{name} was removed, so their decisions on this plan no longer count."),
-        )),
-        handles,
+        withdrawal: Some(Withdrawal { of: name.clone(), because: format!("{name} was removed") }),
+        handles: handles.filter(|handle| !is_passed_on(&Credential::SignIn(handle.clone()))).collect(),
         reused: None,
     };
     Step { user: name, event: Event::Removed, change }
 }
 
-fn update(
-    before: Option<&Person>,
-    present: &Person,
+/// A suspension follows a renamed block. A removed user who signs in again needs an owner to let them in.
+fn first_status(
+    new: &Person,
+    gone: &[&Person],
     is_revoked: impl Fn(&Credential) -> bool,
-) -> Option<Step> {
-    let (user, mut after, mut change) = (present.name.clone(), present.clone(), AccessChange::default());
-    let event = match before {
-        None => Event::Noted,
-        Some(Person { status: PersonStatus::RemovedAt(at), .. }) => {
-            change.reused = Some((user.clone(), *at));
-            Event::NameReused
+    now: Timestamp,
+) -> PersonStatus {
+    match gone.iter().find(|earlier| earlier.is_suspended() && shares_credential(earlier, new)) {
+        Some(earlier) => earlier.status.clone(),
+        None if new.is_created && new.credentials().any(|own| is_revoked(&own)) => {
+            PersonStatus::Suspended { by: DAEMON.to_owned(), at: now }
         }
-        Some(before) => {
-            (after.status, after.last_suspended_at) = (before.status.clone(), before.last_suspended_at);
-            if after == *before {
-                return None;
-            }
-            // Whoever revoked a token has already decided about those that were made with it.
-            let is_replaced =
-                |old: &Credential| !after.credentials().any(|new| new == *old) && !is_revoked(old);
-            change.revoked.extend(before.credentials().filter(is_replaced).map(|old| match old {
-                Credential::SignIn(_) => TokenSelection::HeldAndMadeWith(user.clone(), old),
-                Credential::Configured(_) | Credential::Stored(_) => TokenSelection::MadeWith(old),
-            }));
-            if change.revoked.is_empty() { Event::Noted } else { Event::CredentialReplaced }
-        }
+        None => PersonStatus::Active,
+    }
+}
+
+/// `removed_at` is set if the name was someone else's.
+fn arrival(person: &Person, status: PersonStatus, removed_at: Option<Timestamp>) -> Step {
+    let change = AccessChange {
+        records: vec![Person { status, ..person.clone() }.saved(ACCOUNTS)],
+        reused: removed_at.map(|at| (person.name.clone(), at)),
+        ..AccessChange::default()
     };
-    change.records.push(after.saved(ACCOUNTS));
+    let event = if removed_at.is_some() { Event::NameReused } else { Event::Noted };
+    Step { user: person.name.clone(), event, change }
+}
+
+fn update(before: &Person, present: &Person, is_revoked: impl Fn(&Credential) -> bool) -> Option<Step> {
+    let (user, after) = (present.name.clone(), Person { status: before.status.clone(), ..present.clone() });
+    if after == *before {
+        return None;
+    }
+    let mut change = AccessChange { records: vec![after.saved(ACCOUNTS)], ..AccessChange::default() };
+    for old in before.credentials().filter(|old| after.credentials().all(|new| new != *old)) {
+        match &old {
+            Credential::SignIn(address) => {
+                change.handles.push(address.clone());
+                change.revoked.push(TokenSelection::HeldAndMadeWith(user.clone(), old));
+            }
+            // Whoever revoked the token has already decided whether it was stolen.
+            _ if is_revoked(&old) => {}
+            _ => {
+                let because = format!("the token {old} of {user} was replaced");
+                change.withdrawal = Some(Withdrawal { of: user.clone(), because });
+                change.revoked.push(TokenSelection::MadeWith(old));
+            }
+        }
+    }
+    let event = if change.revoked.is_empty() { Event::Noted } else { Event::CredentialReplaced };
     Some(Step { user, event, change })
 }
 
@@ -151,7 +196,7 @@ mod tests {
     fn unchanged_users_need_no_write() {
         let present = [block("sam", "a", None), created("ada@example.com")];
         let mut recorded = present.clone();
-        recorded[0].status = PersonStatus::SuspendedBy("ada".into());
+        recorded[0].status = PersonStatus::Suspended { by: "ada".into(), at: NOW };
 
         assert_eq!(events(&recorded, &present), []);
     }
@@ -174,6 +219,27 @@ mod tests {
 
         assert_eq!(handles(&[]), ["sam@example.com", "sam"]);
         assert_eq!(handles(&[block("samuel", "a", Some("sam@example.com"))]), ["sam"]);
+    }
+
+    #[test]
+    fn a_block_with_a_new_address_and_new_tokens_is_another_person() {
+        let recorded = [block("sam", "a", Some("old@example.com"))];
+        let edited = |token, address| events(&recorded, &[block("sam", token, Some(address))]);
+
+        assert_eq!(edited("b", "new@example.com"), [Event::Removed, Event::NameReused]);
+        assert_eq!(edited("b", "old@example.com"), [Event::CredentialReplaced]);
+        assert_eq!(edited("a", "new@example.com"), [Event::CredentialReplaced]);
+    }
+
+    #[test]
+    fn an_address_that_passes_to_another_user_loses_its_grants() {
+        let recorded = [block("sam", "a", Some("ops@example.com")), block("kim", "b", None)];
+        let kim = block("kim", "b", Some("ops@example.com"));
+
+        for present in [vec![kim.clone()], vec![block("sam", "a", None), kim]] {
+            let first = steps(&recorded, &present, |_| false, NOW).remove(0);
+            assert!(first.change.handles.contains(&"ops@example.com".to_owned()), "{first:?}");
+        }
     }
 
     #[test]

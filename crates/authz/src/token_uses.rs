@@ -4,14 +4,21 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use config::TokenDigest;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use store::{ACCOUNTS, Digest, TokenUse, Tracked as _, TrackedWrite};
 
 use crate::tokens::stored_digest;
 
+/// How far a saved use may lag behind, so that a busy token does not cause a write for each request.
+const PRECISION: SignedDuration = SignedDuration::from_mins(1);
+
 /// The last use of each token, by its digest.
 #[derive(Debug, Default)]
-pub struct TokenUses(Mutex<Uses>);
+pub struct TokenUses {
+    uses: Mutex<Uses>,
+    /// Held during a save, so that saves do not pile up while the database is slow.
+    saving: tokio::sync::Mutex<()>,
+}
 
 #[derive(Debug, Default)]
 struct Uses {
@@ -22,7 +29,7 @@ struct Uses {
 impl TokenUses {
     pub(crate) fn new(stored: Vec<TokenUse>) -> Self {
         let saved = HashMap::from_iter(stored.into_iter().map(|TokenUse { digest, at }| (digest, at)));
-        Self(Mutex::new(Uses { latest: saved.clone(), saved }))
+        Self { uses: Mutex::new(Uses { latest: saved.clone(), saved }), ..Self::default() }
     }
 
     /// Notes that a valid token was used.
@@ -35,12 +42,22 @@ impl TokenUses {
         self.lock().latest.get(&token).copied()
     }
 
+    /// Whether a token has a use that is much later than its saved one.
+    pub fn is_save_due(&self) -> bool {
+        let uses = self.lock();
+        let is_due = |(digest, at): (&Digest, &Timestamp)| {
+            uses.saved.get(digest).is_none_or(|saved| at.duration_since(*saved) >= PRECISION)
+        };
+        self.saving.try_lock().is_ok() && uses.latest.iter().any(is_due)
+    }
+
     /// Stores the new uses through `write`, and forgets the tokens that no longer exist.
     pub async fn save<E, F: Future<Output = Result<(), E>>>(
         &self,
         existing: &HashSet<Digest>,
         write: impl FnOnce(Vec<TrackedWrite>) -> F,
     ) -> Result<(), E> {
+        let _guard = self.saving.lock().await;
         let (latest, saved) = {
             let mut uses = self.lock();
             uses.latest.retain(|digest, _| existing.contains(digest));
@@ -57,6 +74,6 @@ impl TokenUses {
     }
 
     fn lock(&self) -> MutexGuard<'_, Uses> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.uses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -68,12 +68,6 @@ impl KnownToken {
             Self::Stored(token) => token.lineage(),
         }
     }
-
-    /// Whether the user holds it, or has created it for a team, an organization or an agent pool.
-    pub fn concerns(&self, user: &str) -> bool {
-        self.holder() == Principal::User(user)
-            || matches!(self, Self::Stored(token) if token.data.created_by == user)
-    }
 }
 
 impl Authorizer {

@@ -47,7 +47,7 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
         return output.document(&json!({ "address": address }), false);
     }
     output.print(&format!(
-        "logged out of {}; the daemon accepts the token until it is removed from the config file\n",
+        "logged out of {}; the token stays valid until you end it with `signalbox token revoke`\n",
         terminal::line(address)
     ))
 }

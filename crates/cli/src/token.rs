@@ -1,7 +1,7 @@
 //! `signalbox token list` and `signalbox token revoke`.
 
 use jiff::Timestamp;
-use wire::{TokenRevocation, TokenStatus};
+use wire::{TokenRevocation, TokenStatus, UserRun};
 
 use super::context::Context;
 use super::failure::Failure;
@@ -26,21 +26,19 @@ pub async fn list(user: Option<&str>, Context { client, output }: &Context) -> R
     output.print(&table(&tokens, *output))
 }
 
-/// Revokes a token and, unless `only` is set, those that were made with it.
+/// Revokes a token. Unless `only` is set, it counts as stolen.
 pub async fn revoke(id: &str, only: bool, Context { client, output }: &Context) -> Result<(), Failure> {
     let mut how = TokenRevocation::default();
     how.only = only;
-    let revoked = client.revoke_token(id, &how).await?;
+    let result = client.revoke_token(id, &how).await?;
     if output.json {
-        return output.document(&SnakeCase(&revoked), false);
+        return output.document(&SnakeCase(&result), false);
     }
-    let Some((token, others)) = revoked.split_first() else { return Ok(()) };
-    let mut text = format!("Revoked {}.\n", named(token));
-    if !others.is_empty() {
-        text += "Also revoked, because they were made with it:\n";
-        text.extend(others.iter().map(|other| format!("  {}\n", named(other))));
-    }
-    output.print(&text)?;
+    let Some((token, others)) = result.revoked.split_first() else { return Ok(()) };
+    let others = section("Also revoked, because they were made with it:", others.iter().map(named));
+    let heading = "Unfinished runs, which need a new confirmation unless their apply has started:";
+    let runs = section(heading, result.runs.iter().map(stoppable));
+    output.print(&format!("Revoked {}.\n{others}{runs}", named(token)))?;
     if token.kind == "config-file" {
         let user = terminal::line(&token.holder);
         output.note(&format!(
@@ -48,6 +46,18 @@ pub async fn revoke(id: &str, only: bool, Context { client, output }: &Context) 
         ));
     }
     Ok(())
+}
+
+/// A heading and its lines, or nothing if there are none.
+pub(crate) fn section(heading: &str, lines: impl Iterator<Item = String>) -> String {
+    let lines = String::from_iter(lines.map(|line| format!("  {}\n", terminal::line(&line))));
+    if lines.is_empty() { lines } else { format!("\n{}\n{lines}", terminal::line(heading)) }
+}
+
+/// A run, and the command that stops it.
+pub(crate) fn stoppable(run: &UserRun) -> String {
+    let stop = if run.is_discardable { "discard" } else { "cancel" };
+    format!("{} ({}): signalbox run {stop} {}", run.workspace, run.state, run.run)
 }
 
 /// A token in one line, such as `at-… of team platform (CI)`.
@@ -63,15 +73,16 @@ pub(crate) fn table(tokens: &[TokenStatus], output: Output) -> String {
     let mut table =
         Table::new(["TOKEN", "ACTS AS", "STATUS", "LAST USED", "CREATED", "MADE WITH", "DESCRIPTION"]);
     for token in tokens {
-        // The nearest ancestor has the fewest descendants.
-        let ancestors = tokens.iter().filter(|other| other.descendants.contains(&token.id));
-        let made_with =
-            ancestors.rev().min_by_key(|other| other.descendants.len()).map_or("-", |other| &other.id);
+        let ancestors = Vec::from_iter(tokens.iter().filter(|other| other.descendants.contains(&token.id)));
+        // A token of an earlier release can have several.
+        let parents =
+            ancestors.iter().filter(|one| ancestors.iter().all(|other| !one.descendants.contains(&other.id)));
+        let made_with = Vec::from_iter(parents.map(|parent| &*parent.id)).join(" or ");
         let day = token.created_at.map_or_else(|| "-".to_owned(), |at| at.strftime("%F").to_string());
         let by = token.created_by.as_ref().filter(|_| token.is_shared()).map(|by| format!(" by {by}"));
         let status = if token.is_current { "in use here" } else { &token.status };
         let (created, used) = (day + &by.unwrap_or_default(), last_use(token.last_used_at));
-        let cells = [&token.id, &token.acts_as(), status, &used, &created, made_with, token.purpose()];
+        let cells = [&token.id, &token.acts_as(), status, &used, &created, &made_with, token.purpose()];
         table.row(cells.map(|text| terminal::line(text).into()));
     }
     table.render(output.width, output.paint)

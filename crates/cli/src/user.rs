@@ -9,7 +9,8 @@ use super::failure::Failure;
 use super::json_output::SnakeCase;
 use super::output::Output;
 use super::table::Table;
-use super::{terminal, token};
+use super::terminal;
+use super::token::{self, section};
 
 pub(crate) async fn run(command: UserCommand, Context { client, output }: &Context) -> Result<(), Failure> {
     let access = match &command {
@@ -61,12 +62,6 @@ fn users(all: &[UserStatus], output: Output) -> String {
     table.render(output.width, output.paint)
 }
 
-/// A heading and its lines, or nothing if there are none.
-fn section(heading: &str, lines: impl Iterator<Item = String>) -> String {
-    let lines = String::from_iter(lines.map(|line| format!("  {}\n", terminal::line(&line))));
-    if lines.is_empty() { lines } else { format!("\n{}\n{lines}", terminal::line(heading)) }
-}
-
 /// What depends on the user, each with the command that deals with it. `current` is the organization that commands use.
 fn left_behind(access: &UserAccess, current: Option<&str>) -> String {
     let name = &access.user.name;
@@ -79,10 +74,7 @@ fn left_behind(access: &UserAccess, current: Option<&str>) -> String {
         let reason = if lock.reason.is_empty() { String::new() } else { format!(" ({})", lock.reason) };
         format!("{workspace}{reason}: signalbox workspace unlock {workspace} --force{within}")
     });
-    let runs = access.runs.iter().map(|run| {
-        let stop = if run.is_discardable { "discard" } else { "cancel" };
-        format!("{} ({}): signalbox run {stop} {}", run.workspace, run.state, run.run)
-    });
+    let runs = access.runs.iter().map(token::stoppable);
     let shared = access.tokens.iter().filter(|token| token.is_shared() && token.status == "valid");
     let shared = shared.map(|one| format!("{}: signalbox token revoke {}", token::named(one), one.id));
     [

@@ -1,6 +1,6 @@
 //! Users, their suspensions, and everyone's tokens.
 
-use wire::{TokenRevocation, TokenStatus, UserAccess, UserStatus};
+use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserAccess, UserStatus};
 
 use crate::{Client, ClientError};
 
@@ -53,11 +53,7 @@ impl Client {
     }
 
     /// Revokes a token, and returns it with the others that this revoked.
-    pub async fn revoke_token(
-        &self,
-        id: &str,
-        how: &TokenRevocation,
-    ) -> Result<Vec<TokenStatus>, ClientError> {
+    pub async fn revoke_token(&self, id: &str, how: &TokenRevocation) -> Result<RevokedTokens, ClientError> {
         self.post_with_long_timeout(self.extension_url(["tokens", id, "actions", "revoke"]), how).await
     }
 }

@@ -18,8 +18,8 @@ pub enum Reason {
     Paused(Box<Pause>),
     SavedPlan,
     NoPermission,
-    /// The creator has been suspended since, so someone else may have had their token.
-    CreatorSuspended,
+    /// The creator has since been suspended or had a token revoked, so someone else may have had their token.
+    CreatorDistrusted,
     WasWithheld,
     /// With the principal, and the cause.
     Lapsed(String, String),
@@ -113,7 +113,7 @@ impl Reason {
             Self::Off => ReasonKind::Off,
             Self::Paused(_) => ReasonKind::Paused,
             Self::SavedPlan => ReasonKind::SavedPlan,
-            Self::NoPermission | Self::CreatorSuspended => ReasonKind::NoPermission,
+            Self::NoPermission | Self::CreatorDistrusted => ReasonKind::NoPermission,
             Self::WasWithheld => ReasonKind::WasWithheld,
             Self::Unapproved(_) => ReasonKind::Unapproved,
             Self::Restored => ReasonKind::Restored,
@@ -182,7 +182,7 @@ impl fmt::Display for Reason {
             Self::Paused(pause) => return pause.fmt(f),
             Self::SavedPlan => "a saved plan is never auto-applied",
             Self::NoPermission => "the user who queued the run lacks the permission to apply",
-            Self::CreatorSuspended => "the user who queued the run has been suspended since",
+            Self::CreatorDistrusted => "the user who queued the run has since been suspended, or had a token revoked",
             Self::WasWithheld => "the plan could not be auto-applied when it finished",
             Self::Unapproved(tally) => return tally.fmt(f),
             Self::Restored => {

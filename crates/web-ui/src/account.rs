@@ -202,7 +202,7 @@ fn explain(why: NoUser, address: &str) -> String {
             "No user has the email address {address}. Ask an operator to add it to your user block in the config file."
         ),
         NoUser::Suspended => {
-            format!("An owner has suspended the user of {address}. Ask an owner to resume it.")
+            format!("The user of {address} is suspended. Ask an owner to resume it.")
         }
         NoUser::OfAnotherAccount => format!(
             "The user {address} is linked to another account of the identity provider: the issuer or the subject (sub) has \

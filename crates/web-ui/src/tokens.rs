@@ -22,7 +22,7 @@ pub(crate) struct TokenTable {
 }
 
 impl TokenTable {
-    /// The address that revokes a token, and with `all`, those that were made with it.
+    /// The address that revokes a token, and with `all`, treats it as stolen.
     pub(crate) fn revocation(&self, token: &TokenStatus, all: bool) -> String {
         format!("{PATH}/{}/delete?{}", token.id, query([("all", &*all.to_string()), ("next", &self.back)]))
     }

@@ -22,8 +22,7 @@ struct UserPage {
 }
 
 pub(crate) fn path(organization: &str, name: &str) -> String {
-    let encoded = |text: &str| String::from_iter(url::form_urlencoded::byte_serialize(text.as_bytes()));
-    format!("/app/{}/people/{}", encoded(organization), encoded(name))
+    format!("/app/{organization}/people/{name}")
 }
 
 pub(crate) async fn show(

@@ -47,7 +47,7 @@ pub struct TokenStatus {
     pub created_at: Option<Timestamp>,
     /// When it expires.
     pub expires_at: Option<Timestamp>,
-    /// When it was last used. A crash of the daemon can lose the last five minutes.
+    /// When it was last used. After a crash of the daemon, this can be up to a minute too early.
     pub last_used_at: Option<Timestamp>,
     /// `valid`, `expired`, `revoked`, or `suspended` while its user is.
     pub status: String,
@@ -88,8 +88,20 @@ impl TokenStatus {
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct TokenRevocation {
-    /// Whether the tokens that were made with it stay valid.
+    /// Whether only this token ends. Otherwise it counts as stolen: the tokens that were made with it end too, and so do their
+    /// holders' confirmations of waiting plans, and the auto-apply of their runs.
     pub only: bool,
+}
+
+/// The result of a revocation.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct RevokedTokens {
+    /// The token, and then the others that were revoked with it.
+    pub revoked: Vec<TokenStatus>,
+    /// The unfinished runs that their holders have queued or confirmed. Empty if only one token was to end.
+    pub runs: Vec<UserRun>,
 }
 
 /// A user, with their tokens and what depends on them.

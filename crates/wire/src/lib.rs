@@ -84,7 +84,8 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
 pub use access::{
-    SESSION_DESCRIPTION, ShortRule, TokenRevocation, TokenStatus, UserAccess, UserLock, UserRun, UserStatus,
+    RevokedTokens, SESSION_DESCRIPTION, ShortRule, TokenRevocation, TokenStatus, UserAccess, UserLock,
+    UserRun, UserStatus,
 };
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};

@@ -7,6 +7,7 @@ from upgrades import use_new, use_old
 
 from harness.daemon import Daemon, Run
 from harness.git import local_repository
+from harness.people import Token, user_block, works
 from harness.schema_cache import assert_served
 from harness.tools import PACKED, filesystem_mirror
 from harness.workflow import nth_run, run_of, runs, watch
@@ -121,3 +122,18 @@ def test_a_confirmed_plan_waits_for_its_freeze_and_is_applied_once(old, restored
     restored.cli("freeze", "end")
     Run(restored, frozen.id).ends("Canceled", "Discarded")
     assert marker.read_text() == "created\n"
+
+
+def test_tokens_of_an_earlier_release_end_with_their_user_or_their_configured_token(old):
+    old.extra_config = user_block("sam", "old-sam") + user_block("ada", "old-ada")
+    old.start()
+    of_sam, of_ada = Token(old, "old-sam"), Token(old, "old-ada")
+    old.extra_config = user_block("ada", "old-ada")
+    old.restart()
+    upgrade(old)
+    assert works(old, of_ada)
+
+    old.extra_config = user_block("sam", "new-sam") + user_block("ada", "new-ada")
+    old.restart()
+
+    assert [works(old, token) for token in (of_sam, of_ada, "new-sam")] == [False, False, True]

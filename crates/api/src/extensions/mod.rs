@@ -222,6 +222,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .to(users::suspend),
         post("/api/signalbox/v1/users/{username}/actions/resume", OrganizationPermissionSet::OWN)
             .summary("Ends a user's suspension.")
+            .conflicts()
             .to(users::resume),
         get("/api/signalbox/v1/users/{username}/tokens", Own)
             .summary("Lists a user's tokens and sessions, and the shared tokens that they created. Owners may name anyone.")

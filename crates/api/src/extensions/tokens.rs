@@ -4,38 +4,73 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use authz::{Authorizer, KnownToken, Principal};
-use store::{AgentPool, Credential, Object, Token};
-use wire::{TokenRevocation, TokenStatus};
+use lifecycle::State;
+use store::{AgentPool, Credential, Object, Run, Token, Workspace};
+use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserRun};
 
-use crate::jsonapi::Result;
-use crate::operation::{AuthorizedRequest, OnAccount, OnKnownToken, OnUserTokens, Plain};
+use crate::jsonapi::{ApiError, Result};
+use crate::operation::{Action, AuthorizedRequest, OnAccount, OnKnownToken, OnUserTokens, Plain};
 use crate::reader::Reader;
 
 pub(super) async fn list(on: OnAccount, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
-    Ok(Plain(revocable(&on.reader, |_| true).await?))
+    Ok(Plain(revocable(&on.reader, None).await?))
 }
 
 pub(super) async fn of_user(on: OnUserTokens<true>, _: AuthorizedRequest) -> Result<Plain<Vec<TokenStatus>>> {
-    Ok(Plain(revocable(&on.reader, |token| token.concerns(&on.name)).await?))
+    Ok(Plain(revocable(&on.reader, Some(&on.name)).await?))
 }
 
 pub(super) async fn revoke(
     OnKnownToken { reader, token, .. }: OnKnownToken,
     request: AuthorizedRequest<TokenRevocation>,
-) -> Result<Plain<Vec<TokenStatus>>> {
-    let mut others = reader.api.engine().revoke_token(&token, request.body.only).await?;
+) -> Result<Plain<RevokedTokens>> {
+    refuse_token_of_suspended(&reader)?;
+    let (engine, may_be_stolen, mut shown) =
+        (reader.api.engine(), !request.body.only, RevokedTokens::default());
+    let mut others = engine.revoke_token(&token, may_be_stolen).await?;
     others.retain(|other| Credential::Stored(other.id) != token.credential());
-    Ok(Plain(revoked(&reader, Some(token), others).await?))
+    if may_be_stolen {
+        let holders = others.iter().map(|other| other.data.who.clone()).chain([token.holder().name()]);
+        shown.runs = runs(&reader, engine.unfinished_runs_of(&Vec::from_iter(holders)).await?);
+    }
+    shown.revoked = revoked(&reader, Some(token), others).await?;
+    Ok(Plain(shown))
 }
 
-/// The selected tokens that the caller may revoke.
-pub(super) async fn revocable(
-    reader: &Reader,
-    select: impl Fn(&KnownToken) -> bool,
-) -> Result<Vec<TokenStatus>> {
+/// A suspended user's shared tokens keep working, but must not undo the suspension or lock others out.
+pub(super) fn refuse_token_of_suspended(reader: &Reader) -> Result<()> {
+    match reader.user.token().and_then(|token| reader.user.authorizer.suspended_maker_of(&token)) {
+        Some(user) => Err(ApiError::conflict(format!(
+            "this token was made by {user}, who is suspended, so it cannot change anyone's access; use another token"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Describes those of the runs that the caller may read.
+pub(super) fn runs(reader: &Reader, all: Vec<(Run, Workspace)>) -> Vec<UserRun> {
+    let document = |(run, workspace): (Run, Workspace)| {
+        let mut shown = UserRun::default();
+        reader.user.authorizer.organization_name(workspace.organization).clone_into(&mut shown.organization);
+        (shown.workspace, shown.run, shown.state) =
+            (workspace.name, run.id.to_string(), run.state.name().to_owned());
+        shown.is_discardable = run.state.waits_for_person() || run.state == State::Pending;
+        shown
+    };
+    all.into_iter()
+        .filter(|(_, workspace)| reader.user.access(workspace).allows(Action::Read))
+        .map(document)
+        .collect()
+}
+
+/// The tokens that the caller may revoke: all, or those that one user holds or has made.
+pub(super) async fn revocable(reader: &Reader, user: Option<&str>) -> Result<Vec<TokenStatus>> {
     let authorizer = reader.api.engine().authorizer();
     let mut tokens = authorizer.all_tokens();
-    tokens.retain(|token| select(token) && authorizer.may_revoke(reader.user.principal(), token));
+    tokens.retain(|token| {
+        user.is_none_or(|user| authorizer.is_known_to(user, token))
+            && authorizer.may_revoke(reader.user.principal(), token)
+    });
     documents(reader, &authorizer, &tokens).await
 }
 

@@ -3,12 +3,12 @@
 use authz::{Authorizer, KnownToken, Principal};
 use engine::{Dependents, Engine};
 use lifecycle::id::OrganizationId;
-use store::{Object, PersonStatus, Token, Workspace};
-use wire::{ShortRule, UnlinkedUser, UserAccess, UserLock, UserRun, UserStatus};
+use store::{Object, PersonStatus, Token};
+use wire::{ShortRule, UnlinkedUser, UserAccess, UserLock, UserStatus};
 
 use super::tokens;
 use crate::jsonapi::Result;
-use crate::operation::{AuthorizedRequest, NoContent, OnDaemon, OnNamedUser, Plain};
+use crate::operation::{Action, AuthorizedRequest, NoContent, OnDaemon, OnNamedUser, Plain};
 
 pub(super) async fn list(on: OnDaemon, _: AuthorizedRequest) -> Result<Plain<Vec<UserStatus>>> {
     let (engine, authorizer) = (on.reader.api.engine(), &on.reader.user.authorizer);
@@ -24,11 +24,13 @@ pub(super) async fn show(on: OnNamedUser, _: AuthorizedRequest) -> Result<Plain<
 }
 
 pub(super) async fn suspend(on: OnNamedUser, _: AuthorizedRequest) -> Result<Plain<UserAccess>> {
+    tokens::refuse_token_of_suspended(&on.reader)?;
     let revoked = Box::pin(on.reader.api.engine().suspend_user(on.reader.user.principal(), &on.name)).await?;
     access(&on, revoked).await
 }
 
 pub(super) async fn resume(on: OnNamedUser, _: AuthorizedRequest) -> Result<Plain<UserAccess>> {
+    tokens::refuse_token_of_suspended(&on.reader)?;
     Box::pin(on.reader.api.engine().resume_user(&on.name)).await?;
     access(&on, Vec::new()).await
 }
@@ -48,9 +50,9 @@ fn status(engine: &Engine, authorizer: &Authorizer, tokens: &[KnownToken], name:
     let teams = authorizer.as_if_active(name).teams_of(Principal::User(name), OrganizationId::CONFIG_FILE);
     shown.teams = teams.into_iter().map(|team| team.name).collect();
     if let Some(person) = authorizer.person(name)
-        && let PersonStatus::SuspendedBy(by) = &person.status
+        && let PersonStatus::Suspended { by, at } = &person.status
     {
-        (shown.suspended_by, shown.suspended_at) = (Some(by.clone()), person.last_suspended_at);
+        (shown.suspended_by, shown.suspended_at) = (Some(by.clone()), Some(*at));
     }
     let own = tokens.iter().filter(|token| token.holder() == Principal::User(name));
     shown.last_used_at = own.filter_map(|token| engine.token_uses().last(token.digest())).max();
@@ -64,31 +66,19 @@ async fn access(
     let (engine, mut shown) = (reader.api.engine(), UserAccess::default());
     let authorizer = engine.authorizer();
     shown.user = status(engine, &authorizer, &authorizer.all_tokens(), name);
-    shown.tokens = tokens::revocable(reader, |token| token.concerns(name)).await?;
+    shown.tokens = tokens::revocable(reader, Some(name)).await?;
     shown.revoked = tokens::revoked(reader, None, revoked).await?;
     let Dependents { locked, runs, rules } = engine.dependents_of(name).await?;
     // An organization's token owns only that organization.
-    let place = |workspace: &Workspace| {
-        let organization = authorizer.organization_name(workspace.organization).to_owned();
-        reader
-            .user
-            .access(workspace)
-            .allows(crate::operation::Action::Read)
-            .then(|| (organization, workspace.name.clone()))
-    };
-    for workspace in locked {
-        let (Some(place), mut lock) = (place(&workspace), UserLock::default()) else { continue };
-        (lock.organization, lock.workspace) = place;
-        lock.reason = workspace.lock.map(|lock| lock.reason).unwrap_or_default();
+    for workspace in locked.into_iter().filter(|workspace| reader.user.access(workspace).allows(Action::Read))
+    {
+        let mut lock = UserLock::default();
+        authorizer.organization_name(workspace.organization).clone_into(&mut lock.organization);
+        (lock.workspace, lock.reason) =
+            (workspace.name, workspace.lock.map(|lock| lock.reason).unwrap_or_default());
         shown.locks.push(lock);
     }
-    for (run, workspace) in runs {
-        let (Some(place), mut one) = (place(&workspace), UserRun::default()) else { continue };
-        (one.organization, one.workspace) = place;
-        (one.run, one.state) = (run.id.to_string(), run.state.name().to_string());
-        one.is_discardable = run.state.waits_for_person() || run.state == lifecycle::State::Pending;
-        shown.runs.push(one);
-    }
+    shown.runs = tokens::runs(reader, runs);
     for engine::ShortRule { name, count, approvers, workspaces } in rules {
         let mut rule = ShortRule::default();
         (rule.name, rule.count, rule.workspaces) = (name, count, workspaces);

@@ -28,7 +28,7 @@ use crate::context::{Context, slot_limits};
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, retry_cleanups};
 use crate::upkeep::retention::sweep;
-use crate::upkeep::search_index;
+use crate::upkeep::{search_index, token_uses};
 use crate::workspaces::sync::{revisit, sync};
 
 /// Supervises one actor per workspace with unfinished runs, and owns the execution slots.
@@ -216,13 +216,16 @@ impl WorkspacesState {
         self.context.check_disk_space();
         let due = u32::try_from(self.begin_round().await).unwrap_or(u32::MAX);
         self.wake_due(myself).await?;
+        if self.context.sweeps && self.context.authz.uses().is_save_due() {
+            let context = self.context.clone();
+            async_util::spawn(async move { token_uses::save(&context).await });
+        }
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
             checkouts::trim(&self.context.data_dir, Trim::Expired);
             if self.context.sweeps {
                 let context = self.context.clone();
                 async_util::spawn(async move {
-                    crate::upkeep::token_uses::save(&context).await;
                     for workspace in search_index::update(&context).await {
                         crate::upkeep::resource_history::update(&context, workspace).await;
                     }

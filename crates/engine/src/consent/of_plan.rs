@@ -62,7 +62,7 @@ pub(crate) async fn approvals_of(
         let withdrawn = withdrawn_after_end(context, &earlier).await?;
         let authorizer = context.authorizer();
         approvals.confirmations.retain(|one| {
-            !withdrawn.contains(&one.by) && !authorizer.was_suspended_since(&one.by, earlier.created_at)
+            !withdrawn.contains(&one.by) && !authorizer.was_distrusted_since(&one.by, earlier.created_at)
         });
     }
     Ok(approvals)

@@ -50,6 +50,10 @@ pub(crate) async fn issue(
     settings: &Settings,
     environment: &BTreeMap<String, String>,
 ) -> Result<Vec<IssuedToken>, StageError> {
+    if phase == Phase::Plan && !run.facts.plan_only {
+        // No one should review a plan whose apply cannot start.
+        wanted(environment, Phase::Apply).map_err(StageError::Permanent)?;
+    }
     let wanted = wanted(environment, phase).map_err(StageError::Permanent)?;
     if wanted.is_empty() {
         return Ok(Vec::new());

@@ -55,11 +55,23 @@ impl Engine {
             approvers,
             workspaces,
         });
-        let mut runs = store.non_final_runs().await?;
-        runs.retain(|run| run.created_by == user || run.confirmed_by.as_deref() == Some(user));
-        let of_runs = store.workspaces_with(&Vec::from_iter(runs.iter().map(|run| run.workspace))).await?;
-        let runs = runs.into_iter().filter_map(|run| of_runs.get(&run.workspace).map(|of| (run, of.clone())));
+        let runs = self.unfinished_runs_of(&[user.to_owned()]).await?;
         workspaces.retain(|workspace| workspace.lock.as_ref().is_some_and(|lock| lock.by == user));
-        Ok(Dependents { locked: workspaces, runs: runs.collect(), rules: rules.collect() })
+        Ok(Dependents { locked: workspaces, runs, rules: rules.collect() })
+    }
+
+    /// The unfinished runs that these principals have queued or released for their apply, each with its workspace.
+    pub async fn unfinished_runs_of(
+        &self,
+        principals: &[String],
+    ) -> Result<Vec<(Run, Workspace)>, store::Error> {
+        let mut runs = self.store().non_final_runs().await?;
+        runs.retain(|run| run.confirmed_by.iter().chain([&run.created_by]).any(|by| principals.contains(by)));
+        let workspaces =
+            self.store().workspaces_with(&Vec::from_iter(runs.iter().map(|run| run.workspace))).await?;
+        Ok(runs
+            .into_iter()
+            .filter_map(|run| workspaces.get(&run.workspace).map(|of| (run, of.clone())))
+            .collect())
     }
 }

@@ -3,6 +3,7 @@
 use authz::{KnownToken, Principal};
 use store::{
     ACCOUNTS, AccessChange, Object, Person, PersonStatus, Revoked, Token, TokenSelection, Tracked as _,
+    Withdrawal,
 };
 
 use crate::workspaces::roster;
@@ -24,18 +25,14 @@ impl Engine {
                 "you cannot suspend yourself; ask another owner, or revoke a token with `signalbox token revoke`".to_owned(),
             ));
         }
-        let (by, now) = (caller.name(), self.now());
+        let (by, at) = (caller.name(), self.now());
         self.change_person(name, |person| {
-            if person.status == PersonStatus::Active {
-                (person.status, person.last_suspended_at) =
-                    (PersonStatus::SuspendedBy(by.clone()), Some(now));
+            let withdrawal = Withdrawal { of: name.to_owned(), because: format!("{by} suspended {name}") };
+            if !person.is_suspended() {
+                person.status = PersonStatus::Suspended { by, at };
             }
-            let note = format!("{by} suspended {name}, whose decisions on this plan no longer count.");
-            AccessChange {
-                revoked: vec![TokenSelection::HeldBy(name.to_owned())],
-                withdrawn: Some((name.to_owned(), note)),
-                ..AccessChange::default()
-            }
+            let revoked = vec![TokenSelection::HeldBy(name.to_owned())];
+            AccessChange { revoked, withdrawal: Some(withdrawal), ..AccessChange::default() }
         })
         .await
     }
@@ -43,25 +40,33 @@ impl Engine {
     /// Ends a user's suspension, if there is one.
     pub async fn resume_user(&self, name: &str) -> Result<(), Refusal> {
         let resume = |person: &mut Person| {
-            let was_suspended = std::mem::take(&mut person.status) != PersonStatus::Active;
-            // A plan that was being stored during the suspension may have taken over a confirmation.
-            let note = format!("{name} was suspended, so their decisions on this plan no longer count.");
-            AccessChange {
-                withdrawn: was_suspended.then(|| (name.to_owned(), note)),
-                ..AccessChange::default()
-            }
+            // A plan that was being stored when the suspension began may have taken over a confirmation.
+            let withdrawal = person
+                .is_suspended()
+                .then(|| Withdrawal { of: name.to_owned(), because: format!("{name} was suspended") });
+            person.status = PersonStatus::Active;
+            AccessChange { withdrawal, ..AccessChange::default() }
         };
         self.change_person(name, resume).await.map(drop)
     }
 
-    /// Revokes a token for good, by default with all that were made with it. Returns the stored tokens among them.
-    pub async fn revoke_token(&self, token: &KnownToken, alone: bool) -> Result<Vec<Object<Token>>, Refusal> {
+    /// Revokes a token for good, and returns the stored tokens that are gone. If it may have been stolen, this also revokes the
+    /// tokens that were made with it, and ends their holders' consent.
+    pub async fn revoke_token(
+        &self,
+        token: &KnownToken,
+        may_be_stolen: bool,
+    ) -> Result<Vec<Object<Token>>, Refusal> {
         let mut change = AccessChange::default();
         match token {
             KnownToken::Configured { .. } => change.records.push(Revoked(token.credential()).saved(ACCOUNTS)),
             KnownToken::Stored(token) => change.revoked.push(TokenSelection::One(token.id)),
         }
-        change.revoked.extend((!alone).then(|| TokenSelection::MadeWith(token.credential())));
+        if may_be_stolen {
+            let because = format!("the token {} was revoked", token.credential());
+            change.withdrawal = Some(Withdrawal { of: token.holder().name(), because });
+            change.revoked.push(TokenSelection::MadeWith(token.credential()));
+        }
         self.change_access(change).await
     }
 

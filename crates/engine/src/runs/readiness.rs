@@ -398,9 +398,9 @@ impl Context {
         batch: &Batch,
     ) -> PlanSnapshot {
         let may_apply = |user: &String| self.access(Principal::parse(user), workspace).allows(Action::Apply);
-        // What a user did before a suspension may have been done with a stolen token.
+        // What a user did before a suspension or a revocation may have been done with a stolen token.
         let vouches =
-            |user: &String, since| may_apply(user) && !self.authorizer().was_suspended_since(user, since);
+            |user: &String, since| may_apply(user) && !self.authorizer().was_distrusted_since(user, since);
         let upload = |id| match batch.verdicts.get(&id) {
             Some(Verdict::Accepted) => Upload::Accepted,
             Some(Verdict::Rejected) => Upload::Rejected,
@@ -413,7 +413,7 @@ impl Context {
                 }
             }
         };
-        // A queued apply still names the user who released it, after a suspension has removed their confirmation.
+        // A queued apply still names the user who released it, after a withdrawal has removed their confirmation.
         let unrecorded = run.confirmed_by.clone().filter(|by| !plan.approvals.is_confirmed_by(by));
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
@@ -425,7 +425,7 @@ impl Context {
                 was_unrefreshed: one.was_unrefreshed,
             }),
             creator_may_apply: may_apply(&run.created_by),
-            creator_was_suspended: self.authorizer().was_suspended_since(&run.created_by, run.created_at),
+            creator_was_distrusted: self.authorizer().was_distrusted_since(&run.created_by, run.created_at),
             former_approvers: plan
                 .approvals
                 .confirmations

@@ -193,6 +193,7 @@ mod tests {
             ("TFC_KUBERNETES_PROVIDER_AUTH=true", "TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE"),
             ("TFC_HCP_PROVIDER_AUTH=true", "TFC_HCP_PROVIDER_AUTH is not supported"),
             ("TFC_DEFAULT_AWS_PROVIDER_AUTH=true", "remove DEFAULT_"),
+            ("TFC_AWS_PROVIDER_AUHT=true", "TFC_AWS_PROVIDER_AUHT is not supported"),
             ("TFC_AWS_PROVIDER_AUTH=yes", "neither true nor false"),
             ("TFC_AWS_PROVIDER_AUTH_OTHER=true", "TFC_AWS_RUN_ROLE_ARN_OTHER is missing"),
             ("TFC_AWS_PROVIDER_AUTH_A-B=true", "letters, digits and underscores"),

@@ -103,13 +103,14 @@ fn accounts(environment: &Environment) -> Result<Vec<Account<'_>>, String> {
     Ok(accounts)
 }
 
-/// Refuses a variable that would have no effect: one of an unsupported service that is not switched off, or an unknown one of a
-/// cloud that is in use.
+/// Refuses a variable that would have no effect: one of an unsupported service, or an unknown one of a cloud, unless that is
+/// switched off.
 fn refuse_unread(environment: &Environment, accounts: &[Account<'_>]) -> Result<(), String> {
     for name in environment.iter().filter(|(_, value)| !is_off(value)).map(|(name, _)| name) {
         let Some(rest) = name.strip_prefix("TFC_") else { continue };
         let of_default = rest.strip_prefix("DEFAULT_");
         let Some((service, setting)) = of_default.unwrap_or(rest).split_once('_') else { continue };
+        let switch = environment.get(&format!("TFC_{service}_PROVIDER_AUTH"));
         let is_unread = match CLOUDS.iter().find(|(cloud, _)| *cloud == service) {
             Some((_, settings)) => {
                 let mut known = settings.iter().chain(&["PROVIDER_AUTH", "WORKLOAD_IDENTITY_AUDIENCE"]);
@@ -117,12 +118,9 @@ fn refuse_unread(environment: &Environment, accounts: &[Account<'_>]) -> Result<
                 let is_known = known.any(|known| {
                     suffix(setting, known).is_some_and(|tag| tag.is_empty() || of_default.is_none())
                 });
-                !is_known && accounts.iter().any(|account| account.cloud == service)
+                !is_known && (switch.is_none() || accounts.iter().any(|account| account.cloud == service))
             }
-            None => {
-                let switch = environment.get(&format!("TFC_{service}_PROVIDER_AUTH"));
-                OTHER_SERVICES.contains(&service) && (switch.is_none() || setting.starts_with("BACKED_"))
-            }
+            None => OTHER_SERVICES.contains(&service) && (switch.is_none() || setting.starts_with("BACKED_")),
         };
         if is_unread {
             return Err(unsupported(name, service));
@@ -147,8 +145,11 @@ impl Account<'_> {
     /// The setting for this phase, or else the one for both.
     fn of_phase(&self, phase: Phase, setting: &str) -> Result<String, String> {
         let for_both = format!("RUN_{setting}");
-        let found = self.first(&[&format!("{}_{setting}", phase.as_str().to_uppercase()), &for_both]);
-        found.map(|value| value.trim().to_owned()).ok_or_else(|| self.missing(&for_both))
+        let own = format!("{}_{setting}", phase.as_str().to_uppercase());
+        let has_phases =
+            ["PLAN", "APPLY"].iter().any(|phase| self.get(&format!("{phase}_{setting}")).is_some());
+        let found = self.first(&[&own, &for_both]).map(|value| value.trim().to_owned());
+        found.ok_or_else(|| self.missing(if has_phases { &own } else { &for_both }))
     }
 
     fn missing(&self, setting: &str) -> String {

@@ -66,8 +66,8 @@ fn missing_authorization(
     match run.facts.consent {
         _ if run.facts.save_plan => Some(Reason::SavedPlan),
         Consent::None => Some(Reason::Off),
-        _ if plan.creator_was_suspended => Some(Reason::CreatorSuspended),
         _ if !(run.facts.queued_with_apply_right && plan.creator_may_apply) => Some(Reason::NoPermission),
+        _ if plan.creator_was_distrusted => Some(Reason::CreatorDistrusted),
         Consent::Creator => None,
         Consent::WorkspaceSetting => {
             (!settings.user_runs && !depends_on_review(workspace, run)).then_some(Reason::Off)

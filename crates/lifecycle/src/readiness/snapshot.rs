@@ -218,8 +218,8 @@ pub struct PlanSnapshot {
     pub review: Option<Review>,
     /// Whether the run's creator may apply now.
     pub creator_may_apply: bool,
-    /// Whether a suspension of the creator has begun since the run was queued.
-    pub creator_was_suspended: bool,
+    /// Whether the creator has been suspended, or has had a token revoked, since the run was queued.
+    pub creator_was_distrusted: bool,
     /// The principals who have confirmed it, and may no longer apply.
     pub former_approvers: Vec<String>,
     /// Set if the run named no configuration, and uses the workspace's latest upload.

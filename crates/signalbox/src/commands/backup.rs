@@ -171,5 +171,10 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         "{} freezes and locks that were started later are lost too; check `signalbox freeze list`, and start them again",
         heading("note:")
     ));
+    output.note(&format!(
+        "{} access that was ended later works again. Repeat each later `signalbox user suspend`, `signalbox token revoke` \
+         and `signalbox identity rotate-key --revoke`",
+        heading("note:")
+    ));
     Ok(report(&problems, summary, output))
 }

@@ -50,19 +50,35 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     Ok(if diff.errors.is_empty() && !holds { Exit::Success } else { Exit::Usage })
 }
 
-/// A warning for a change of a user that reverting the file does not undo.
+/// A note on a change of a user that reverting the file does not undo.
 fn ended_access(change: &ConfigBlockChange) -> Option<String> {
     let user = change.address.strip_prefix("user.")?;
-    let has_new_tokens = change.settings.iter().any(|setting| setting.name == "token_sha256");
-    match change.action {
-        ConfigAction::Remove => Some(format!(
-            "warning: removing {user} ends their sessions, API tokens, confirmations and API team memberships for good"
-        )),
-        ConfigAction::Change if has_new_tokens => Some(format!(
-            "warning: a token that leaves the block of {user} revokes all that were made with it; see `signalbox token list {user}`"
-        )),
-        _ => None,
-    }
+    let changes = |name: &str| change.settings.iter().any(|setting| setting.name == name);
+    let ends = "sessions, API tokens and confirmations for good";
+    let effect = match change.action {
+        ConfigAction::Remove => format!("removing {user} ends their API team memberships, {ends}"),
+        ConfigAction::Change if changes("token_sha256") && changes("email") => {
+            format!(
+                "if no token stays in the block, {user} becomes another person, which ends the earlier one's {ends}"
+            )
+        }
+        ConfigAction::Change if changes("token_sha256") => format!(
+            "a token that leaves the block of {user} counts as stolen, which revokes all that were made with it; see \
+             `signalbox token list {user}`. To keep those, first use `signalbox token revoke --only ID`"
+        ),
+        ConfigAction::Change if changes("email") => {
+            format!(
+                "an address that leaves the block of {user} ends its sessions, the tokens made in them, and its teams"
+            )
+        }
+        ConfigAction::Add if changes("email") => {
+            format!(
+                "if single sign-on has created a user with this address, {user} replaces it, which ends its {ends}"
+            )
+        }
+        _ => return None,
+    };
+    Some(format!("note: {effect}"))
 }
 
 fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &ConfigPreview) -> Value {

@@ -5,7 +5,6 @@ use cli::failure::Failure;
 use cli::output::Output;
 use cli::paint;
 use config::TokenDigest;
-use lifecycle::id::TokenId;
 
 /// Prints a new token and its config file block. The token is not stored.
 pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failure> {
@@ -34,7 +33,7 @@ pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failu
 
 /// Revokes a token that is named by its ID or by its secret. A secret must not reach a URL, so its digest stands for it.
 pub(crate) async fn revoke(token: &str, only: bool, context: &Context) -> Result<(), Failure> {
-    let is_id = token.starts_with("sha256:") || token.parse::<TokenId>().is_ok();
+    let is_id = token.starts_with("sha256:") || token.starts_with("at-");
     let id = if is_id { token.to_owned() } else { format!("sha256:{}", TokenDigest::of(token.trim())) };
     cli::token::revoke(&id, only, context).await
 }

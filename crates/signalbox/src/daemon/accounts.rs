@@ -94,18 +94,12 @@ async fn user_of(engine: &Engine, account: &Account) -> Result<Option<(String, S
     if find().is_none()
         && is_mapped
         && is_valid
-        && !was_cut_off(engine, account)
         && config.server.oidc.as_ref().is_some_and(|oidc| oidc.create_users)
     {
         let user = CreatedUser { name, issuer: issuer.clone(), subject: subject.clone() };
         engine.create_user(user).await.map_err(|error| error.to_string())?;
     }
     Ok(find())
-}
-
-/// Whether the address was that of a user who was suspended and then removed.
-fn was_cut_off(engine: &Engine, account: &Account) -> bool {
-    engine.authorizer().is_revoked(&Credential::SignIn(account.email.to_lowercase()))
 }
 
 fn why_no_user(engine: &Engine, account: &Account) -> NoUser {

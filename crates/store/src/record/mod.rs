@@ -63,7 +63,9 @@ pub use notification::{Delivery, Notification};
 pub use object::{Link, Links, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess};
 pub(crate) use person::Namesake;
-pub use person::{ACCOUNTS, AccessChange, CreatedUser, Person, PersonStatus, PinnedAccount};
+pub use person::{
+    ACCOUNTS, AccessChange, CreatedUser, Distrust, Person, PersonStatus, PinnedAccount, Withdrawal,
+};
 pub use plan_export::DeletedPlanExport;
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use relations::StoredRelations;

@@ -24,8 +24,6 @@ pub struct Person {
     pub is_created: bool,
     /// Whether they have access.
     pub status: PersonStatus,
-    /// When their last suspension began. It stays after the suspension has ended.
-    pub last_suspended_at: Option<Timestamp>,
 }
 
 /// Whether a person has access.
@@ -35,13 +33,23 @@ pub enum PersonStatus {
     /// They have.
     #[default]
     Active,
-    /// This principal has cut them off.
-    SuspendedBy(String),
+    /// They are cut off.
+    Suspended {
+        /// The principal who did that.
+        by: String,
+        /// When they did.
+        at: Timestamp,
+    },
     /// They stopped being a user at this time.
     RemovedAt(Timestamp),
 }
 
 impl Person {
+    /// Whether they are suspended.
+    pub const fn is_suspended(&self) -> bool {
+        matches!(self.status, PersonStatus::Suspended { .. })
+    }
+
     /// The ways in which they can sign in without a stored token.
     pub fn credentials(&self) -> impl Iterator<Item = Credential> {
         let tokens = self.tokens.iter().copied().map(Credential::Configured);
@@ -128,6 +136,35 @@ impl Tracked for Namesake {
     }
 }
 
+/// When a principal's consent was last withdrawn. Nothing that it queued or uploaded until then is auto-applied.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Distrust {
+    /// The principal's name.
+    pub of: String,
+    /// The time of the [`Withdrawal`].
+    pub at: Timestamp,
+}
+
+impl Tracked for Distrust {
+    const KIND: &'static str = "distrust";
+    // The authorizer's cache reports changes of permissions.
+    const AFFECTS_CONSENT: bool = false;
+
+    fn name(&self) -> String {
+        self.of.clone()
+    }
+}
+
+/// Ends the consent of a principal, and of the holders of the tokens that the same change revokes. Records do not say which token
+/// gave a confirmation, so all of theirs end.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Withdrawal {
+    /// The principal's name.
+    pub of: String,
+    /// The reason for each run's timeline, phrased to follow "because".
+    pub because: String,
+}
+
 /// What [`Store::change_access`](crate::Store::change_access) does in one transaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AccessChange {
@@ -135,8 +172,8 @@ pub struct AccessChange {
     pub records: Vec<TrackedWrite>,
     /// The stored tokens to revoke.
     pub revoked: Vec<TokenSelection>,
-    /// A user whose confirmations and overrides of waiting plans end, and the note for each run's timeline.
-    pub withdrawn: Option<(String, String)>,
+    /// Whose consent ends.
+    pub withdrawal: Option<Withdrawal>,
     /// The names and addresses that leave their teams and organizations, and lose their forge links and their groups from
     /// single sign-on.
     pub handles: Vec<String>,

@@ -73,7 +73,8 @@ impl fmt::Display for Credential {
     }
 }
 
-/// A token of the config file that no longer works, or an address for which single sign-on creates no user.
+/// A token of the config file that no longer works, or the address of a removed user, which single sign-on lets in again
+/// only as a suspended user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revoked(pub Credential);
 

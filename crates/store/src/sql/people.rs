@@ -44,7 +44,8 @@ pub(crate) async fn all(db: &mut Db) -> Result<Vec<Person>, Error> {
     let person = |(name, data): (String, String)| {
         serde_json::from_str(&data).unwrap_or_else(|error| {
             tracing::error!(%error, user = name, "a user's record is damaged, so the user is suspended");
-            Person { name, status: PersonStatus::SuspendedBy(DAEMON.to_owned()), ..Person::default() }
+            let status = PersonStatus::Suspended { by: DAEMON.to_owned(), at: Timestamp::UNIX_EPOCH };
+            Person { name, status, ..Person::default() }
         })
     };
     Ok(select.all(db).await?.into_iter().map(person).collect())

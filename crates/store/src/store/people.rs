@@ -1,5 +1,7 @@
 //! Records who the users are, and ends their access.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use lifecycle::access::DAEMON;
 
@@ -7,7 +9,8 @@ use super::{Change, Records, Store, controls, tracked};
 use crate::consent_inputs::Lapses;
 use crate::db::Db;
 use crate::record::{
-    ACCOUNTS, AccessChange, Comment, Credential, Object, Person, PersonStatus, Revoked, Token, Tracked as _,
+    ACCOUNTS, AccessChange, Comment, Credential, Distrust, Object, Person, PersonStatus, Revoked, Token,
+    Tracked as _, Withdrawal,
 };
 use crate::writer::Tx;
 use crate::{Error, sql};
@@ -52,7 +55,7 @@ impl Store {
         change: AccessChange,
         now: Timestamp,
     ) -> Result<Vec<Object<Token>>, Error> {
-        let AccessChange { records, revoked, withdrawn, handles, reused } = change;
+        let AccessChange { records, revoked, withdrawal, handles, reused } = change;
         self.write(Lapses::Anywhere, move |tx| {
             Box::pin(async move {
                 let mut tokens = sql::objects::readable::<Token>(tx.sql()).await?;
@@ -61,8 +64,9 @@ impl Store {
                     sql::objects::remove(tx.sql(), &token.id.to_string()).await?;
                     tx.involves(token.id);
                 }
-                if let Some((user, note)) = &withdrawn {
-                    Box::pin(withdraw(tx, user, note, now)).await?;
+                if let Some(Withdrawal { of, because }) = withdrawal {
+                    let holders = tokens.iter().map(|token| token.data.who.clone());
+                    Box::pin(withdraw(tx, holders.chain([of]).collect(), &because, now)).await?;
                 }
                 for handle in &handles {
                     sql::people::remove_handle(tx.sql(), handle).await?;
@@ -116,18 +120,29 @@ async fn is_creator_valid(db: &mut Db, token: &Token) -> Result<bool, Error> {
     })
 }
 
-/// Ends a user's confirmations and overrides of the plans that wait.
-async fn withdraw(tx: &mut Tx, user: &str, note: &str, now: Timestamp) -> Result<(), Error> {
+/// Ends these principals' confirmations and overrides of the plans that wait, and the auto-apply of their runs.
+async fn withdraw(
+    tx: &mut Tx,
+    principals: BTreeSet<String>,
+    because: &str,
+    now: Timestamp,
+) -> Result<(), Error> {
     for mut run in sql::runs::non_final(tx.sql()).await? {
         let Some(plan) = run.plan.as_mut().filter(|_| run.state.has_waiting_plan()) else { continue };
-        if !plan.approvals.forget(user) {
+        let decided = Vec::from_iter(principals.iter().filter(|by| plan.approvals.forget(by)).cloned());
+        if decided.is_empty() {
             continue;
         }
         sql::runs::set_plan(tx.sql(), run.id, plan).await?;
         let organization = sql::workspaces::by_id(tx.sql(), run.workspace).await?.organization;
-        let note = Comment { by: DAEMON.to_owned(), body: note.to_owned(), waiver: None, kind: None };
+        let body = format!(
+            "The decisions of {} on this plan no longer count, because {because}.",
+            decided.join(" and ")
+        );
+        let note = Comment { by: DAEMON.to_owned(), body, waiver: None, kind: None };
         sql::objects::insert(tx.sql(), &Object::new(organization, run.id, None, note, now)).await?;
         tx.changed(Change::Run { workspace: run.workspace, run: run.id });
     }
-    Ok(())
+    let records = principals.into_iter().map(|of| Distrust { of, at: now }.saved(ACCOUNTS));
+    tracked::write(tx, &Vec::from_iter(records)).await
 }

@@ -242,13 +242,14 @@ pub(crate) enum TokenCommand {
         /// Only this user's, and those that they created for teams, organizations and agent pools
         user: Option<String>,
     },
-    /// Revoke a token or session, and the tokens that were made with it
+    /// Revoke a token or session that may have been stolen
     ///
-    /// This cannot be undone. It also works for a token in the config file, and needs no edit of that file.
+    /// Also revokes the tokens that were made with it. Their holders' confirmations of waiting plans end, and their queued runs
+    /// are no longer auto-applied. This cannot be undone. It works for a token in the config file too, without an edit.
     Revoke {
         /// The token's ID, from `token list` or the audit log, or the token itself
         id: String,
-        /// Keep the tokens that were made with it. Use this only if it was not stolen
+        /// It was not stolen: end nothing but this token
         #[arg(long)]
         only: bool,
     },
