@@ -338,6 +338,7 @@ async fn populated_world() -> (World, Vec<(&'static str, String)>) {
         ("policies", "/app/acme/policies".to_owned()),
         ("search", "/app/acme/search?q=terraform".to_owned()),
         ("people", "/app/acme/people".to_owned()),
+        ("user", "/app/acme/people/operator".to_owned()),
         ("tokens", "/app/settings/tokens".to_owned()),
         ("problem", format!("{workspace}/nothing")),
     ];

@@ -341,3 +341,23 @@ def test_the_last_use_of_a_token_survives_a_crash(daemon):
     daemon.start()
 
     assert daemon.json("token", "list", "sam")[0]["last_used_at"]
+
+
+def test_an_owner_revokes_and_suspends_in_the_web_ui(daemon):
+    staff(daemon, sam="sam")
+    daemon.start()
+    parents = [Token(daemon, "sam"), Token(daemon, "sam")]
+    children = [Token(daemon, parent) for parent in parents]
+    shown = page(daemon, "people/sam")
+
+    for parent, attribute in zip(parents, (" action", "formaction"), strict=True):
+        [address] = re.findall(rf'{attribute}="([^"]*{parent.id}[^"]*)"', shown)
+        assert "<h1>sam</h1>" in page(daemon, address, form="")
+
+    assert [works(daemon, token) for token in parents + children] == [False, False, False, True]
+    with pytest.raises(HTTPError, match="403"):
+        page(daemon, "people/owner", "sam", form="action=suspend")
+    assert "Suspended" in page(daemon, "people/sam", form="action=suspend")
+    assert not works(daemon, "sam")
+    page(daemon, "people/sam", form="action=resume")
+    assert works(daemon, "sam")

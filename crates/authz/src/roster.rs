@@ -1,5 +1,7 @@
 //! Compares the users of a configuration with the recorded people, and decides whose access ends.
 
+use std::collections::HashMap;
+
 use config::{Config, UserConfig};
 use jiff::Timestamp;
 use lifecycle::access::DAEMON;
@@ -46,34 +48,39 @@ pub fn people_of(config: &Config) -> Vec<Person> {
     config.users.values().map(person).collect()
 }
 
-/// The steps that make the recorded people the present ones. They are stored in this order.
+/// The steps that make the recorded people the present ones. A removal precedes the reuse of its name.
 pub fn steps(
     recorded: &[Person],
     present: &[Person],
     is_revoked: impl Fn(&Credential) -> bool,
     now: Timestamp,
 ) -> Vec<Step> {
-    let (gone, kept): (Vec<_>, Vec<_>) = recorded
-        .iter()
-        .filter(|person| !matches!(person.status, PersonStatus::RemovedAt(_)))
-        .partition(|person| has_left(person, present));
-    let before = |person: &Person| kept.iter().copied().find(|before| before.name == person.name);
+    let (recorded_as, present_as) = (by_name(recorded), by_name(present));
+    let is_current = |person: &&Person| !matches!(person.status, PersonStatus::RemovedAt(_));
+    let is_gone = |person: &&Person| has_left(person, present_as.get(&*person.name).copied(), present);
+    let gone = Vec::from_iter(recorded.iter().filter(is_current).filter(is_gone));
+    let before = |person: &Person| {
+        recorded_as.get(&*person.name).copied().filter(|one| is_current(one) && !is_gone(one))
+    };
     let newcomers = Vec::from_iter(present.iter().filter(|person| before(person).is_none()));
     let removals = gone.iter().map(|person| removal(person, &newcomers, now));
     let updates = present.iter().filter_map(|person| update(before(person)?, person, &is_revoked));
     let arrivals = newcomers.iter().map(|person| {
-        let removed_at =
-            recorded.iter().find(|earlier| earlier.name == person.name).map(|earlier| match earlier.status {
-                PersonStatus::RemovedAt(at) => at,
-                PersonStatus::Active | PersonStatus::Suspended { .. } => now,
-            });
+        let removed_at = recorded_as.get(&*person.name).map(|earlier| match earlier.status {
+            PersonStatus::RemovedAt(at) => at,
+            PersonStatus::Active | PersonStatus::Suspended { .. } => now,
+        });
         arrival(person, first_status(person, &gone, &is_revoked, now), removed_at)
     });
     removals.chain(updates).chain(arrivals).collect()
 }
 
-fn has_left(person: &Person, present: &[Person]) -> bool {
-    match present.iter().find(|other| other.name == person.name) {
+fn by_name(people: &[Person]) -> HashMap<&str, &Person> {
+    people.iter().map(|person| (&*person.name, person)).collect()
+}
+
+fn has_left(person: &Person, of_same_name: Option<&Person>, present: &[Person]) -> bool {
+    match of_same_name {
         // A block with another address and other tokens is another person's.
         Some(other) => {
             person.address.is_some()

@@ -23,10 +23,13 @@ pub(crate) fn record<'a>(
         }
         let revoked = store.tracked::<Revoked>(ACCOUNTS).await?;
         let is_revoked = |credential: &_| revoked.iter().any(|Revoked(other)| other == credential);
-        let mut notes = Vec::new();
-        for step in roster::steps(&recorded, &present, is_revoked, context.now()) {
+        let steps = roster::steps(&recorded, &present, is_revoked, context.now());
+        // First, so that a crash cannot lose the suspension that a renamed block takes over.
+        let notes = steps.iter().filter(|step| step.event == Event::Noted);
+        store.track(notes.flat_map(|step| step.change.records.clone()).collect()).await?;
+        for step in steps {
             match step.event {
-                Event::Noted => notes.extend(step.change.records),
+                Event::Noted => {}
                 Event::Removed => take(context, step, "user.remove").await?,
                 Event::CredentialReplaced => take(context, step, "user.replace-credential").await?,
                 Event::NameReused => {
@@ -35,7 +38,6 @@ pub(crate) fn record<'a>(
                 }
             }
         }
-        store.track(notes).await?;
         forget_replaced_accounts(context, config).await
     }))
 }
