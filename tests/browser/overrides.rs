@@ -1,7 +1,7 @@
 //! The override form, for each code.
 
 use crate::driver::{Browser, DESKTOP};
-use crate::support::Obstacle;
+use crate::support::{Obstacle, wait_for};
 use crate::{audit, run_path};
 
 crate::for_each_obstacle!(form_overrides);
@@ -23,5 +23,6 @@ async fn form_overrides(scene: &str) {
     obstacle.is_passed().await;
     browser.shows("#moments .state.waits", "Override").await;
     browser.shows("#moments", "the <b>fix</b>").await;
-    assert_eq!(browser.count("#override").await, 0);
+    // The page may still be the one from before the earlier run had ended.
+    wait_for("the form is gone", async || (browser.count("#override").await == 0).then_some(())).await;
 }
