@@ -225,7 +225,9 @@ async fn untrusted_content_is_escaped() {
     assert!(page.contains("<i class=\"c1\">red</i>"), "{page}");
     let (_, found) = visitor.get(&format!("{of_run}/logs/apply?find=ALERT")).await;
     assert!(found.contains("1 line with") || found.contains("2 lines with"), "{found}");
-    let raw = visitor.get(&format!("{of_run}/logs/apply/raw")).await.1;
+    let plain = visitor.get(&format!("{of_run}/logs/apply/raw")).await.1;
+    assert!(plain.contains("<script>alert(1)</script>") && !plain.contains('\u{1b}'), "{plain}");
+    let raw = visitor.get(&format!("{of_run}/logs/apply/raw?colors=true")).await.1;
     assert!(raw.contains("<script>alert(1)</script>\u{1b}[2J"), "{raw}");
 }
 

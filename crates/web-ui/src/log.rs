@@ -183,14 +183,25 @@ async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Res
     }
 }
 
-/// Downloads the raw log.
-pub(crate) async fn raw(visitor: CurrentUser, Path(of): Path<LogPath>) -> Result<Response> {
+#[derive(Deserialize)]
+pub(crate) struct DownloadQuery {
+    #[serde(default)]
+    colors: bool,
+}
+
+/// Downloads the log as plain text, or with `colors`, as it was written.
+pub(crate) async fn raw(
+    visitor: CurrentUser,
+    Path(of): Path<LogPath>,
+    Query(DownloadQuery { colors }): Query<DownloadQuery>,
+) -> Result<Response> {
     let stage = stage_of(&of.stage)?;
     // Read the first chunk before sending headers, so that an error gets the right status.
     let first = visitor.client.log_part(&of.run, stage, LogPosition::At(0)).await?;
     let name = format!("attachment; filename=\"{}-{stage}.log\"", file_name_prefix(&of.run));
     let (client, run) = (visitor.client, of.run);
-    let pieces = stream::try_unfold(Some(first), move |part| {
+    let filter = (!colors).then(|| text::terminal::Filter::new(false));
+    let pieces = stream::try_unfold((Some(first), filter), move |(part, mut filter)| {
         let (client, run) = (client.clone(), run.clone());
         async move {
             let Some(part) = part else { return Ok::<_, ClientError>(None) };
@@ -200,7 +211,12 @@ pub(crate) async fn raw(visitor: CurrentUser, Path(of): Path<LogPath>) -> Result
             } else {
                 None
             };
-            Ok(Some((part.chunk.bytes, next)))
+            let piece = match &mut filter {
+                Some(filter) if next.is_some() => filter.push(&part.chunk.bytes).into(),
+                Some(filter) => (filter.push(&part.chunk.bytes) + &filter.finish()).into(),
+                None => part.chunk.bytes,
+            };
+            Ok(Some((piece, (next, filter))))
         }
     });
     let headers = [
