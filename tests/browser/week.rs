@@ -183,9 +183,7 @@ async fn two_users_need_no_cli() {
     assert_eq!(operator.count("#history li").await, 3);
     looks_at(operator, &phone, "resource").await;
 
-    for (page, text) in
-        [("audit", "owner POST runs/{run}/actions/override"), ("runs", "Apply Errored"), ("modules", "1.0.0")]
-    {
+    for (page, text) in [("audit", "owner overrode "), ("runs", "Apply Errored"), ("modules", "1.0.0")] {
         owner.clicks(&format!(".top a[href$='/{page}']")).await;
         owner.shows("main", text).await;
         looks_at(owner, &phone, page).await;

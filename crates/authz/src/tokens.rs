@@ -117,6 +117,11 @@ impl Authorizer {
         }
     }
 
+    /// The stored token with this ID.
+    pub fn token_with_id(&self, id: TokenId) -> Option<&Object<Token>> {
+        self.stored.tokens.values().find(|token| token.id == id).map(Arc::as_ref)
+    }
+
     /// The users' tokens of the config file, and then all stored tokens, oldest first.
     pub fn all_tokens(&self) -> Vec<KnownToken> {
         let mut stored = Vec::from_iter(self.stored.tokens.values().cloned());

@@ -51,6 +51,7 @@ mod workspace;
 mod workspace_settings;
 mod workspaces;
 
+pub use audit::AuditFilter;
 pub use changes::{Decision, PlanFingerprint};
 #[expect(deprecated, reason = "re-export")]
 pub use deprecated::{LogPlace, Shown};

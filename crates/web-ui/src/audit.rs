@@ -1,15 +1,19 @@
-//! The audit log, newest first.
+//! The audit log in sentences, newest first.
 
 use askama::Template;
 use axum::extract::{Path, Query};
+use axum::http::StatusCode;
 use axum::response::Html;
+use client::AuditFilter;
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use serde::Deserialize;
-use wire::AuditLine;
+use wire::{AuditLine, AuditSentence};
 
 use crate::form::require;
 use crate::frame::{Layout, page};
-use crate::parts::{PageLinks, query};
-use crate::problem::Result;
+use crate::parts::query;
+use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
 #[derive(Template)]
@@ -17,36 +21,88 @@ use crate::session::CurrentUser;
 struct AuditPage {
     frame: Layout,
     organization: String,
-    q: String,
-    lines: Vec<AuditLine>,
-    pages: PageLinks,
+    asked: AuditQuery,
+    /// The names to choose from.
+    users: Vec<String>,
+    /// Each day in UTC, with its entries.
+    days: Vec<(Date, Vec<AuditSentence>)>,
+    older: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, Default)]
+#[serde(default)]
 pub(crate) struct AuditQuery {
-    #[serde(default)]
     q: String,
+    user: String,
+    topic: String,
+    workspace: String,
+    from: String,
+    to: String,
+    reads: String,
     before: Option<String>,
+}
+
+impl AuditQuery {
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        let Self { q, user, topic, workspace, from, to, reads, before: _ } = self;
+        let all = [
+            ("q", q),
+            ("user", user),
+            ("topic", topic),
+            ("workspace", workspace),
+            ("from", from),
+            ("to", to),
+            ("reads", reads),
+        ];
+        all.into_iter().map(|(name, value)| (name, &**value)).filter(|(_, value)| !value.is_empty())
+    }
+
+    fn is_filtered(&self) -> bool {
+        self.pairs().next().is_some()
+    }
+
+    fn filter(&self) -> Result<AuditFilter> {
+        let bad = |words| Problem::new(StatusCode::BAD_REQUEST, words);
+        let start = |text: &str, days_later: i64| {
+            let day = text.parse::<Date>()?.checked_add(jiff::Span::new().days(days_later))?;
+            day.to_zoned(TimeZone::UTC).map(|start| start.timestamp())
+        };
+        let time = |text: &str, days_later| {
+            let time = (!text.is_empty()).then(|| start(text, days_later)).transpose();
+            time.map_err(|_| bad("Write a date such as 2027-01-04.".to_owned()))
+        };
+        let mut filter = AuditFilter::default();
+        (filter.since, filter.until) = (time(&self.from, 0)?, time(&self.to, 1)?);
+        filter.topic = (!self.topic.is_empty())
+            .then(|| self.topic.parse())
+            .transpose()
+            .map_err(|_| bad("Choose one of the actions.".to_owned()))?;
+        (filter.user, filter.workspace) = (self.user.clone(), self.workspace.trim().to_owned());
+        (filter.text, filter.includes_reads) = (self.q.clone(), !self.reads.is_empty());
+        Ok(filter)
+    }
 }
 
 pub(crate) async fn show(
     visitor: CurrentUser,
     Path(organization): Path<String>,
-    Query(AuditQuery { q, before }): Query<AuditQuery>,
+    Query(asked): Query<AuditQuery>,
 ) -> Result<Html<String>> {
     require(visitor.is_owner, "read the audit log; an owner can")?;
-    let (client, text) = (&visitor.client, q.trim());
-    let lines = client.newest_audit_lines(before.as_deref(), text).await?;
-    let last = lines.last().map(|line| line.entry.cursor.as_str());
-    let has_more = last.is_some() && !client.newest_audit_lines(last, text).await?.is_empty();
-    let next = last.filter(|_| has_more).map(|last| format!("?{}", query([("q", text), ("before", last)])));
-    let pages = PageLinks { total: None, previous: None, next };
-    page(&AuditPage { frame: Layout::new(&visitor, &organization, "audit"), organization, q, lines, pages })
-}
-
-/// An operation without the part that all routes share: `POST runs/{run}/actions/apply`.
-fn action(line: &AuditLine) -> String {
-    line.entry.action.replace(" /api/signalbox/v1/", " ").replace(" /api/v2/", " ")
+    let (client, filter) = (&visitor.client, asked.filter()?);
+    let (found, users) =
+        futures::try_join!(client.audit_sentences(&filter, asked.before.as_deref()), client.users())?;
+    // Removed users can be chosen once the page shows one of their entries.
+    let actors = found.entries.iter().map(|one| &one.line.entry.actor).chain([&asked.user]);
+    let actors = actors.filter(|name| !name.is_empty() && !name.contains(':')).cloned();
+    let users = std::collections::BTreeSet::from_iter(users.into_iter().map(|user| user.name).chain(actors));
+    let older =
+        found.next.as_deref().map(|next| format!("?{}", query(asked.pairs().chain([("before", next)]))));
+    let day = |one: &AuditSentence| one.line.entry.time.to_zoned(TimeZone::UTC).date();
+    let days = found.entries.chunk_by(|one, other| day(one) == day(other));
+    let days = days.filter_map(|entries| Some((day(entries.first()?), entries.to_vec()))).collect();
+    let frame = Layout::new(&visitor, &organization, "audit");
+    page(&AuditPage { frame, organization, asked, users: users.into_iter().collect(), days, older })
 }
 
 /// The attributes that were set, with their values where the log has them.

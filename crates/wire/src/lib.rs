@@ -90,7 +90,10 @@ pub use access::{
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
-pub use audit::{AuditEntry, AuditLine, AuditResource};
+pub use audit::{
+    AuditEntry, AuditLine, AuditPhrase, AuditPhraseKind, AuditResource, AuditSentence, AuditSentences,
+    AuditTopic,
+};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use change::{
     ChangeCause, ChangeDecision, ChangeList, ChangeReview, ChangeRun, ChangeSummary, DecisionResult,

@@ -262,6 +262,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Lists up to 100 entries of the audit log, newest first. An empty list marks the end.")
             .parameters(&audit_log::NEWEST_PARAMETERS)
             .to(audit_log::newest),
+        get("/api/signalbox/v1/audit-log/sentences", OrganizationPermissionSet::OWN)
+            .summary("Searches the audit log, and words up to 100 entries as sentences, newest first.")
+            .parameters(&audit_log::search::PARAMETERS)
+            .to(audit_log::search::list),
     ];
     all.into_iter()
         .chain(changes::operations())

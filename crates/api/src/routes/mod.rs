@@ -24,7 +24,7 @@ mod policy_sets;
 mod projects;
 mod relationships;
 mod reserved_tag_keys;
-mod run_create;
+pub(crate) mod run_create;
 mod run_list;
 mod run_tasks;
 mod run_triggers;

@@ -176,6 +176,11 @@ pub(super) fn source(headers: &HeaderMap) -> &'static str {
     }
 }
 
+/// Whether the run's creator gave no message.
+pub(crate) fn has_default_message(run: &store::Run) -> bool {
+    run.options.message == default_message(&run.source)
+}
+
 fn default_message(source: &str) -> &'static str {
     match source {
         REMOTE_BACKEND | CLOUD_BLOCK => "Queued manually using Terraform",

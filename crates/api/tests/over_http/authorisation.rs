@@ -308,6 +308,10 @@ async fn audited_operations_fail_without_audit_entry() {
             let added: Vec<_> =
                 added.iter().map(|event| (&*event.actor, &event.action, &event.target)).collect();
             assert_eq!(added, [(actor, &name, &target)]);
+            let page =
+                world.server.get("owner", "/api/signalbox/v1/audit-log/sentences?reads=true").await.ok(200);
+            let sentence = serde_json::from_value::<wire::AuditSentences>(page).unwrap().entries[0].text();
+            assert!(!sentence.contains("(unknown)"), "{name}: {sentence}");
         } else {
             // A notification's failed test message is stored, which is a change.
             assert!(sends_test_message(operation) || added.is_empty(), "{name} was refused: {added:?}");

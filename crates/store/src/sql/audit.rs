@@ -99,16 +99,18 @@ pub(crate) async fn page(
 pub(crate) async fn newest(
     db: &mut Db,
     before: Option<AuditCursor>,
+    until: Option<Timestamp>,
     text: &str,
     limit: u32,
 ) -> Result<Vec<AuditEntry>, Error> {
     let select = format!(
-        r"{SELECT} WHERE seq < $1 AND lower(event) LIKE lower($2) ESCAPE '\' ORDER BY seq DESC LIMIT $3"
+        r"{SELECT} WHERE seq < $1 AND at < $4 AND lower(event) LIKE lower($2) ESCAPE '\' ORDER BY seq DESC LIMIT $3"
     );
     let select = Statement::new(select)
         .bind(before.map_or(i64::MAX, |cursor| cursor.seq))
         .bind(format!("%{}%", literal(text)))
-        .bind(i64::from(limit));
+        .bind(i64::from(limit))
+        .bind(time(until.unwrap_or(Timestamp::MAX)));
     entries(db, &select).await
 }
 

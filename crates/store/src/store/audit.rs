@@ -69,14 +69,15 @@ impl Records {
         sql::audit::page(db, after, since, limit).await
     }
 
-    /// The entries before a cursor that contain `text`, newest first. Only an empty page marks the end.
+    /// The entries before a cursor and a time that contain `text`, newest first. Only an empty page marks the end.
     pub async fn newest_audit_entries(
         &self,
         before: Option<AuditCursor>,
+        until: Option<Timestamp>,
         text: &str,
         limit: u32,
     ) -> Result<Vec<AuditEntry>, Error> {
-        sql::audit::newest(&mut self.reader().await?, before, text, limit).await
+        sql::audit::newest(&mut self.reader().await?, before, until, text, limit).await
     }
 
     /// The last baseline given to [`Store::record_config_audit`].

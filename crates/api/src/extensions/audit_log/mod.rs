@@ -1,13 +1,14 @@
 //! Exports the audit log as JSON lines (docs/operations/authentication.md).
 
-use std::fmt::Display;
+mod entries;
+pub(super) mod search;
+mod sentence;
+mod wording;
+
 use std::io;
-use std::str::FromStr;
 
-use authz::Authorizer;
-use store::{AuditEntry, AuditEvent, AuditResource};
-
-use crate::jsonapi::{ApiError, Parameter, Query, Result};
+use self::entries::{line, parameter, text_parameter};
+use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{AuthorizedRequest, JsonLines, OnDaemon, Plain, Raw};
 use crate::reader::Reader;
 
@@ -42,37 +43,10 @@ pub(super) const NEWEST_PARAMETERS: [Parameter; 2] = [
 ];
 
 const NEWEST_PAGE_SIZE: u32 = 100;
-const MAX_TEXT_BYTES: usize = 500;
 
 pub(super) async fn newest(on: OnDaemon, request: AuthorizedRequest) -> Result<Plain<Vec<wire::AuditLine>>> {
     let Reader { api, user } = &on.reader;
-    let (before, text) = (parameter(&request.query, "before")?, request.query.get("q").unwrap_or_default());
-    if text.len() > MAX_TEXT_BYTES || text.contains('\0') {
-        return Err(ApiError::bad_parameter(
-            "q",
-            format!("q must be text of at most {MAX_TEXT_BYTES} bytes"),
-        ));
-    }
-    let entries = api.store().newest_audit_entries(before, text, NEWEST_PAGE_SIZE).await?;
+    let (before, text) = (parameter(&request.query, "before")?, text_parameter(&request.query, "q")?);
+    let entries = api.store().newest_audit_entries(before, None, text, NEWEST_PAGE_SIZE).await?;
     Ok(Plain(entries.into_iter().map(|entry| line(entry, &user.authorizer)).collect()))
-}
-
-fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> Result<Option<T>> {
-    let invalid = |error| ApiError::bad_parameter(name, format!("invalid value for {name}: {error}"));
-    query.get(name).map(str::parse).transpose().map_err(invalid)
-}
-
-fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Authorizer) -> wire::AuditLine {
-    let AuditEvent { actor, token, action, target, attributes, facts, resources } = event;
-    let resource = |AuditResource { id, name }| {
-        // The store does not know the teams of the config file, whose IDs derive from their names.
-        let name = name.or_else(|| Some(directory.team(id.parse().ok()?)?.name));
-        wire::AuditResource { id, name }
-    };
-    let resources = resources.into_iter().map(resource).collect();
-    let (cursor, time) = (cursor.to_string(), cursor.at);
-    wire::AuditLine {
-        entry: wire::AuditEntry { cursor, time, actor, token, action, target, attributes, resources },
-        facts,
-    }
 }

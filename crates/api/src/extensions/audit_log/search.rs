@@ -1,0 +1,118 @@
+//! Lists the entries of the audit log as sentences, newest first.
+
+use jiff::Timestamp;
+use store::AuditCursor;
+use wire::{AuditSentence, AuditSentences, AuditTopic};
+
+use super::entries::{line, parameter, text_parameter};
+use super::sentence::{Names, runs_of};
+use crate::jsonapi::{Parameter, Result};
+use crate::operation::{Action, AuthorizedRequest, OnDaemon, Plain};
+
+pub(in crate::extensions) const PARAMETERS: [Parameter; 8] = [
+    Parameter::new("before", "The `next` of the previous page."),
+    Parameter::new("user", "Selects what this user did."),
+    Parameter::new("topic", "Selects one kind of action, such as approvals."),
+    Parameter::new("workspace", "Selects the entries about the workspace that had this name."),
+    Parameter::new("since", "The earliest time, in RFC 3339 format."),
+    Parameter::new("until", "The time before which entries were written, in RFC 3339 format."),
+    Parameter::new("reads", "With true, includes reads of states and plans."),
+    Parameter::new("q", "Selects the entries whose sentence, topic or details have each of these words."),
+];
+
+const PAGE_SIZE: usize = 100;
+const BATCH_SIZE: u32 = 500;
+/// A request that has read this many batches answers with what it has found, so that a rare word cannot keep it busy.
+const MAX_BATCHES: usize = 20;
+
+struct Filter<'a> {
+    user: &'a str,
+    workspace: &'a str,
+    topic: Option<AuditTopic>,
+    has_reads: bool,
+    words: Vec<String>,
+}
+
+impl Filter<'_> {
+    fn selects(&self, sentence: &AuditSentence) -> bool {
+        let entry = &sentence.line.entry;
+        let is_about_workspace = || {
+            entry.target.strip_prefix("workspace.") == Some(self.workspace)
+                || entry
+                    .resources
+                    .iter()
+                    .any(|one| one.id.starts_with("ws-") && one.name.as_deref() == Some(self.workspace))
+        };
+        let has_words = || {
+            let details = serde_json::to_string(&sentence.line).unwrap_or_default();
+            let all = format!("{} {} {details}", sentence.text(), keywords(sentence.topic)).to_lowercase();
+            self.words.iter().all(|word| all.contains(word))
+        };
+        let has_topic = match self.topic {
+            // A confirmation can override a freeze too.
+            Some(AuditTopic::Overrides) if sentence.line.facts.contains_key("override-freeze") => true,
+            Some(topic) => topic == sentence.topic,
+            None => self.has_reads || sentence.topic != AuditTopic::Reads,
+        };
+        (self.user.is_empty() || entry.actor == self.user)
+            && has_topic
+            && (self.workspace.is_empty() || is_about_workspace())
+            && (self.words.is_empty() || has_words())
+    }
+}
+
+/// What people search for when they mean a topic.
+const fn keywords(topic: AuditTopic) -> &'static str {
+    match topic {
+        AuditTopic::Approvals => "approved approvals confirmed confirmations",
+        AuditTopic::Overrides => "overrides overridden",
+        _ => "",
+    }
+}
+
+pub(in crate::extensions) async fn list(
+    on: OnDaemon,
+    request: AuthorizedRequest,
+) -> Result<Plain<AuditSentences>> {
+    let (store, user, query) = (on.reader.api.store(), &on.reader.user, &request.query);
+    let filter = Filter {
+        user: text_parameter(query, "user")?,
+        workspace: text_parameter(query, "workspace")?,
+        topic: parameter(query, "topic")?,
+        has_reads: parameter(query, "reads")?.unwrap_or_default(),
+        words: text_parameter(query, "q")?.split_whitespace().map(str::to_lowercase).collect(),
+    };
+    let (since, until): (Option<Timestamp>, _) = (parameter(query, "since")?, parameter(query, "until")?);
+    // The database skips most other entries. It has a removed user's name without the label.
+    let mentioned = if filter.workspace.is_empty() {
+        filter.user.split(' ').next().unwrap_or_default()
+    } else {
+        filter.workspace
+    };
+    let (mut before, mut page): (Option<AuditCursor>, _) =
+        (parameter(query, "before")?, AuditSentences::default());
+    for _ in 0..MAX_BATCHES {
+        let mut entries = store.newest_audit_entries(before, until, mentioned, BATCH_SIZE).await?;
+        entries.retain(|entry| since.is_none_or(|since| entry.cursor.at >= since));
+        let Some(last) = entries.last() else { return Ok(Plain(page)) };
+        before = Some(last.cursor);
+        let lines = Vec::from_iter(entries.into_iter().map(|entry| line(entry, &user.authorizer)));
+        let mut runs =
+            store.runs_with(&Vec::from_iter(lines.iter().filter_map(|line| runs_of(line).next()))).await?;
+        let workspaces =
+            store.workspaces_with(&Vec::from_iter(runs.values().map(|run| run.workspace))).await?;
+        runs.retain(|_, run| {
+            workspaces.get(&run.workspace).is_some_and(|one| user.access(one).allows(Action::Read))
+        });
+        let names = Names { authorizer: &user.authorizer, runs: &runs };
+        for sentence in lines.into_iter().map(|line| names.sentence(line)).filter(|one| filter.selects(one)) {
+            if page.entries.len() == PAGE_SIZE {
+                page.next = page.entries.last().map(|last| last.line.entry.cursor.clone());
+                return Ok(Plain(page));
+            }
+            page.entries.push(sentence);
+        }
+    }
+    page.next = before.map(|cursor| cursor.to_string());
+    Ok(Plain(page))
+}
