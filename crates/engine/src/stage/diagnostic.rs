@@ -37,6 +37,11 @@ const NO_GIT_LOGIN: &str = "could not read Username";
 const PREAMBLE: &str = "Terraform encountered problems during initialisation";
 /// The maximum length of an error's detail, in characters.
 const DETAIL_LIMIT: usize = 400;
+/// The errors whose detail ends with the output of a script, and what precedes that output.
+const OF_SCRIPTS: [(&str, &str); 2] =
+    [("local-exec provisioner error", "Output:"), ("External Program Execution Failed", "Error Message:")];
+/// How many of a script's last lines are kept. That is where it says what failed.
+const LAST_LINES: usize = 5;
 
 /// An error as terraform prints it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,7 +50,7 @@ pub(super) struct Diagnostic {
     pub(super) summary: String,
     /// The source location, such as `on main.tf line 1, in variable "x"`.
     location: Option<String>,
-    /// The first paragraph of the detail.
+    /// The first paragraph of the detail, or the end of a script's output.
     detail: Option<String>,
     /// The number of further errors.
     others: usize,
@@ -138,6 +143,9 @@ fn first(log: &str) -> Option<Diagnostic> {
     while let Some(more) = lines.next_if(|line| !line.trim().is_empty() && !line.starts_with('╵')) {
         let _ = write!(summary, " {}", more.trim());
     }
+    let marker = OF_SCRIPTS.iter().find(|(known, _)| summary == *known).map(|(_, marker)| *marker);
+    let of_script =
+        marker.and_then(|marker| script_detail(&Vec::from_iter(lines.clone().map(String::as_str)), marker));
     let mut place = Vec::new();
     let mut detail = String::new();
     for line in lines.take_while(|line| !line.starts_with('╵') && !line.starts_with(ERROR)) {
@@ -159,7 +167,29 @@ fn first(log: &str) -> Option<Diagnostic> {
         let _ = write!(detail, "{space}{words}");
     }
     let place = (!place.is_empty()).then(|| place.join(", "));
-    Some(Diagnostic { summary, location: place, detail: shortened(&detail), others })
+    Some(Diagnostic { summary, location: place, detail: of_script.or_else(|| shortened(&detail)), others })
+}
+
+/// What precedes a script's output, and its last lines. `None` if the output has just one line, which needs no cutting.
+fn script_detail(lines: &[&str], marker: &str) -> Option<String> {
+    // A script may print `Error: ` itself, so that ends only an error without a frame.
+    let end = lines
+        .iter()
+        .position(|line| line.starts_with('╵'))
+        .or_else(|| lines.iter().position(|line| line.starts_with(ERROR)));
+    let text = lines[..end.unwrap_or(lines.len())]
+        .iter()
+        .skip_while(|line| line.is_empty() || line.starts_with("  "));
+    let text = Vec::from_iter(text.copied()).join("\n");
+    let (intro, output) = text.split_once(marker)?;
+    let output = Vec::from_iter(output.lines().map(str::trim).filter(|line| !line.is_empty()));
+    if output.len() < 2 && intro.len() < DETAIL_LIMIT / 2 {
+        return None;
+    }
+    let last = output[output.len().saturating_sub(LAST_LINES)..].iter().filter_map(|line| shortened(line));
+    let omitted = (output.len() > LAST_LINES).then(|| "…".to_owned());
+    let intro = shortened(&Vec::from_iter(intro.split_whitespace()).join(" ")).unwrap_or_default();
+    Some(Vec::from_iter([format!("{intro} {marker}")].into_iter().chain(omitted).chain(last)).join("\n"))
 }
 
 fn shortened(text: &str) -> Option<String> {
@@ -224,6 +254,21 @@ mod tests {
             "terraform apply exited with 1: local-exec provisioner error, with terraform_data.second, on main.tf line 8, in \
              resource \"terraform_data\" \"second\" (and 1 more error in the log)\n\
              Error running command 'exit 3': exit status 3. Output: about to fail"
+        );
+    }
+
+    #[test]
+    fn a_failed_script_keeps_its_last_lines() {
+        let steps = String::from_iter((1..=60).map(|step| format!("│ step {step} is done\n│ \n")));
+        let log = format!(
+            "╷\n│ Error: local-exec provisioner error\n│ \n│   with terraform_data.db,\n│ \n\
+             │ Error running command './migrate': exit status 1. Output: starting\n{steps}│ Error: no such table\n╵\nlater\n"
+        );
+
+        assert_eq!(
+            first(&log).unwrap().detail.unwrap(),
+            "Error running command './migrate': exit status 1. Output:\n…\nstep 57 is done\nstep 58 is done\n\
+             step 59 is done\nstep 60 is done\nError: no such table"
         );
     }
 
