@@ -257,6 +257,11 @@ fn show_text(
         None => field("Source", "uploaded with each run"),
     }
     field("Directory", &terminal::line(&workspace.working_directory));
+    field("Var files", &terminal::line(&workspace.commands.var_files.join(", ")));
+    field(
+        "TF workspace",
+        &terminal::line(workspace.commands.terraform_workspace.as_deref().unwrap_or_default()),
+    );
     let terraform = workspace.terraform_version_unknown().map(|why| format!("version unknown: {why}"));
     field(
         workspace.engine_title(),
