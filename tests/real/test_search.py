@@ -2,6 +2,8 @@
 
 import pytest
 
+from harness.pages import page
+
 MAIN = """
 variable "key" {}
 variable "pets" { default = 2 }
@@ -50,6 +52,10 @@ def test_another_backend_is_searched(daemon, tofu, scratch):
     check(daemon, tofu, {"backend.tf": f'terraform {{\n backend "local" {{ path = "{scratch}/state" }}\n}}'})
     daemon.run("app", "--var", "pets=3").expect("Needs Confirmation").act("discard")
     assert len(found(daemon, "random_pet")) == 1
+    shown = page(daemon, "workspaces/app/state")
+    assert "2 resources" in shown
+    assert "module.zoo.random_pet.pet[0]" in shown
+    assert "hunter2" not in shown
 
 
 @pytest.mark.slow

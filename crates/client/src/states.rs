@@ -40,6 +40,14 @@ impl Client {
         }
     }
 
+    /// The addresses of a workspace's resources as of its last run, also if another backend has the state.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] without permission to read state.
+    pub async fn known_addresses(&self, workspace_id: &str) -> Result<Vec<String>, ClientError> {
+        self.get_json(self.extension_url(["workspaces", workspace_id, "known-addresses"]), &[]).await
+    }
+
     /// A resource's attributes without secrets, and up to `limit` of its newest changes.
     ///
     /// # Errors

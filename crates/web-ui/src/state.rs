@@ -69,9 +69,13 @@ pub(crate) async fn show(
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
     let versions = unless_hidden(client.state_history(&head.workspace.id).await)?;
-    let addresses = unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?;
+    let backend = head.workspace.signalbox.state_kept_by.clone().filter(|by| by != "signalbox");
+    let addresses = match backend {
+        Some(_) => unless_hidden(client.known_addresses(&head.workspace.id).await)?,
+        None => unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?,
+    };
     page(&StatePage {
-        backend: head.workspace.signalbox.state_kept_by.clone().filter(|by| by != "signalbox"),
+        backend,
         invalid,
         resources: addresses.map(|addresses| ResourceList::of(addresses, &query)),
         query,

@@ -121,6 +121,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
+        get("/api/signalbox/v1/workspaces/{workspace}/known-addresses", Action::ReadState)
+            .summary("Lists the addresses of the resources as of the last run, also with another backend.")
+            .unaudited(NO_STATE_VALUES)
+            .to(addresses::indexed),
         get("/api/signalbox/v1/workspaces/{workspace}/resource", Action::ReadState)
             .summary("Reads a resource's attributes, except secrets, and the runs and states that changed it.")
             .parameters(&resource::PARAMETERS)
