@@ -63,7 +63,8 @@ def engine(request, tmp_path):
 @pytest.fixture
 def scratch():
     """A directory that both the test and its runs can write to."""
-    with tempfile.TemporaryDirectory(prefix="signalbox-real-") as directory:
+    # A run that the test has not waited for may still be writing to it.
+    with tempfile.TemporaryDirectory(prefix="signalbox-real-", ignore_cleanup_errors=True) as directory:
         yield Path(directory)
 
 

@@ -8,7 +8,6 @@ import pytest
 
 from harness.daemon import Run
 from harness.git import Clone
-from harness.tools import TOOLS
 from harness.util import execute, wait_for, write_files
 from harness.workflow import MODULE, commits, monorepo, root, run_of, runs, watch
 
@@ -229,14 +228,13 @@ def test_after_downtime_a_schedule_catches_up_once_but_never_destroys(daemon):
     daemon.workspace("app", DATA, blocks=blocks)
 
     def query(statement):
-        sqlite = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", daemon.data_dir / "signalbox.db")
-        return execute(*sqlite, statement).stdout.splitlines()
+        return daemon.sqlite(f"{statement} WHERE data LIKE '%0 0 29 2%'").splitlines()
 
     def skip_years():
         daemon.kill()
         query("UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z')")
         daemon.serve()
-        wait_for("the schedules", lambda: not query("SELECT 1 FROM tracked WHERE data LIKE '%2001-01-01%'"))
+        wait_for("the schedules", lambda: "2001-01-01" not in str(query("SELECT data FROM tracked")))
 
     daemon.start()
     wait_for("the schedules", lambda: len(query("SELECT 1 FROM tracked")) == 2)
