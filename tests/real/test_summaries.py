@@ -3,7 +3,7 @@
 FAILING = """
 resource "terraform_data" "db" {
   provisioner "local-exec" {
-    command = "for step in $(seq 200); do echo step $step is done; done; echo no such table: $((6 * 7)) >&2; exit 1"
+    command = "seq -f 'step %g is done' 200; echo no such table: $((6 * 7)) >&2; exit 1"
   }
 }
 """
