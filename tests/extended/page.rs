@@ -161,7 +161,12 @@ async fn only_owners_freeze_and_read_the_audit_log() {
     );
     assert!(world.client("owner").freezes().await.unwrap()[0].until.is_some());
     let audit = owner.get("/app/acme/audit?q=FREEZES").await.1;
-    assert!(audit.contains("POST freezes") && !audit.contains("authentication-tokens"), "{audit}");
+    assert!(
+        audit.contains(" started a freeze")
+            && !audit.contains("<b>")
+            && !audit.contains("authentication-tokens"),
+        "{audit}"
+    );
 }
 
 #[tokio::test]

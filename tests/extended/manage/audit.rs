@@ -110,7 +110,11 @@ async fn records_config_changes_on_reload_and_restart() {
     world.start_daemon();
     assert_eq!(
         blocks(&entries(&world, &after(&reloaded))),
-        json!([["config.add", "team.new", ["members"]], ["config.change", "user.reader", ["token_sha256"]]])
+        json!([
+            ["config.add", "team.new", ["members"]],
+            ["config.change", "user.reader", ["token_sha256"]],
+            ["user.replace-credential", "user.reader", []]
+        ])
     );
     assert!(!world.database_contains("hunter"));
 }
