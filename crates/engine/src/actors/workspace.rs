@@ -167,15 +167,23 @@ impl WorkspaceState {
             self.examined_at = None;
             return Ok(());
         }
+        let mut is_blocked = false;
         for run in runs.iter().filter(|run| !self.context.withheld.contains(**run)).collect::<Vec<_>>() {
             match self.launch(*run).await {
                 Ok(true) => self.wake(myself, *run).await?,
-                Ok(false) => {}
+                Ok(false) => is_blocked |= Box::pin(self.is_blocked_apply(*run)).await,
                 // Continue with the other runs. The reconciler retries this one.
                 Err(error) => tracing::error!(%run, %error, "can't start the run; trying again"),
             }
         }
-        Ok(())
+        // A failed fetch writes nothing, so nothing else would give the slot back at once.
+        if is_blocked { self.reconcile(myself).await } else { Ok(()) }
+    }
+
+    /// After an error, the timer examines the run.
+    async fn is_blocked_apply(&self, run: RunId) -> bool {
+        let Ok(run) = self.context.store.run(run).await else { return false };
+        run.state.is_apply_queued() && self.context.is_blocked(&run).await.unwrap_or(false)
     }
 
     /// Launches the run, and returns whether it needs an actor, if only to clean up. Returns `false` if it has to wait.

@@ -99,11 +99,7 @@ pub(crate) async fn turn(
 /// Takes the job of a run that has to wait off the board, and says whether it did. Otherwise an agent would claim the job
 /// again and again. [`turn`] posts it when the run may start.
 pub(super) async fn set_aside_if_blocked(context: &Context, run: &Run) -> Result<bool, store::Error> {
-    if run.state.execution().is_some() {
-        return Ok(false);
-    }
-    let workspace = context.store.workspace(run.workspace).await?;
-    let is_blocked = !context.readiness_of(run, &workspace).await?.may_take_slot();
+    let is_blocked = context.is_blocked(run).await?;
     if is_blocked {
         context.agents.remove(run.id);
     }

@@ -110,6 +110,15 @@ impl Context {
         Ok(self.readiness(&[(run, workspace)], None).await?.pop().unwrap_or_default())
     }
 
+    /// Whether a run that is not executing may not take a slot.
+    pub(crate) async fn is_blocked(&self, run: &Run) -> Result<bool, store::Error> {
+        if run.state.execution().is_some() {
+            return Ok(false);
+        }
+        let workspace = self.store.workspace(run.workspace).await?;
+        Ok(!self.readiness_of(run, &workspace).await?.may_take_slot())
+    }
+
     /// Like [`Self::readiness`], for callers that have not read the workspaces.
     pub(crate) async fn readiness_by_run(
         &self,

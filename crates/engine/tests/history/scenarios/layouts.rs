@@ -4,9 +4,11 @@ use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
 use crate::actions::Layout::*;
 use crate::actions::Target::Daemon;
-use crate::controls::Control::{Day, EndFreezes, StartFreeze};
-use crate::settings::Setup;
+use crate::controls::Control::{Approve, Day, EndFreezes, SetRule, StartFreeze};
+use crate::controls::Route;
 use crate::settings::Workspace::{self, *};
+use crate::settings::{Feature, Link, Mode, Setup};
+use crate::simulation::controls::{Person, Rule};
 use crate::simulation::forge::Author::*;
 use crate::simulation::forge::Outage::GitDown;
 use crate::world::World;
@@ -113,5 +115,18 @@ fn first_plan_of_a_root_is_repeated_after_a_long_freeze() {
     World::new(Setup::discovery())
         .after(&[Git(PushLayout(Write(Dns))), Control(StartFreeze), CONFIRM])
         .after(&[Control(Day)])
+        .recover_and_verify();
+}
+
+#[test]
+fn destroy_of_a_deleted_root_gives_its_slot_back_when_its_fetch_fails() {
+    let (workspaces, features) = (vec![(Prod, Mode::AutoAndReviewed)], vec![Feature::Discovery]);
+    let mut world = World::new(Setup { workspaces, link: Link::DependsOn, features, agents: 0 });
+    let approve = |person| Control(Approve(person, Route::Confirm));
+    let rule = Control(SetRule(Some(Rule { count: 1, only_deletes: false })));
+    world
+        .perform(&[Stop(Daemon), Git(PushLayout(Write(Dns))), Restart(Daemon), rule])
+        .perform(&[ConfirmDiscovered { with_destroys: true }, Git(Revert), approve(Person::Ada)])
+        .perform(&[Forge(GitDown), approve(Person::Owner)])
         .recover_and_verify();
 }
