@@ -37,16 +37,9 @@ impl Admin {
             ..AuditEvent::default()
         };
         // A token that outlived the link would act as the next account. The old one can create tokens until it is unlinked.
-        self.revoke_tokens_of(&name).await?;
+        self.engine.revoke_tokens_of(&name).await?;
         store::audited(event, self.engine.remove_created_user(user)).await.0?;
-        self.revoke_tokens_of(&name).await
-    }
-
-    async fn revoke_tokens_of(&self, user: &str) -> Result<(), Refusal> {
-        for token in self.engine.authorizer().tokens_of(Principal::User(user)) {
-            self.delete_object::<Token>(token.id).await?;
-        }
-        Ok(())
+        self.engine.revoke_tokens_of(&name).await
     }
 
     /// Builds the audit event, with the teams joined or left as attributes and the resulting teams as resources.

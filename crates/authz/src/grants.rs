@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use config::OWNERS;
 use lifecycle::access::{ORGANIZATION_ACCESS, ProjectPermissionSet};
-use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
+use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, TokenId, WorkspaceId};
 use lifecycle::{OrganizationPermissionSet, WorkspacePermissionSet};
 use store::{
     ACCOUNTS, Access, Credential, Digest, Distrust, ExecutionMode, Link, Membership, Object, Organization,
@@ -59,13 +59,20 @@ pub(crate) struct StoredGrants {
     pub(crate) grants: Arc<Grants>,
     /// Tokens, keyed by the digest of their secret.
     pub(crate) tokens: HashMap<Digest, Arc<Object<Token>>>,
+    /// The keys of `tokens`, by token ID.
+    pub(crate) digests: HashMap<TokenId, Digest>,
 }
 
 impl StoredGrants {
+    pub(crate) fn new(grants: Arc<Grants>, tokens: HashMap<Digest, Arc<Object<Token>>>) -> Self {
+        let digests = tokens.iter().map(|(digest, token)| (token.id, *digest)).collect();
+        Self { grants, tokens, digests }
+    }
+
     pub(crate) async fn read(store: &Records) -> Result<Self, store::Error> {
         let grants = Arc::new(Grants::read(store).await?);
         let tokens = store.readable_objects::<Token>().await?.into_iter();
-        Ok(Self { grants, tokens: tokens.map(|token| (token.data.digest, Arc::new(token))).collect() })
+        Ok(Self::new(grants, tokens.map(|token| (token.data.digest, Arc::new(token))).collect()))
     }
 }
 

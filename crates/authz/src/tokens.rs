@@ -76,7 +76,7 @@ impl Authorizer {
         let mut tokens = self.stored.tokens.clone();
         tokens.retain(|_, known| known.id != id);
         tokens.extend(token.map(|token| (token.data.digest, Arc::new(token))));
-        Self::new(self.config.clone(), Arc::new(StoredGrants { grants: self.stored.grants.clone(), tokens }))
+        Self::new(self.config.clone(), Arc::new(StoredGrants::new(self.stored.grants.clone(), tokens)))
     }
 
     /// Returns the principal that owns the token, if it is valid at `now`.
@@ -118,8 +118,8 @@ impl Authorizer {
     }
 
     /// The stored token with this ID.
-    pub fn token_with_id(&self, id: TokenId) -> Option<&Object<Token>> {
-        self.stored.tokens.values().find(|token| token.id == id).map(Arc::as_ref)
+    pub fn token_with_id(&self, id: TokenId) -> Option<&Arc<Object<Token>>> {
+        self.stored.tokens.get(self.stored.digests.get(&id)?)
     }
 
     /// The users' tokens of the config file, and then all stored tokens, oldest first.

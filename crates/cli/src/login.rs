@@ -47,7 +47,7 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
         return output.document(&json!({ "address": address }), false);
     }
     output.print(&format!(
-        "logged out of {}; the token stays valid until you end it with `signalbox token revoke`\n",
+        "logged out of {}; the token stays valid until you end it with `signalbox token revoke --only ID`\n",
         terminal::line(address)
     ))
 }

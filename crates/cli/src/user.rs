@@ -1,7 +1,7 @@
 //! `signalbox user`.
 
 use client::Client;
-use wire::{UserAccess, UserStatus};
+use wire::{UserAccess, UserLock, UserStatus};
 
 use super::args::user::UserCommand;
 use super::context::Context;
@@ -22,13 +22,14 @@ pub(crate) async fn run(command: UserCommand, Context { client, output }: &Conte
     if output.json {
         return output.document(&SnakeCase(&access), false);
     }
-    let (name, organization) = (terminal::line(&access.user.name), client.organization().await.ok());
+    let name = terminal::line(&access.user.name);
     let text = match command {
         UserCommand::Suspend { .. } => {
             let revoked = section("Revoked:", access.revoked.iter().map(token::named));
+            let left = left_behind(&access, client).await?;
             format!(
-                "{name} is suspended.\n{revoked}{}{}",
-                left_behind(&access, organization),
+                "{name} is suspended.\n{revoked}{left}{}{}",
+                shared_tokens(&access),
                 next_steps(&access.user)
             )
         }
@@ -40,7 +41,7 @@ pub(crate) async fn run(command: UserCommand, Context { client, output }: &Conte
             let tokens =
                 (!access.tokens.is_empty()).then(|| format!("\n{}", token::table(&access.tokens, *output)));
             let user = users(std::slice::from_ref(&access.user), *output);
-            format!("{user}{}{}", tokens.unwrap_or_default(), left_behind(&access, organization))
+            format!("{user}{}{}", tokens.unwrap_or_default(), left_behind(&access, client).await?)
         }
     };
     output.print(&text)
@@ -62,31 +63,40 @@ fn users(all: &[UserStatus], output: Output) -> String {
     table.render(output.width, output.paint)
 }
 
-/// What depends on the user, each with the command that deals with it. `current` is the organization that commands use.
-fn left_behind(access: &UserAccess, current: Option<&str>) -> String {
+/// What depends on the user, each with the command that deals with it.
+async fn left_behind(access: &UserAccess, client: &Client) -> Result<String, Failure> {
     let name = &access.user.name;
-    let within = |organization: &str| match current {
-        Some(current) if current == organization => String::new(),
-        _ => format!(" --organization {organization}"),
-    };
-    let locks = access.locks.iter().map(|lock| {
-        let (workspace, within) = (&lock.workspace, within(&lock.organization));
-        let reason = if lock.reason.is_empty() { String::new() } else { format!(" ({})", lock.reason) };
-        format!("{workspace}{reason}: signalbox workspace unlock {workspace} --force{within}")
-    });
+    let current = if access.locks.is_empty() { "" } else { client.organization().await? };
+    let locks = access.locks.iter().map(|lock| removable(lock, current, client.address().as_str()));
     let runs = access.runs.iter().map(token::stoppable);
-    let shared = access.tokens.iter().filter(|token| token.is_shared() && token.status == "valid");
-    let shared = shared.map(|one| format!("{}: signalbox token revoke {}", token::named(one), one.id));
-    [
+    let rules = access.rules.iter().map(wire::ShortRule::describe);
+    Ok([
         section(&format!("Locks that {name} holds:"), locks),
         section(&format!("Unfinished runs that {name} queued or confirmed:"), runs),
-        section(
-            &format!("Approval rules that lack approvers without {name}:"),
-            access.rules.iter().map(wire::ShortRule::describe),
-        ),
-        section(&format!("Shared tokens that {name} created, and may still know:"), shared),
+        section(&format!("Approval rules that lack approvers without {name}:"), rules),
     ]
-    .concat()
+    .concat())
+}
+
+/// A lock, and how to remove it. Commands find workspaces only in the `current` organization.
+fn removable(
+    UserLock { organization, workspace, reason, .. }: &UserLock,
+    current: &str,
+    address: &str,
+) -> String {
+    let reason = if reason.is_empty() { String::new() } else { format!(" ({reason})") };
+    if organization == current {
+        format!("{workspace}{reason}: signalbox workspace unlock {workspace} --force")
+    } else {
+        let address = address.trim_end_matches('/');
+        format!("{workspace}{reason}: unlock it at {address}/app/{organization}/workspaces/{workspace}")
+    }
+}
+
+fn shared_tokens(access: &UserAccess) -> String {
+    let shared = access.tokens.iter().filter(|token| token.is_shared() && token.status == "valid");
+    let shared = shared.map(|one| format!("{}: signalbox token revoke {}", token::named(one), one.id));
+    section(&format!("Shared tokens that {} created, and may still know:", access.user.name), shared)
 }
 
 fn next_steps(user: &UserStatus) -> String {
@@ -98,4 +108,22 @@ fn next_steps(user: &UserStatus) -> String {
         "\n{}",
         String::from_iter(remove.into_iter().chain([resume]).map(|line| terminal::line(&line) + "\n"))
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lock_in_another_organization_is_removed_on_its_page() {
+        let mut lock = UserLock::default();
+        lock.organization = "labs".to_owned();
+        lock.workspace = "db".to_owned();
+
+        assert_eq!(removable(&lock, "labs", "https://host/"), "db: signalbox workspace unlock db --force");
+        assert_eq!(
+            removable(&lock, "acme", "https://host/"),
+            "db: unlock it at https://host/app/labs/workspaces/db"
+        );
+    }
 }

@@ -116,9 +116,14 @@ pub fn actions(state: State, cool_off_over: bool) -> Actions {
             state,
             State::NeedsConfirmation | State::PolicyChecked | State::PlannedAndSaved
         ),
-        is_discardable: state.has_waiting_plan() || state == State::Pending,
+        is_discardable: is_discardable(state),
         is_force_cancelable: canceling && cool_off_over,
     }
+}
+
+/// Whether a run in this state is stopped by a discard.
+pub fn is_discardable(state: State) -> bool {
+    state.has_waiting_plan() || state == State::Pending
 }
 
 #[cfg(test)]

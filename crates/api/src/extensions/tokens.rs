@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use authz::{Authorizer, KnownToken, Principal};
-use lifecycle::State;
 use store::{AgentPool, Credential, Object, Run, Token, Workspace};
 use wire::{RevokedTokens, TokenRevocation, TokenStatus, UserRun};
 
@@ -54,7 +53,7 @@ pub(super) fn runs(reader: &Reader, all: Vec<(Run, Workspace)>) -> Vec<UserRun> 
         reader.user.authorizer.organization_name(workspace.organization).clone_into(&mut shown.organization);
         (shown.workspace, shown.run, shown.state) =
             (workspace.name, run.id.to_string(), run.state.name().to_owned());
-        shown.is_discardable = run.state.waits_for_person() || run.state == State::Pending;
+        shown.is_discardable = lifecycle::wire::is_discardable(run.state);
         shown
     };
     all.into_iter()
@@ -92,7 +91,13 @@ async fn documents(
     authorizer: &Authorizer,
     tokens: &[KnownToken],
 ) -> Result<Vec<TokenStatus>> {
-    let (engine, pools) = (reader.api.engine(), reader.api.store().readable_objects::<AgentPool>().await?);
+    if tokens.is_empty() {
+        return Ok(Vec::new());
+    }
+    let engine = reader.api.engine();
+    let has_pools = tokens.iter().any(|token| matches!(token.holder(), Principal::AgentPool(_)));
+    let pools =
+        if has_pools { reader.api.store().readable_objects::<AgentPool>().await? } else { Vec::new() };
     let mut descendants: HashMap<Credential, Vec<String>> = HashMap::new();
     for token in authorizer.all_tokens() {
         let KnownToken::Stored(token) = token else { continue };

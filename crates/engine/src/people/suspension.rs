@@ -70,6 +70,12 @@ impl Engine {
         self.change_access(change).await
     }
 
+    /// Revokes all stored tokens that act as this user, in one transaction.
+    pub async fn revoke_tokens_of(&self, user: &str) -> Result<(), Refusal> {
+        let revoked = vec![TokenSelection::HeldBy(user.to_owned())];
+        self.change_access(AccessChange { revoked, ..AccessChange::default() }).await.map(drop)
+    }
+
     async fn change_person(
         &self,
         name: &str,
@@ -79,8 +85,7 @@ impl Engine {
         let _guard = context.synced.lock().await;
         let config = context.config();
         roster::record(context, &config).await?;
-        let is_user = |person: &Person| person.name == name && config.users.contains_key(name);
-        let person = context.store.people().await?.into_iter().find(is_user);
+        let person = context.store.person(name).await?.filter(|_| config.users.contains_key(name));
         let mut person = person.ok_or_else(|| Refusal::not_found(format!("user {name:.254}")))?;
         let mut change = decide(&mut person);
         change.records.push(person.saved(ACCOUNTS));

@@ -33,7 +33,7 @@ impl fmt::Display for Actor {
     }
 }
 
-/// An immutable record of a run's state transition, retained as long as the run.
+/// A run's state transition, retained as long as the run. Only the label of a removed user can change in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalEntry {
     /// The ID in the API's `run-events`.

@@ -38,22 +38,28 @@ impl Tracked for Relabeling {
     const AFFECTS_CONSENT: bool = false;
 }
 
-/// A damaged record may have been that of a suspended user, so it counts as one.
 pub(crate) async fn all(db: &mut Db) -> Result<Vec<Person>, Error> {
     let select = query("SELECT name, data FROM tracked WHERE kind = $1 ORDER BY name").bind(Person::KIND);
-    let person = |(name, data): (String, String)| {
-        serde_json::from_str(&data).unwrap_or_else(|error| {
-            tracing::error!(%error, user = name, "a user's record is damaged, so the user is suspended");
-            let status = PersonStatus::Suspended { by: DAEMON.to_owned(), at: Timestamp::UNIX_EPOCH };
-            Person { name, status, ..Person::default() }
-        })
-    };
-    Ok(select.all(db).await?.into_iter().map(person).collect())
+    let rows: Vec<(String, String)> = select.all(db).await?;
+    Ok(rows.iter().map(|(name, data)| person(name, data)).collect())
+}
+
+pub(crate) async fn named(db: &mut Db, name: &str) -> Result<Option<Person>, Error> {
+    Ok(tracked::named(db, Person::KIND, ACCOUNTS, name).await?.map(|data| person(name, &data)))
+}
+
+/// Decodes a person. A damaged record may have been that of a suspended user, so it counts as one.
+fn person(name: &str, data: &str) -> Person {
+    serde_json::from_str(data).unwrap_or_else(|error| {
+        tracing::error!(%error, user = name, "a user's record is damaged, so the user is suspended");
+        let status = PersonStatus::Suspended { by: DAEMON.to_owned(), at: Timestamp::UNIX_EPOCH };
+        Person { name: name.to_owned(), status, ..Person::default() }
+    })
 }
 
 pub(crate) async fn records<T: Tracked>(db: &mut Db) -> Result<Vec<T>, Error> {
     let rows = tracked::read(db, T::KIND, None).await?;
-    Ok(rows.iter().filter_map(|(_, data)| serde_json::from_str(data).ok()).collect())
+    Ok(rows.iter().filter_map(|(owner, data)| tracked::decode(owner, data)).collect())
 }
 
 /// The users that records name.

@@ -4,7 +4,7 @@ use super::push_in;
 use super::read::Record;
 use crate::Error;
 use crate::db::{Bind as _, Db, Row, Statement, query};
-use crate::record::TrackedWrite;
+use crate::record::{Tracked, TrackedWrite};
 
 /// Well below SQLite's limit of bound values.
 const PER_STATEMENT: usize = 500;
@@ -64,4 +64,11 @@ pub(crate) async fn remove_all(db: &mut Db, kind: &str, owner: &str) -> Result<(
 pub(crate) async fn named(db: &mut Db, kind: &str, owner: &str, name: &str) -> Result<Option<String>, Error> {
     let select = query("SELECT data FROM tracked WHERE kind = $1 AND owner = $2 AND name = $3");
     select.bind(kind).bind(owner).bind(name).optional(db).await
+}
+
+/// Logs a damaged record, and skips it.
+pub(crate) fn decode<T: Tracked>(owner: &str, data: &str) -> Option<T> {
+    serde_json::from_str(data)
+        .inspect_err(|error| tracing::error!(%error, owner, kind = T::KIND, "a record is damaged"))
+        .ok()
 }

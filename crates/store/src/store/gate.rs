@@ -45,7 +45,7 @@ impl Records {
         let mut found = Vec::new();
         for batch in workspaces.chunks(500) {
             for row in sql::baselines::rows(&mut self.reader().await?, batch, Some(T::KIND)).await? {
-                let tracked = row.tracked.and_then(|data| super::tracked::decode(&row.id.to_string(), &data));
+                let tracked = row.tracked.and_then(|data| sql::tracked::decode(&row.id.to_string(), &data));
                 found.push((row.id, row.state, row.baseline, tracked));
             }
         }

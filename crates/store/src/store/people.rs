@@ -20,6 +20,11 @@ impl Records {
     pub async fn people(&self) -> Result<Vec<Person>, Error> {
         sql::people::all(&mut self.reader().await?).await
     }
+
+    /// The last holder of this user name.
+    pub async fn person(&self, name: &str) -> Result<Option<Person>, Error> {
+        sql::people::named(&mut self.reader().await?, name).await
+    }
 }
 
 impl Store {
@@ -102,7 +107,7 @@ impl Store {
 }
 
 async fn is_creator_valid(db: &mut Db, token: &Token) -> Result<bool, Error> {
-    let creator = sql::people::all(db).await?.into_iter().find(|person| person.name == token.created_by);
+    let creator = sql::people::named(db, &token.created_by).await?;
     if creator.as_ref().is_some_and(|person| person.status != PersonStatus::Active) {
         return Ok(false);
     }

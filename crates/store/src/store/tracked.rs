@@ -67,7 +67,7 @@ impl Records {
     /// Returns a progress record by owner and name.
     pub async fn tracked_named<T: Tracked>(&self, owner: &str, name: &str) -> Result<Option<T>, Error> {
         let data = sql::tracked::named(&mut self.reader().await?, T::KIND, owner, name).await?;
-        Ok(data.and_then(|data| decode(owner, &data)))
+        Ok(data.and_then(|data| sql::tracked::decode(owner, &data)))
     }
 
     /// The records of these owners, or of all, each with its owner. One that cannot be decoded is logged and left out.
@@ -75,7 +75,7 @@ impl Records {
         let rows = sql::tracked::read(&mut self.snapshot().await?, T::KIND, owners).await?;
         Ok(rows
             .into_iter()
-            .filter_map(|(owner, data)| decode(&owner, &data).map(|record| (owner, record)))
+            .filter_map(|(owner, data)| sql::tracked::decode(&owner, &data).map(|record| (owner, record)))
             .collect())
     }
 
@@ -83,10 +83,4 @@ impl Records {
     pub async fn tracked_owners(&self) -> Result<Vec<(String, String)>, Error> {
         sql::tracked::owners(&mut self.reader().await?).await
     }
-}
-
-pub(super) fn decode<T: Tracked>(owner: &str, data: &str) -> Option<T> {
-    serde_json::from_str(data)
-        .inspect_err(|error| tracing::error!(%error, owner, kind = T::KIND, "a record is damaged"))
-        .ok()
 }

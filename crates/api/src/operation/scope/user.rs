@@ -26,9 +26,7 @@ impl Scope for OnUser {
     }
 
     async fn resolve(reader: Reader, mut names: PathValues, _: Token) -> Result<Self> {
-        let id: UserId = names.id()?;
-        let name = reader.user.authorizer.config.users.keys().find(|name| user::id(name) == id);
-        let name = name.ok_or_else(|| ApiError::not_found(id.described()))?.clone();
+        let name = find_user::<false>(&reader, &mut names, |_| true)?;
         Ok(Self { name, _checked: () })
     }
 }
@@ -95,19 +93,32 @@ impl<const BY_NAME: bool> Scope for OnUserTokens<BY_NAME> {
     }
 
     async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
-        let (authorizer, mut users) = (&reader.user.authorizer, reader.user.authorizer.config.users.keys());
-        let (found, what) = if BY_NAME {
-            let wanted = names.name()?;
-            (authorizer.resolve_user(&wanted), format!("user {wanted:.254}"))
-        } else {
-            let id: UserId = names.id()?;
-            (users.find(|name| user::id(name) == id).map(String::as_str), id.described())
+        let may_manage = |name: &str| {
+            reader.user.authorizer.may_manage_tokens_of(reader.user.principal(), Principal::User(name))
         };
-        let found = found
-            .filter(|name| authorizer.may_manage_tokens_of(reader.user.principal(), Principal::User(name)));
-        let name = found.ok_or_else(|| ApiError::not_found(what))?.to_owned();
+        let name = find_user::<BY_NAME>(&reader, &mut names, may_manage)?;
         Ok(Self { reader, name, _checked: () })
     }
+}
+
+/// The name of the user in the path. One who is not visible gives the same error as one who does not exist.
+fn find_user<const BY_NAME: bool>(
+    reader: &Reader,
+    names: &mut PathValues,
+    is_visible: impl Fn(&str) -> bool,
+) -> Result<String> {
+    let authorizer = &reader.user.authorizer;
+    let (found, what) = if BY_NAME {
+        let wanted = names.name()?;
+        // Single sign-on creates users with lowercase names.
+        let found =
+            authorizer.resolve_user(&wanted).or_else(|| authorizer.resolve_user(&wanted.to_lowercase()));
+        (found, format!("user {wanted:.254}"))
+    } else {
+        let id: UserId = names.id()?;
+        (authorizer.config.users.keys().find(|name| user::id(name) == id).map(String::as_str), id.described())
+    };
+    found.filter(|name| is_visible(name)).map(str::to_owned).ok_or_else(|| ApiError::not_found(what))
 }
 
 fn name_variable() -> Variable {
@@ -136,11 +147,7 @@ impl Scope for OnNamedUser {
     ) -> Result<Self> {
         let admin = reader.api.admin();
         admin.authorize_in_organization(reader.user.principal(), OrganizationId::CONFIG_FILE, permission)?;
-        let wanted = names.name()?;
-        let authorizer = &reader.user.authorizer;
-        let name =
-            authorizer.resolve_user(&wanted).or_else(|| authorizer.resolve_user(&wanted.to_lowercase()));
-        let name = name.ok_or_else(|| ApiError::not_found(format_args!("user {wanted:.254}")))?.to_owned();
+        let name = find_user::<true>(&reader, &mut names, |_| true)?;
         Ok(Self { reader, name, _checked: () })
     }
 }
@@ -166,7 +173,10 @@ impl Scope for OnKnownToken {
     async fn resolve(reader: Reader, mut names: PathValues, _: Own) -> Result<Self> {
         let (id, authorizer) = (names.name()?, &reader.user.authorizer);
         let digest = id.strip_prefix("sha256:").and_then(|digest| digest.parse().ok());
-        let mut found = authorizer.all_tokens();
+        let mut found = match id.parse() {
+            Ok(id) => Vec::from_iter(authorizer.token_with_id(id).cloned().map(KnownToken::Stored)),
+            Err(_) => authorizer.all_tokens(),
+        };
         found.retain(|token| {
             (token.credential().to_string() == id || digest == Some(token.digest()))
                 && authorizer.may_revoke(reader.user.principal(), token)
