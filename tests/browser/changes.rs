@@ -85,7 +85,7 @@ async fn bulk_confirm_highlights_and_skips_replacement() {
         }
         browser.clicks("#changes a").await;
         browser
-            .shows(".destructive h2", "1 workspace also replaces module.app.terraform_data.database")
+            .shows(".destructive h3", "1 workspace also replaces module.app.terraform_data.database")
             .await;
         let fits = "const page = document.documentElement; return page.scrollWidth === page.clientWidth \
             && document.querySelector('.destructive .members').getBoundingClientRect().bottom < innerHeight";
@@ -159,15 +159,17 @@ async fn database_replacement_waits_for_two_approvers() {
     let run = world.workspace("prod-orders-us").await.current_run.unwrap();
 
     let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
-    browser.clicks("a[href$=approvals]").await;
-    browser.shows("main", "databases 0 of 2").await;
-    audit(&browser, DESKTOP, "approvals").await;
+    browser.shows("#waiting-for-you", "Needs Approval").await;
     browser.clicks(&format!("main a[href$='{}']", run.id)).await;
-    browser.clicks("#decide summary").await;
+    browser.shows("#facts", "databases 0 of 2").await;
+    browser.clicks("#decide summary.primary").await;
     browser.clicks("#decide form[action$=apply] button").await;
-    browser.shows("main", "operator approved").await;
+    browser.shows("#decide", "You have approved it").await;
     audit(&browser, DESKTOP, "run-approved-once").await;
-    browser.clicks("a[href$=approvals]").await;
+    browser.clicks(".top nav a").await;
+    browser.shows("#waiting-for-you", "Nothing waits for you").await;
+    browser.shows("#waiting-for-others", "Waiting for approval by admin or owner").await;
+    browser.goes_to("/app/acme/approvals").await;
     browser.shows("main", "No plan waits").await;
     let page = crate::run_path(&run).replace("/net/", "/prod-orders-us/");
     drop(browser);
@@ -177,17 +179,20 @@ async fn database_replacement_waits_for_two_approvers() {
     browser.goes_to("/app/acme/changes").await;
     browser.clicks("#changes a").await;
     browser.shows(".freeze", "Incident").await;
-    browser.shows("main", "operator approved").await;
+    browser.shows("#next-step", "1 plan waits for your approval").await;
     audit(&browser, DESKTOP, "change-frozen").await;
+    browser.shows("#confirm summary", "Approve…").await;
     browser.clicks("input[aria-label='Select prod-orders-us']").await;
+    browser.shows("#confirm summary", "Approve 1 plan…").await;
     browser.clicks("#confirm summary").await;
+    browser.shows("#confirm", "module.app.terraform_data.database is destroyed and created again").await;
     browser.clicks("#confirm button").await;
     browser.shows(".notice.good", "You confirmed 1 run").await;
     drop(browser);
 
     let browser = Browser::signed_in(&world, "owner", PHONE).await;
     browser.goes_to(&page).await;
-    browser.shows("main", "the end of the freeze").await;
+    browser.shows("main", "The apply waits until the freeze").await;
     audit(&browser, PHONE, "run-frozen-phone").await;
     cli(&world, "freeze end", 0);
     browser.shows("#head", "Applied").await;

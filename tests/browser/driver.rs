@@ -40,6 +40,7 @@ pub struct BrowserOptions {
 }
 
 pub const DESKTOP: BrowserOptions = BrowserOptions { width: 1280, height: 900, script: true };
+pub const LAPTOP: BrowserOptions = BrowserOptions { height: 720, ..DESKTOP };
 pub const PHONE: BrowserOptions = BrowserOptions { width: 390, height: 800, script: true };
 
 /// Starts chromedriver and returns its port.
@@ -80,6 +81,7 @@ impl Browser {
             "--headless=new",
             "--no-sandbox",
             "--disable-gpu",
+            "--hide-scrollbars",
             "--disable-quic",
             "--no-first-run",
             "--disable-background-networking",
@@ -99,7 +101,10 @@ impl Browser {
         // Drop ends the session.
         driver.persist().await.expect("a session");
         let first_window = driver.window().await.expect("a window");
-        Self { driver, first_window, address: world.daemon().address.clone(), process, port }
+        let browser = Self { driver, first_window, address: world.daemon().address.clone(), process, port };
+        // A window has a minimum width, and its height includes the toolbar.
+        browser.resize(looks, looks.height.into()).await;
+        browser
     }
 
     /// Opens a window and signs in as `user`.
@@ -108,7 +113,7 @@ impl Browser {
         browser.goes_to("/app").await;
         browser.types("#token", &token(user)).await;
         browser.clicks("button.primary").await;
-        browser.shows(".who", user).await;
+        wait_for("the user is signed in", async || (browser.count(".who").await == 1).then_some(())).await;
         browser
     }
 
@@ -207,17 +212,23 @@ impl Browser {
         assert!(response.status().is_success(), "{command}: {}", response.text().await.unwrap());
     }
 
+    async fn resize(&self, looks: BrowserOptions, height: u64) {
+        let size = json!({ "width": looks.width, "height": height, "deviceScaleFactor": 1, "mobile": false });
+        self.devtools("Emulation.setDeviceMetricsOverride", size).await;
+    }
+
+    /// By how many pixels the page is wider than the window.
+    pub async fn excess_width(&self) -> u64 {
+        let script = "const page = document.documentElement; return page.scrollWidth - page.clientWidth";
+        self.eval(script).await.as_u64().expect("a number")
+    }
+
     /// Takes a full-page screenshot, up to 3,000 pixels tall.
     pub async fn screenshot(&self, looks: BrowserOptions) -> Vec<u8> {
         let height = self.eval("return document.documentElement.scrollHeight").await.as_u64().unwrap();
-        let size = |height: u64| {
-            let is_phone = looks.width < 600;
-            json!({ "width": looks.width, "height": height, "deviceScaleFactor": 1, "mobile": is_phone })
-        };
-        let set = "Emulation.setDeviceMetricsOverride";
-        self.devtools(set, size(height.min(3000))).await;
+        self.resize(looks, height.min(3000)).await;
         let picture = self.driver.screenshot().await.expect("a picture");
-        self.devtools(set, size(looks.height.into())).await;
+        self.resize(looks, looks.height.into()).await;
         picture
     }
 

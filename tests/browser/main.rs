@@ -4,6 +4,7 @@
 
 mod changes;
 mod driver;
+mod first_screen;
 mod forms;
 mod overrides;
 mod real_plans;
@@ -37,12 +38,13 @@ fn run_path(run: &client::Run) -> String {
 async fn updates_live_and_confirms_by_mouse() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("app", terraform::SIMPLE).start();
     let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
+    browser.clicks(".top a[href$=workspaces]").await;
     browser.shows("#workspaces", "No runs yet").await;
     let run = world.queue("net").await;
     browser.shows("#workspaces tbody tr:first-child", "Needs Confirmation").await;
     browser.shows("#choices .waits", "1").await;
     browser.clicks("#workspaces tbody tr:first-child a.run").await;
-    browser.shows("#decide", "1 to add").await;
+    browser.shows("#plan", "1 to add").await;
     browser.clicks("#decide summary.primary").await;
     browser.types("#why-apply", "looks right").await;
     browser.clicks("#decide form[action$=apply] button").await;
@@ -253,7 +255,7 @@ async fn reconnects_after_daemon_restart() {
     browser.shows("#connection", "No connection").await;
     world.start_daemon();
     world.queue("net").await;
-    browser.shows("#workspaces", "Needs Confirmation").await;
+    browser.shows("#waiting-for-you", "Needs Confirmation").await;
     let is_hidden =
         async || browser.eval("return document.getElementById('connection').hidden").await.as_bool();
     wait_for("the page has its connection", async || is_hidden().await.filter(|hidden| *hidden)).await;
@@ -325,6 +327,8 @@ async fn populated_world() -> (World, Vec<(&'static str, String)>) {
     world.reaches(&waits, "Policy Checked").await;
     let workspace = "/app/acme/workspaces";
     let mut pages = vec![
+        ("home", "/app/acme".to_owned()),
+        ("workspace-runs", format!("{workspace}/harbour/runs")),
         ("workspaces", workspace.to_owned()),
         ("workspace", format!("{workspace}/harbour")),
         ("state", format!("{workspace}/harbour/state")),
@@ -380,14 +384,11 @@ async fn pages_fit_phone_width() {
     world.reaches(&run, "Applied").await;
     let managed = forms::pages(&world).await.into_iter().map(|(_, path)| path);
     let browser = Browser::signed_in(&world, "owner", PHONE).await;
-    let pages = ["", "/state", "/state/diff", "/variables", "/settings"]
+    let pages = ["", "/runs", "/state", "/state/diff", "/variables", "/settings"]
         .map(|page| format!("/app/acme/workspaces/net{page}"));
     for path in pages.into_iter().chain(managed).chain(["/app/acme/workspaces".to_owned(), run_path(&run)]) {
         browser.goes_to(&path).await;
-        let wide = browser
-            .eval("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
-            .await;
-        assert_eq!(wide, 0, "{path}");
+        assert_eq!(browser.excess_width().await, 0, "{path}");
     }
 }
 

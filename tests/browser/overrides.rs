@@ -10,6 +10,9 @@ async fn form_overrides(scene: &str) {
     let obstacle = Obstacle::of(scene).await;
     let browser = Browser::signed_in(&obstacle.world, "owner", DESKTOP).await;
     browser.goes_to(&run_path(&obstacle.run)).await;
+    if browser.count("#more #override").await > 0 {
+        browser.clicks("#more > summary").await;
+    }
     browser.clicks("#override summary").await;
     browser.shows("#override", &obstacle.code).await;
     if let Some(earlier) = &obstacle.earlier {

@@ -1,7 +1,7 @@
 //! Reviews of recorded AWS plans.
 
 use crate::audit;
-use crate::driver::{Browser, DESKTOP, PHONE};
+use crate::driver::{Browser, LAPTOP, PHONE};
 use crate::support::{World, replay};
 
 fn plan_all(world: &World, message: &str) {
@@ -25,8 +25,9 @@ async fn opened_port_is_visible_above_tag_change() {
     let world = replay::start();
     replay::select_all(&world, "tag-and-open-database");
     plan_all(&world, "Hand the shop over to the payments team");
-    for (looks, name) in [(PHONE, "phone"), (DESKTOP, "wide")] {
+    for (looks, name) in [(PHONE, "phone"), (LAPTOP, "wide")] {
         let browser = Browser::signed_in(&world, "owner", looks).await;
+        browser.goes_to("/app/acme/workspaces").await;
         browser.shows("#workspaces", "~40").await;
         audit(&browser, looks, &format!("reference-workspaces-{name}")).await;
         browser.goes_to("/app/acme/changes").await;
@@ -60,10 +61,5 @@ async fn documents_replacements_and_warnings_fit_a_phone() {
         .eval("document.querySelectorAll('.group details').forEach((fold) => { fold.open = true; })")
         .await;
     audit(&browser, PHONE, "reference-mixed-phone").await;
-    assert_eq!(
-        browser
-            .eval("const page = document.documentElement; return page.scrollWidth - page.clientWidth")
-            .await,
-        0
-    );
+    assert_eq!(browser.excess_width().await, 0);
 }

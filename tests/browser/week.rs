@@ -63,7 +63,7 @@ impl Team {
         .await;
         browser.clicks(".top a[href$='/runs']").await;
         browser.clicks(&format!("a.run[href$='{}']", run.id)).await;
-        browser.shows("#head", &run.id).await;
+        browser.shows("#facts", &run.id).await;
     }
 
     async fn confirms(&self, browser: &Browser, workspace: &str, message: &str) {
@@ -76,8 +76,8 @@ impl Team {
 
     async fn approves_production(&self, message: &str) {
         self.confirms(&self.operator, "production", message).await;
-        self.operator.shows("#wait-reasons", "Confirm (owner can)").await;
-        self.owner.clicks(".top a[href$=approvals]").await;
+        self.operator.shows("#next-step", "Waiting for approval by owner.").await;
+        self.owner.clicks(".top nav a").await;
         self.owner.shows("main", message).await;
         self.confirms(&self.owner, "production", message).await;
         self.owner.shows("#head", "Applied").await;
@@ -89,8 +89,7 @@ async fn looks_at(wide: &Browser, phone: &Browser, name: &str) {
     audit(wide, DESKTOP, &format!("week-{name}-wide")).await;
     phone.goes_to(wide.eval("return location.pathname + location.search").await.as_str().unwrap()).await;
     audit(phone, PHONE, &format!("week-{name}-phone")).await;
-    let excess = "return document.documentElement.scrollWidth - document.documentElement.clientWidth";
-    assert_eq!(phone.eval(excess).await, 0, "{name}");
+    assert_eq!(phone.excess_width().await, 0, "{name}");
 }
 
 fn tag(repository: &Path) {
@@ -117,7 +116,7 @@ async fn two_users_need_no_cli() {
     team.push(&module("1.0", ""), "Release 1.0");
     team.opens(operator, "staging", "Release 1.0", "Needs").await;
     operator.shows("#cause", "Push to main").await;
-    operator.clicks("#head a[href*='/changes/']").await;
+    operator.clicks("#facts a[href*='/changes/']").await;
     operator.shows("#selection", "Not planned").await;
     looks_at(operator, &phone, "change").await;
     operator.clicks("#confirm summary").await;
@@ -125,7 +124,7 @@ async fn two_users_need_no_cli() {
     team.approves_production("Release 1.0").await;
     owner.shows("#approvers", "operator, owner").await;
 
-    // The apply fails in staging, and is retried from production's page.
+    // The apply fails in staging, and production's page leads to the retry.
     std::fs::write(&outage, "").unwrap();
     let command = format!("test ! -e {}", outage.display());
     let migration = format!(
@@ -137,8 +136,9 @@ async fn two_users_need_no_cli() {
     std::fs::remove_file(&outage).unwrap();
     team.opens(operator, "production", "Release 1.1", "Pending (held)").await;
     looks_at(operator, &phone, "held").await;
-    operator.shows("#wait-reasons form", "Retry staging").await;
-    operator.clicks("#wait-reasons form button").await;
+    operator.clicks("#decide a.primary").await;
+    operator.clicks("#retry summary").await;
+    operator.clicks("#retry button").await;
     operator.shows("#head", "Retry of").await;
     team.confirms(operator, "staging", "Retry of").await;
     team.approves_production("Release 1.1").await;
@@ -157,12 +157,15 @@ async fn two_users_need_no_cli() {
     team.push(&module("1.2", &migration), "Fix the checkout");
     team.confirms(operator, "staging", "Fix the checkout").await;
     team.confirms(operator, "production", "Fix the checkout").await;
-    operator.shows("#wait-reasons", "Override (owner can)").await;
+    operator.clicks("#wait-reasons summary").await;
+    operator.shows("#wait-reasons", "owner can override frozen").await;
     team.opens(owner, "production", "Fix the checkout", "Needs").await;
-    owner.clicks("#wait-reasons a[href='#why-override']").await;
+    owner.clicks("#more > summary").await;
+    owner.clicks("#override summary").await;
     owner.types("#why-override", "Customers cannot pay").await;
     owner.clicks("#override button").await;
     owner.shows("#head", "Applied").await;
+    owner.clicks(".top nav a").await;
     owner.clicks(".freeze a").await;
     owner.clicks("#freeze-1 summary").await;
     looks_at(owner, &phone, "freezes").await;

@@ -81,7 +81,7 @@ async fn run_actions_require_write_access() {
     let path = format!("/app/acme/workspaces/net/runs/{}", run.id);
     let reader = Visitor::sign_in(&world, "reader").await;
     let (_, page) = reader.get(&path).await;
-    assert!(page.contains("waiting for a user with write access"), "{page}");
+    assert!(page.contains("Waiting for admin, operator or owner to apply"), "{page}");
     assert!(!page.contains("/apply\"") && !page.contains("/discard\""), "{page}");
     let (status, page) = reader.post(&format!("{path}/apply"), "comment=").await;
     assert!(status == 404 && page.contains("it requires write access"), "{status}: {page}");

@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import statistics
 import time
 from contextlib import closing
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 from bench_vcs import SLOTS, count_runs, query, report
 from harness.daemon import Daemon
 from harness.forge_stubs import GitHub
+from harness.pages import signed_in
 from harness.util import wait_for
 from harness.workflow import connect, monorepo, root, watch
 
@@ -39,6 +41,21 @@ def measure_idle(daemon: Daemon) -> bool:
     share = 100 * (cpu_seconds(daemon) - before) / IDLE_SECONDS
     report("idle CPU with all plans waiting", f"{share:.2f}% of a core (target: under 1%)")
     return share < 1
+
+
+def measure_home(daemon: Daemon) -> bool:
+    """Compares the median of nine loads with that of the workspace list, which shows 50 runs."""
+    browser = signed_in(daemon)
+
+    def load(path: str) -> float:
+        began = time.monotonic()
+        with browser.open(f"{daemon.url}/app/acme{path}") as response:
+            assert b"Needs Confirmation" in response.read()
+        return 1000 * (time.monotonic() - began)
+
+    home, listing = (statistics.median(load(path) for _ in range(9)) for path in ("", "/workspaces"))
+    report("home page", f"{home:.0f} ms, {home / listing:.1f} times the workspace list (target: 200 ms)")
+    return home <= 200
 
 
 def measure_confirmation(daemon: Daemon) -> bool:
@@ -92,7 +109,7 @@ def measure(count: int) -> tuple[bool, float]:
         per_plan = (cpu_seconds(daemon) - before) / count
         report("daemon CPU per plan", f"{1000 * per_plan:.0f} ms")
         (change,) = query(daemon, "SELECT DISTINCT change_id FROM runs")
-        met = [measure_idle(daemon), measure_confirmation(daemon), measure_overtaking(daemon, forge)]
+        met = [measure_idle(daemon), measure_home(daemon), measure_confirmation(daemon), measure_overtaking(daemon, forge)]
         measure_discard(daemon, change)
         report("slow-query warnings", str(daemon.log().count("slow")))
         daemon.stop()

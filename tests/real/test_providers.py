@@ -9,8 +9,9 @@ import zipfile
 import pytest
 
 from harness.daemon import Run
+from harness.pages import page
 from harness.registry import Package
-from harness.tools import PACKED, filesystem_mirror
+from harness.tools import PACKED, UNPACKED, filesystem_mirror
 from harness.util import execute, wait_for, write_files
 
 PET = 'resource "random_pet" "this" {}\n'
@@ -285,3 +286,25 @@ def test_a_locked_provider_in_an_unpacked_mirror_is_verified(daemon, engine):
     before, after = lock.read_text().split("h1:")
     lock.write_text(f"{before}h1:AAAAAAAA{after[8:]}")
     assert "checksums" in daemon.run("app").expect("Plan Errored").log()
+
+
+def test_review_says_that_a_provider_changes_its_version(daemon, tmp_path):
+    # The tools have one build of the provider, so the mirror also offers it under an older version.
+    random = "registry.terraform.io/hashicorp/random"
+    for version in ("3.6.3", RANDOM.version):
+        shutil.copytree(UNPACKED / random / RANDOM.version, tmp_path / "mirror" / random / version)
+    daemon.terraformrc(filesystem_mirror(tmp_path / "mirror"))
+    pinned = 'terraform {\nrequired_providers {\nrandom = { version = "3.6.3" }\n}\n}\n'
+    source = daemon.workspace("app", {"main.tf": PET, "versions.tf": pinned})
+    daemon.start()
+    daemon.apply("app")
+    warning = f"The provider hashicorp/random changes from 3.6.3 to {RANDOM.version}"
+
+    write_files(source, {"versions.tf": "", "other.tf": 'resource "terraform_data" "other" {}\n'})
+    run = daemon.run("app").expect("Needs Confirmation")
+
+    assert warning in run.text()
+    assert warning in page(daemon, f"workspaces/app/runs/{run.id}")
+    run.confirm().expect("Applied")
+    write_files(source, {"third.tf": 'resource "terraform_data" "third" {}\n'})
+    assert "changes from" not in daemon.run("app").expect("Needs Confirmation").text()

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use config::OWNERS;
 use jiff::Timestamp;
 use lifecycle::OrganizationPermissionSet;
+use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, TeamId};
-use store::{Object, Organization};
+use store::{Object, Organization, Workspace};
 
 use crate::Authorizer;
 use crate::grants::{KnownTeam, config_team_id};
@@ -156,6 +157,13 @@ impl Authorizer {
         let named = created.map(|handle| self.resolve_user(handle).unwrap_or(handle).to_owned());
         let all: BTreeSet<String> = of_file.chain(named).collect();
         all.into_iter().collect()
+    }
+
+    /// The members of the workspace's organization who may take this action in it.
+    pub fn permitted_users(&self, workspace: &Workspace, action: Action) -> Vec<String> {
+        let mut users = self.members(workspace.organization);
+        users.retain(|user| self.workspace_permissions(Principal::User(user), workspace).allows(action));
+        users
     }
 
     /// Returns the handles of the team's members.

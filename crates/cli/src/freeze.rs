@@ -1,6 +1,6 @@
 //! `signalbox freeze`.
 
-use client::{Client, ClientError, RunFilter};
+use client::ClientError;
 use serde_json::json;
 use wire::{Freeze, NewFreeze, RunApprovals};
 
@@ -28,8 +28,8 @@ pub(crate) async fn run(
                 output.print(&format!("{name}: no apply starts in {workspaces} {}\n", freeze.times()))?;
                 output.note(&format!("end it with: signalbox freeze end {name}"));
             }
-            match applies_in_progress(client, &freeze).await {
-                Ok(all) => all.iter().for_each(|line| output.note(&terminal::line(line))),
+            match client.started_applies(&freeze.name).await {
+                Ok(all) => all.iter().for_each(|apply| output.note(&continues(apply))),
                 Err(error) => output
                     .note(&format!("warning: applies in progress continue, and cannot be listed: {error}")),
             }
@@ -81,17 +81,11 @@ pub(crate) async fn run(
     Ok(Exit::Success)
 }
 
-/// A warning for each apply that a new freeze does not stop. An apply begins with its hooks.
-async fn applies_in_progress(client: &Client, freeze: &Freeze) -> Result<Vec<String>, ClientError> {
-    let filter = RunFilter { workspace_id: None, statuses: vec!["applying".to_owned()] };
-    let runs = client.runs(&filter, 1, 100).await?.items;
-    let warn = |run: &client::Run| {
-        let (id, workspace) = (&run.id, run.workspace_name.as_deref()?);
-        freeze.workspaces.iter().any(|pattern| text::matches_wildcard(pattern, workspace)).then(|| {
-            format!("warning: the apply in {workspace} has started, and continues; stop it with: signalbox run cancel {id}")
-        })
-    };
-    Ok(runs.iter().filter_map(warn).collect())
+/// The warning for an apply that a new freeze does not stop. An apply begins with its hooks.
+fn continues(RunApprovals { run, workspace, .. }: &RunApprovals) -> String {
+    terminal::line(&format!(
+        "warning: the apply in {workspace} has started, and continues; stop it with: signalbox run cancel {run}"
+    ))
 }
 
 /// Lists the applies that the end of a freeze starts.

@@ -221,6 +221,8 @@ pub(crate) struct RunDetails<'a> {
     approvals: Option<SnakeCase<'a, RunApprovals>>,
     /// The cause, commit, authors, approvers and engine.
     origin: Option<SnakeCase<'a, wire::RunOrigin>>,
+    /// What happens next, and what the user can do about it.
+    next_step: Option<SnakeCase<'a, wire::NextStep>>,
 }
 
 /// A run's document with the URL of its page.
@@ -307,6 +309,7 @@ impl<'a> RunDetails<'a> {
             overrides: Vec::new(),
             approvals: None,
             origin: None,
+            next_step: None,
         }
     }
 
@@ -322,6 +325,10 @@ impl<'a> RunDetails<'a> {
             approvals: approvals.map(SnakeCase),
             ..self
         }
+    }
+
+    pub(crate) fn with_next_step(self, step: Option<&'a wire::NextStep>) -> Self {
+        Self { next_step: step.map(SnakeCase), ..self }
     }
 
     pub(crate) fn with_review_error(self, review_error: Option<&'a str>) -> Self {

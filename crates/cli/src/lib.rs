@@ -43,6 +43,7 @@ mod sort;
 mod state;
 mod state_diff;
 mod state_show;
+mod status;
 mod table;
 pub mod terminal;
 pub mod token;
@@ -123,6 +124,9 @@ pub fn run(command: Command, global: &Global, output: Output) -> Result<ExitCode
             .map(|()| Exit::Success.into()),
         Command::Open { target } => with_daemon(global, output, async |context| {
             open::run(target.as_deref(), context).await.map(|()| Exit::Success)
+        }),
+        Command::Status { all } => with_daemon(global, output, async |context| {
+            status::run(all, context).await.map(|()| Exit::Success)
         }),
         Command::Whoami => {
             with_daemon(global, output, async |context| login::whoami(context).await.map(|()| Exit::Success))

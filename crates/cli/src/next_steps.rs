@@ -1,8 +1,11 @@
 //! Suggests follow-up commands for a run.
 
 use client::{Progress, Run, Stage};
-use lifecycle::State;
-use lifecycle::catalog::{BlockerKind, ReasonKind};
+use lifecycle::catalog::BlockerKind;
+use wire::{NextStep, Offer};
+
+use crate::paint::{self, Paint};
+use crate::terminal;
 
 /// A suggested command and its description.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,20 +34,58 @@ pub(crate) fn override_command(id: &str, code: &str) -> String {
     format!("signalbox run override {id} {code} --reason TEXT")
 }
 
-/// Returns the actions available to the user, most likely first.
-pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
+/// The daemon's sentence about the next step, and each warning.
+pub(crate) fn sentences(step: &NextStep, paint: Paint) -> Vec<String> {
+    let warnings = step
+        .warnings
+        .iter()
+        .map(|warning| format!("{} {}", paint.with(paint::ATTENTION, "Warning:"), terminal::line(warning)));
+    std::iter::once(terminal::line(&step.with_notes())).chain(warnings).collect()
+}
+
+/// One line for each command, with the descriptions aligned.
+pub(crate) fn commands(steps: &[Step], paint: Paint) -> Vec<String> {
+    let width = steps.iter().map(|step| step.command.len()).max().unwrap_or(0);
+    let line = |step: &Step| {
+        format!("{:width$}  {}", terminal::line(&step.command), paint.with(paint::FAINT, step.description))
+    };
+    steps.iter().map(line).collect()
+}
+
+/// The command for what the daemon offers.
+fn offered(run: &Run, next: &NextStep) -> Option<Step> {
+    let id = &run.id;
+    let (command, description) = match next.offer? {
+        Offer::Apply => (confirm_command(id), "apply the plan"),
+        Offer::ApplyLater => (confirm_command(id), "apply the plan when that is possible"),
+        Offer::ApproveAndApply => (confirm_command(id), "approve and apply the plan"),
+        Offer::Approve => (confirm_command(id), "approve the plan"),
+        Offer::OverridePolicies => (override_command(id, "policy-failed"), "override the failed policies"),
+        Offer::Unlock => {
+            (format!("signalbox workspace unlock {}", run.workspace_name.as_ref()?), "unlock the workspace")
+        }
+        Offer::Retry => (format!("signalbox run retry {id}"), "try it again"),
+        Offer::OpenRun => (format!("signalbox run show {}", next.other_run.as_ref()?), "look at that run"),
+        _ => return None,
+    };
+    Some(Step { command, description })
+}
+
+/// Returns the actions available to the user, starting with the one that `next` offers. An older daemon gives no `next`.
+pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
-    let mut steps = Vec::new();
+    let mut steps = Vec::from_iter(next.and_then(|next| offered(run, next)));
     let mut step = |possible: bool, command: String, does| {
         if possible {
             steps.push(Step { command, description: does });
         }
     };
-    step(run.can_override(), override_command(id, "policy-failed"), "override the failed policies");
-    let needs_approval =
-        run.wait_reasons().iter().any(|one| one.code == ReasonKind::Unapproved.description().code);
-    let confirm = if needs_approval { "have an approver confirm it" } else { "apply the plan" };
-    step(run.can_confirm(), confirm_command(id), confirm);
+    step(
+        next.is_none() && run.can_override(),
+        override_command(id, "policy-failed"),
+        "override the failed policies",
+    );
+    step(next.is_none() && run.can_confirm(), confirm_command(id), "apply the plan");
     let works = !run.is_final() && !run.awaits_user();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
     // One code is enough: the override ends every wait for other workspaces.
@@ -59,13 +100,6 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     step(can.is_cancelable && may.can_cancel, format!("signalbox run cancel {id}"), "cancel it");
     let killable = run.is_canceling() && may.can_force_cancel;
     step(killable, format!("signalbox run cancel --force {id}"), "kill it");
-    // No push repeats the destroy of a deleted root.
-    let has_failed = matches!(run.state(), Some(State::PlanErrored(_) | State::ApplyErrored));
-    step(
-        run.is_destroy && has_failed && may.can_apply,
-        format!("signalbox run retry {id}"),
-        "try the destroy again",
-    );
     let has_log = Stage::EXECUTED.into_iter().any(|stage| run.progress(stage) == Progress::Begun);
     step(!works && has_log, format!("signalbox logs {id}"), "read its log");
     steps
@@ -73,14 +107,14 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
 
 #[cfg(test)]
 mod tests {
-    use lifecycle::{Execution, Work};
+    use lifecycle::{Execution, State, Work};
     use wire::samples;
 
     use super::*;
     use crate::sample::run;
 
     fn commands(run: &Run) -> Vec<String> {
-        next_steps(run).into_iter().map(|step| step.command.replace(" run-1", "")).collect()
+        next_steps(run, None).into_iter().map(|step| step.command.replace(" run-1", "")).collect()
     }
 
     #[test]

@@ -162,7 +162,7 @@ fn list_text(
             (terminal::line(&workspace.name) + &label).into(),
             run.map_or_else(
                 || Cell::styled("no runs yet", paint::FAINT),
-                |run| Cell::styled(terminal::line(run.state_label()), paint::state(run)),
+                |run| Cell::styled(terminal::line(run.status_label()), paint::state(run)),
             ),
             Cell::counts(run.and_then(client::Run::plan_counts)),
             run.map(|run| terminal::line(&run.id)).unwrap_or_default().into(),

@@ -39,6 +39,11 @@ impl Client {
         self.act(self.extension_url(["runs", id, "actions", "withdraw"]), &body).await
     }
 
+    /// Returns what happens next to a run, and what the caller can do about it.
+    pub async fn next_step(&self, id: &str) -> Result<wire::NextStep, ClientError> {
+        self.get_json(self.extension_url(["runs", id, "next-step"]), &[]).await
+    }
+
     /// Returns who has confirmed a plan, and who still can approve it.
     pub async fn approvals(&self, id: &str) -> Result<RunApprovals, ClientError> {
         self.get_json(self.extension_url(["runs", id, "approvals"]), &[]).await
@@ -90,6 +95,14 @@ impl Client {
     /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn frozen_applies(&self, name: &str) -> Result<Vec<RunApprovals>, ClientError> {
         self.get_json(self.extension_url(["freezes", "applies"]), &[("name", name.to_owned())]).await
+    }
+
+    /// Lists the applies that continue in this freeze's workspaces, because they had started.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner.
+    pub async fn started_applies(&self, name: &str) -> Result<Vec<RunApprovals>, ClientError> {
+        self.get_json(self.extension_url(["freezes", "started-applies"]), &[("name", name.to_owned())]).await
     }
 
     /// Ends a freeze that a user has started.

@@ -38,6 +38,12 @@ impl FromDocument for Member {
 }
 
 impl Client {
+    /// Returns what waits for the user, what is running and what is broken. Each list has 10 items, or with `all` up to 500.
+    pub async fn overview(&self, all: bool) -> Result<wire::Overview, ClientError> {
+        let url = self.extension_url(["organizations", self.organization().await?, "overview"]);
+        self.get_json(url, &Vec::from_iter(all.then(|| ("limit", "500".to_owned())))).await
+    }
+
     /// Lists the organization's teams that the user can see.
     pub async fn teams(&self) -> Result<Page<Team>, ClientError> {
         self.list_in_organization("teams", &[]).await

@@ -163,6 +163,21 @@ impl Run {
         wire::WaitReason::summary(&self.signalbox.wait_reasons, self.state_name())
     }
 
+    /// The next step of a run that waits. [`Client::next_step`](crate::Client::next_step) has one for every run.
+    pub fn next_step(&self) -> Option<&wire::NextStep> {
+        wire::WaitReason::next_step_of(&self.signalbox.wait_reasons)
+    }
+
+    /// Like [`Self::state_label`], but a stage that waits for a slot or an agent is `Queued`.
+    pub fn status_label(&self) -> &str {
+        self.next_step().map_or(self.state_label(), |step| &step.status)
+    }
+
+    /// One sentence for a list about a run that waits for more than the usual confirmation.
+    pub fn wait_sentence(&self) -> Option<String> {
+        Some(wire::WaitReason::sentence(&self.signalbox.wait_reasons, self.waits_for()?))
+    }
+
     /// Whether the run was canceled but has not stopped yet.
     pub fn is_canceling(&self) -> bool {
         self.canceled_at.is_some() && !self.is_final()
@@ -258,9 +273,13 @@ impl Tone {
         }
     }
 
-    /// Like [`Self::of`], for a state that is displayed as `label`. A confirmed plan that waits needs no user, and is not in progress.
+    /// Like [`Self::of`], for a state that is displayed as `label`. A queued stage, or a confirmed plan that waits, needs no user, and is not in progress.
     pub fn of_label(state: &wire::RunState, label: &str) -> Self {
-        if label.starts_with("Confirmed") { Self::Plain } else { Self::of(state) }
+        if label.starts_with("Confirmed") || label == lifecycle::next_step::QUEUED {
+            Self::Plain
+        } else {
+            Self::of(state)
+        }
     }
 }
 
@@ -271,7 +290,7 @@ impl Run {
             _ if self.is_held() => Tone::Waits,
             None if self.is_final() => Tone::Good,
             None if self.awaits_user() => Tone::Waits,
-            _ => Tone::of_label(&self.signalbox.state, self.state_label()),
+            _ => Tone::of_label(&self.signalbox.state, self.status_label()),
         }
     }
 

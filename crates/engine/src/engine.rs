@@ -138,6 +138,11 @@ impl Engine {
         RunDir::new(&self.context.data_dir, run)
     }
 
+    /// How many of the daemon's slots for plans and applies are taken, and how many there are.
+    pub fn execution_slots(&self) -> (usize, usize) {
+        self.context.slots.borrow().of_executions()
+    }
+
     /// How many execution slots are taken, and how many runs wait for one.
     pub fn slot_counts(&self) -> (usize, usize) {
         let slots = self.context.slots.borrow();

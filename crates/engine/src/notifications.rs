@@ -1,8 +1,9 @@
 //! Run notifications: triggers, subscribers and payloads.
 
+use lifecycle::next_step::{Audience, NextStep, Situation};
 use lifecycle::readiness::Readiness;
 use lifecycle::wire::run_status;
-use lifecycle::{Facts, Rule, State};
+use lifecycle::{Facts, Rule, State, WorkspacePermissionSet};
 use serde_json::{Value, json};
 use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFilter, Run, Workspace};
 use webhooks::{DeliveryResult, NOTIFICATION_SIGNATURE};
@@ -56,8 +57,12 @@ pub(crate) async fn deliveries_for(
         Some(id) => context.store.configuration_version(id).await?.commit,
         None => None,
     };
-    let title = approval_title(&readiness);
-    let words = title.as_deref().unwrap_or(words);
+    let words = approval_title(&readiness).unwrap_or(words);
+    let permitted = |action| context.authorizer().permitted_users(workspace, action);
+    let team = Audience { name: "", access: WorkspacePermissionSet::NONE, permitted: &permitted };
+    let next_step = (trigger == "run:needs_attention" && !told.is_empty())
+        .then(|| NextStep::of(entry.to, Situation::of(entry.to, &readiness), &readiness, team));
+    let unmet = Vec::from_iter(readiness.unmet().map(ToString::to_string));
     let message = |notification: Object<Notification>| {
         let organization = context.authorizer().organization_name(workspace.organization).to_owned();
         let message = Message {
@@ -67,6 +72,8 @@ pub(crate) async fn deliveries_for(
                 entry,
                 run,
                 workspace,
+                next_step: next_step.as_ref(),
+                unmet: &unmet,
                 commit_author: commit.as_ref().and_then(|commit| commit.author.as_deref()),
                 organization: &organization,
                 address: context.address(),
@@ -84,12 +91,10 @@ pub(crate) async fn deliveries_for(
     Ok(told.into_iter().map(message).collect())
 }
 
-/// Names the approvers, if the run waits for any.
-fn approval_title(readiness: &Readiness) -> Option<String> {
-    let unmet: Vec<_> =
-        readiness.approvals.iter().filter(|tally| !tally.is_met()).map(ToString::to_string).collect();
+/// The title of a run that waits for approvals.
+fn approval_title(readiness: &Readiness) -> Option<&'static str> {
     let title = if readiness.is_deadlocked() { "Run Cannot Be Approved" } else { "Run Needs Approval" };
-    (!unmet.is_empty()).then(|| format!("{title} ({})", unmet.join(", and ")))
+    readiness.needs_approval().then_some(title)
 }
 
 /// The enabled notifications of a workspace and its project that have this trigger.
@@ -117,6 +122,10 @@ struct RunDetails<'a> {
     entry: &'a JournalEntry,
     run: &'a Run,
     workspace: &'a Workspace,
+    /// Set if the run needs attention.
+    next_step: Option<&'a NextStep>,
+    /// The state of each approval rule that is not met.
+    unmet: &'a [String],
     commit_author: Option<&'a str>,
     organization: &'a str,
     /// The daemon's base URL, without a trailing slash.
@@ -124,13 +133,18 @@ struct RunDetails<'a> {
 }
 
 impl RunDetails<'_> {
-    /// The authors, and the plan's counts if the run had a plan at the time of the entry.
+    /// The authors, the plan's counts if the run had a plan at the time of the entry, and the next step.
     fn details(&self) -> String {
         let commit = self.commit_author.map(|author| format!(", commit by {author}")).unwrap_or_default();
         let was_planned = self.entry.from.is_some() && !matches!(self.entry.to, State::Planning(_));
         let plan = self.run.plan.as_ref().filter(|_| was_planned);
         let counts = plan.map(|plan| format!("\nPlan: {}", plan.in_one_line()));
-        format!("Queued by {}{commit}{}", self.run.created_by, counts.unwrap_or_default())
+        let step = self
+            .next_step
+            .into_iter()
+            .flat_map(|step| std::iter::once(step.with_notes()).chain(step.warnings.clone()));
+        let text = format!("Queued by {}{commit}{}", self.run.created_by, counts.unwrap_or_default());
+        step.fold(text, |text, line| format!("{text}\n{line}"))
     }
 
     fn url(&self) -> String {
@@ -183,10 +197,14 @@ impl Message<'_> {
         }
     }
 
-    /// The payload of Terraform Enterprise, version 1, with `change_id` and `change_url` added.
+    /// The payload of Terraform Enterprise, version 1, with `change_id`, `change_url` and `next_step` added.
     fn payload(&self, notification: lifecycle::id::NotificationId) -> Value {
         let about = self.about.as_ref();
         let run = about.map(|about| about.run);
+        let message = match about.map(|about| about.unmet) {
+            None | Some([]) => self.title.to_owned(),
+            Some(unmet) => format!("{} ({})", self.title, unmet.join(", and ")),
+        };
         json!({
             "payload_version": 1,
             "notification_configuration_id": notification,
@@ -201,7 +219,8 @@ impl Message<'_> {
             "workspace_name": about.map(|about| &about.workspace.name),
             "organization_name": about.map(|about| about.organization),
             "notifications": [{
-                "message": self.title,
+                "message": message,
+                "next_step": about.and_then(|about| about.next_step).map(NextStep::with_notes),
                 "trigger": self.trigger,
                 "run_status": about.map(|about| run_status(about.entry.to)),
                 "run_updated_at": about.map(|about| about.entry.at),

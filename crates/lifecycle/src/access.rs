@@ -396,6 +396,11 @@ impl Action {
     }
 }
 
+/// What a user needs to release the lock of this holder. Anyone who may lock can release the daemon's.
+pub fn needed_to_unlock(holder: &str, user: &str) -> Action {
+    if holder == user || holder == DAEMON { Action::Lock } else { Action::ForceUnlock }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -34,6 +34,15 @@ pub struct Description {
     remedy: &'static str,
 }
 
+/// The status of a run that a failure in another workspace holds.
+pub const HELD: &str = "Pending (held)";
+
+/// Whether this is the code of a failure in another workspace, which holds the run.
+pub fn is_hold(code: &str) -> bool {
+    use BlockerKind::{DownstreamFailed, UpstreamFailed, UpstreamHook};
+    [UpstreamFailed, UpstreamHook, DownstreamFailed].iter().any(|kind| kind.description().code == code)
+}
+
 impl Description {
     /// What to do about the wait, with commands for this run and workspace.
     pub fn remedy(&self, run: &str, workspace: &str) -> String {

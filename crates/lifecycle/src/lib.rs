@@ -55,6 +55,7 @@ pub mod inputs;
 pub mod integration;
 pub mod job;
 pub mod names;
+pub mod next_step;
 pub mod obstacle;
 pub mod option_kinds;
 mod option_table;

@@ -214,6 +214,11 @@ impl Tally {
         self.approved.len() >= self.required || self.overridden_by.is_some()
     }
 
+    /// The number of approvals that it lacks.
+    pub const fn missing(&self) -> usize {
+        self.required.saturating_sub(self.approved.len())
+    }
+
     /// Whether the rule would be unmet even if everyone approved.
     pub const fn is_impossible(&self) -> bool {
         self.lacks_approvers && !self.is_met()
@@ -221,9 +226,7 @@ impl Tally {
 }
 
 fn named(users: &[String], conjunction: &str) -> String {
-    let others = users.len().checked_sub(MAX_NAMED).filter(|count| *count > 0);
-    let names = users.iter().take(MAX_NAMED).cloned().chain(others.map(|count| text::count(count, "other")));
-    text::listed(&names.collect::<Vec<_>>(), conjunction)
+    text::some_listed(users, MAX_NAMED, conjunction)
 }
 
 impl fmt::Display for Tally {

@@ -213,6 +213,11 @@ impl Slots {
         Some(plans.turns.ahead_of_arrival(lane, fetches.turns.ahead_of(run)? + fetches.turns.held_by(lane)))
     }
 
+    /// How many slots for plans and applies are taken, and how many there are.
+    pub fn of_executions(&self) -> (usize, usize) {
+        self.0.get(&Pool::Terraform).map_or((0, 0), |line| (line.held(), line.limit))
+    }
+
     /// How many slots are taken.
     pub fn held(&self) -> usize {
         self.0.iter().filter(|(pool, _)| **pool != Pool::Agent).map(|(_, line)| line.held()).sum()

@@ -121,6 +121,18 @@ pub fn actions(state: State, cool_off_over: bool) -> Actions {
     }
 }
 
+/// The messages of runs that were queued without one: by Terraform, by the CLI, and by another API client.
+pub const STOCK_MESSAGES: [&str; 3] =
+    ["Queued manually using Terraform", "Queued manually via the CLI", "Queued manually via the API"];
+
+/// The title of a run or a change with this message. A stock message says less than who queued it.
+pub fn title(message: &str, created_by: &str) -> String {
+    match message.trim().lines().next().unwrap_or_default().trim() {
+        line if line.is_empty() || STOCK_MESSAGES.contains(&line) => format!("Run by {created_by}"),
+        line => line.to_owned(),
+    }
+}
+
 /// Whether a run in this state is stopped by a discard.
 pub fn is_discardable(state: State) -> bool {
     state.has_waiting_plan() || state == State::Pending

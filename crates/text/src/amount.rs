@@ -15,6 +15,21 @@ pub fn listed(names: &[String], last: &str) -> String {
     }
 }
 
+/// Like [`listed`], but counts the names after the first `most`: `a, b or 3 others`.
+pub fn some_listed(names: &[String], most: usize, last: &str) -> String {
+    let others = names.len().checked_sub(most).filter(|others| *others > 0);
+    let shown = names.iter().take(most).cloned().chain(others.map(|others| count(others, "other")));
+    listed(&Vec::from_iter(shown), last)
+}
+
+/// Turns a clause into a sentence, with a capital and a full stop.
+pub fn sentence(clause: &str) -> String {
+    let mut rest = clause.chars();
+    let first = String::from_iter(rest.next().into_iter().flat_map(char::to_uppercase));
+    let stop = if clause.ends_with(['.', '!', '?']) { "" } else { "." };
+    format!("{first}{}{stop}", rest.as_str())
+}
+
 /// Formats a size in binary units, such as "1 byte", "1.5 KiB" or "512 MiB".
 pub fn bytes(bytes: u64) -> String {
     const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];

@@ -2,7 +2,8 @@
 
 use lifecycle::catalog::{ClearedBy, ReasonKind};
 use lifecycle::id::RunId;
-use lifecycle::readiness::Readiness;
+use lifecycle::next_step::Situation;
+use lifecycle::readiness::{Blocker, Readiness};
 use lifecycle::{Stage, State};
 use store::{PlanSummary, Run};
 use vcs_types::Outcome;
@@ -193,21 +194,26 @@ impl Progress {
     }
 }
 
-/// Adds what an unfinished run waits for. Statuses can be public, so only the catalog's summaries appear. Waits that end
-/// without any action are left out, which saves forge requests.
+/// Words an unfinished run's next step. Statuses can be public, so only the catalog's summaries appear. Of the waits that end
+/// without any action, only the one for an apply's slot does, which saves forge requests.
 fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
     let mut outcome = of_run(run);
     let Some(readiness) = readiness else { return outcome };
     let changes = run.plan.as_ref().map_or_else(String::new, changes);
-    if readiness.is_confirmed && readiness.is_frozen() {
-        return Outcome::new(Pending, format!("{}: {changes}", readiness.label(run.state)));
-    }
-    if readiness.needs_approval() && lifecycle::wire::actions(run.state, false).is_confirmable {
-        let frozen = if readiness.is_frozen() { "; applies are frozen" } else { "" };
-        outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}{frozen}"));
-        if readiness.is_frozen() {
-            return outcome;
+    match Situation::of(run.state, readiness) {
+        Situation::Blocked(Blocker::Freeze(_)) => {
+            return Outcome::new(Pending, format!("{}: {changes}", readiness.label(run.state)));
         }
+        Situation::NeedsApproval if readiness.is_frozen() => {
+            return Outcome::new(Pending, format!("Waiting for approval: {changes}; applies are frozen"));
+        }
+        Situation::NeedsApproval => {
+            outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}"))
+        }
+        queued if queued.is_queued() && run.state.is_apply_queued() => {
+            return Outcome::new(Pending, "Queued for apply");
+        }
+        _ => {}
     }
     let mut blockers = readiness.blockers.iter().map(|blocker| blocker.description());
     if let Some(blocker) = blockers.find(|blocker| blocker.cleared_by != ClearedBy::Daemon) {

@@ -59,10 +59,19 @@ const plansIn = (page) => page.querySelector("[data-plans]")?.dataset.plans.matc
 const plans = new Set(plansIn(document)), selection = document.getElementById("selection");
 if (selection) {
   const count = () => {
-    for (const label of selection.querySelectorAll("[data-selected]")) label.textContent = selection.querySelectorAll(":checked").length;
+    const selected = selection.querySelectorAll(":checked").length;
+    const left = selection.querySelectorAll("[name=run]:not(:checked)").length;
+    for (const label of selection.querySelectorAll("[data-selected]")) label.textContent = selected ? ` ${selected} plan${selected > 1 ? "s" : ""}` : "";
+    for (const button of selection.querySelectorAll("[name=decision]")) button.disabled = !selected;
+    for (const part of selection.querySelectorAll("[data-of]")) part.hidden = !document.getElementById(part.dataset.of)?.checked;
+    for (const note of selection.querySelectorAll("[data-left-out]")) {
+      note.hidden = !left;
+      note.textContent = selected ? `This leaves out ${left} that you have not selected.` : "Select the plans first, with the boxes beside their workspaces below.";
+    }
   };
+  for (const words of selection.querySelectorAll("[data-unscripted]")) words.remove();
   for (const group of selection.querySelectorAll(".group")) {
-    const boxes = [...group.querySelectorAll("input")], plain = boxes.filter((box) => !box.closest(".remarked"));
+    const boxes = [...group.querySelectorAll("input")], plain = boxes.filter((box) => !("remarked" in box.dataset));
     if (plain.length < 2) continue;
     const toggle = Object.assign(document.createElement("button"), { type: "button", textContent: "Select all or none" });
     toggle.onclick = () => {
@@ -70,7 +79,7 @@ if (selection) {
       for (const box of selects ? plain : boxes) box.checked = selects;
       count();
     };
-    group.querySelector("h2").append(toggle);
+    group.querySelector("h2, h3").append(toggle);
   }
   selection.addEventListener("change", count);
   count();
@@ -127,9 +136,14 @@ tabs.onmessage = ({ data }) => { if (data >= claimed) release(); };
 for (const event of ["pageshow", "focus", "visibilitychange"]) addEventListener(event, claim);
 addEventListener("pagehide", release);
 
-const { events, run, workspace } = document.body.dataset;
+const { events, run, workspace, pace } = document.body.dataset;
 let timer;
-const soon = () => { clearTimeout(timer); timer = setTimeout(refresh, 60); };
+// A page that is costly to render is read at most once in `pace` milliseconds.
+let readAt = 0;
+const soon = () => {
+  clearTimeout(timer);
+  timer = setTimeout(() => { readAt = Date.now(); refresh(); }, pace ? Math.max(0, readAt + Number(pace) - Date.now()) : 60);
+};
 if (events) subscribe("changes", () => {
   const source = new EventSource(events);
   source.addEventListener("change", (event) => {

@@ -30,10 +30,5 @@ pub(crate) async fn show(
     let mut runs = client.awaited_approvals_from(first * u64::from(PAGE_SIZE), PAGE_SIZE + 1).await?;
     let pages = query.links(runs.len() > PAGE_SIZE as usize);
     runs.truncate(PAGE_SIZE as usize);
-    page(&ApprovalsPage {
-        frame: Layout::new(&visitor, &organization, "approvals"),
-        organization,
-        runs,
-        pages,
-    })
+    page(&ApprovalsPage { frame: Layout::new(&visitor, &organization, ""), organization, runs, pages })
 }

@@ -3,7 +3,7 @@
 //! Only the progress section updates live. The form identifies the plans that were rendered, so it never confirms a
 //! newer one.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use askama::Template;
 use axum::extract::{Form, Path, Query};
@@ -11,9 +11,10 @@ use axum::http::StatusCode;
 use axum::response::Html;
 use client::{Decision, Tone};
 use review::Filter;
-use review::edits::{Section, SharedWarning};
-use wire::{ChangeReview, ChangeRun, ChangeSummary, SelectedRun};
+use review::edits::{Edits, Section, SharedWarning};
+use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep, Offer, SelectedRun};
 
+use crate::change_stages::{self, RolloutStep};
 use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
 use crate::parts::{PageLinks, PageQuery};
@@ -22,6 +23,8 @@ use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
 const PAGE_SIZE: u32 = 25;
+/// The most destroyed resources of one plan that the confirmation names.
+const MAX_LISTED_DESTROYS: usize = 10;
 
 #[derive(Template)]
 #[template(path = "change_list.html")]
@@ -48,6 +51,8 @@ struct ChangePage<'a> {
     organization: &'a str,
     change: &'a ChangeReview,
     graph: Graph<'a>,
+    steps: Vec<RolloutStep<'a>>,
+    next: Option<NextStep>,
     query: PlanQuery,
     names: Vec<&'a str>,
     warnings: &'a [SharedWarning],
@@ -79,8 +84,8 @@ impl<'a> ChangePage<'a> {
             workspace: &run.workspace,
             depends_on: &run.depends_on,
             level: run.level,
-            label: run.state_label(),
-            tone: crate::parts::tone(Tone::of_label(&run.state, run.state_label())),
+            label: run.status_label(),
+            tone: crate::parts::tone(Tone::of_label(&run.state, run.status_label())),
             link: link(organization, run),
         };
         let graph = Graph::of(&Vec::from_iter(change.runs.iter().map(step)));
@@ -109,6 +114,8 @@ impl<'a> ChangePage<'a> {
             organization,
             change,
             graph,
+            steps: change_stages::of(&change.runs),
+            next: change.next_step(),
             query: PlanQuery::default(),
             names,
             with_plans: true,
@@ -125,9 +132,46 @@ impl<'a> ChangePage<'a> {
         self.sections.iter().filter(|view| view.section.destructive).count()
     }
 
-    /// The runs that are in no section, and have an error or a warning.
-    fn failed(&self) -> Vec<&ChangeRun> {
-        self.change.ungrouped().into_iter().filter(|run| !run.remarks().is_empty()).collect()
+    /// The runs that are in no section and have an error or a warning, grouped by its text.
+    fn failed(&self) -> Vec<(String, Vec<&ChangeRun>)> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for run in self.change.ungrouped().into_iter().filter(|run| !run.remarks().is_empty()) {
+            groups.entry(run.remarks().join("; ")).or_default().push(run);
+        }
+        groups.into_iter().collect()
+    }
+
+    /// The words on the button that confirms the selected plans.
+    fn verb(&self) -> &'static str {
+        match self.next.as_ref().and_then(|next| next.offer) {
+            Some(Offer::ApplyLater) | None => Offer::Apply.label(),
+            Some(offer) => offer.label(),
+        }
+    }
+
+    /// The confirmable plans that destroy or forget resources, each with the addresses that the form names, and the number of others.
+    fn destructions(&self) -> Vec<(&ChangeRun, Vec<String>, usize)> {
+        let mut addresses = BTreeMap::<_, Vec<_>>::new();
+        for block in self.change.edits.iter().flat_map(Edits::blocks).filter(|block| block.is_destructive()) {
+            for target in &block.targets {
+                addresses.entry(target.plan).or_default().push((&target.address, &block.action));
+            }
+        }
+        let plans = self.change.runs.iter().enumerate().filter(|(_, run)| run.can_confirm && run.destructive);
+        let named = |(index, run)| {
+            let all = addresses.get(&index).map_or(&[][..], Vec::as_slice);
+            let named = all
+                .iter()
+                .take(MAX_LISTED_DESTROYS)
+                .map(|(address, action)| review::printable(&format!("{address} is {}", action.words())));
+            (run, named.collect(), all.len().saturating_sub(MAX_LISTED_DESTROYS))
+        };
+        plans.map(named).collect()
+    }
+
+    /// Whether the last section has the edit that most plans share, and others precede it.
+    fn has_common_edit(&self) -> bool {
+        matches!(&self.sections[..], [.., other, last] if last.section.plans.len() > other.section.plans.len() && !last.section.destructive)
     }
 
     /// The other runs that are in no section, under a heading that says why.
@@ -163,6 +207,10 @@ impl<'a> ChangePage<'a> {
             .collect::<Vec<_>>()
             .join(" ")
     }
+}
+
+const fn has_offer(step: &NextStep) -> bool {
+    step.offer.is_some()
 }
 
 fn link(organization: &str, run: &ChangeRun) -> String {

@@ -16,7 +16,7 @@ pub(crate) struct Layout {
     pub(crate) is_owner: bool,
     /// The current organization, if any.
     pub(crate) organization: Option<String>,
-    /// The active navigation section, such as `workspaces` or `tokens`.
+    /// The active navigation section, such as `workspaces` or `tokens`. Empty for the home page.
     pub(crate) part: &'static str,
     /// Set for owners while the daemon uses an outdated configuration.
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
@@ -29,22 +29,19 @@ impl Layout {
         Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
     }
 
-    /// The path and the label of each section of an organization.
-    pub(crate) fn sections(&self) -> Vec<(&'static str, &'static str)> {
-        let all = [
-            ("workspaces", "Workspaces"),
-            ("changes", "Changes"),
-            ("runs", "Runs"),
-            ("approvals", "Approvals"),
+    /// The groups of the navigation. Each has a heading, and the path and the label of its sections.
+    pub(crate) fn sections(&self) -> [(&'static str, Vec<(&'static str, &'static str)>); 2] {
+        let daily = [("", "Home"), ("changes", "Changes"), ("workspaces", "Workspaces"), ("runs", "Runs")];
+        let shared = [
             ("freezes", "Freezes"),
-            ("search", "Search"),
-            ("variable-sets", "Variable sets"),
             ("policies", "Policies"),
+            ("variable-sets", "Variable sets"),
             ("modules", "Modules"),
             ("agents", "Agents"),
             ("people", "Users"),
         ];
-        all.into_iter().chain(self.is_owner.then_some(("audit", "Audit log"))).collect()
+        let shared = shared.into_iter().chain(self.is_owner.then_some(("audit", "Audit log")));
+        [("", daily.into()), ("Organization", shared.collect())]
     }
 
     /// Returns the URL path of a static asset.

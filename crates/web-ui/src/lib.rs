@@ -12,7 +12,7 @@
 //! sign_in     sign-in with a token or a link
 //! account     single sign-on with OpenID Connect
 //! login       `terraform login`
-//! workspaces, workspace, run, log, …   one module per page, with its template in templates/
+//! home, workspace, run, log, …   one module per page, with its template in templates/
 //! manage      the forms for API-managed objects, built with `form`
 //! live        server-sent events for the script
 //! ```
@@ -33,6 +33,7 @@ mod approvals;
 mod assets;
 mod audit;
 mod bidi;
+mod change_stages;
 mod changes;
 #[cfg(feature = "oidc")]
 mod claims;
@@ -46,6 +47,7 @@ mod freezes;
 mod governance;
 mod graph;
 mod guard;
+mod home;
 mod live;
 mod lock;
 mod log;
@@ -59,7 +61,6 @@ mod parts;
 mod plan;
 mod problem;
 mod progress;
-mod remedies;
 mod resource;
 mod resource_change;
 mod run;
@@ -80,6 +81,7 @@ mod user;
 mod values;
 mod workspace;
 mod workspace_head;
+mod workspace_overview;
 mod workspaces;
 
 use axum::Router;
@@ -97,8 +99,8 @@ pub fn router(site: Site) -> Router {
     let router =
         router.route("/app/account", get(account::begin)).route("/app/account/back", get(account::callback));
     router
-        .route("/", get(workspaces::home))
-        .route("/app", get(workspaces::home))
+        .route("/", get(home::organizations))
+        .route("/app", get(home::organizations))
         .route("/app/sign-in", get(sign_in::form).post(sign_in::submit))
         .route("/app/sign-in/{code}", get(sign_in::sign_in_with_link))
         .route("/app/sign-in-link", post(sign_in::link))
@@ -109,7 +111,7 @@ pub fn router(site: Site) -> Router {
         .route(wire::LOGIN.token, post(login::exchange))
         .route("/app/events", get(live::changes))
         .route("/app/assets/{version}/{name}", get(frame::serve_asset))
-        .route("/app/{organization}", get(workspaces::of_organization))
+        .route("/app/{organization}", get(home::show))
         .route("/app/{organization}/workspaces", get(workspaces::list))
         .route("/app/{organization}/changes", get(changes::list))
         .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
@@ -127,8 +129,11 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/people", get(organization::people))
         .route("/app/{organization}/people/{name}", get(user::show).post(user::decide))
         .route("/app/{organization}/policies", get(organization::policies))
-        .route("/app/{organization}/workspaces/{workspace}", get(workspace::show))
-        .route("/app/{organization}/workspaces/{workspace}/runs", get(workspace::show).post(workspace::start))
+        .route("/app/{organization}/workspaces/{workspace}", get(workspace_overview::show))
+        .route(
+            "/app/{organization}/workspaces/{workspace}/runs",
+            get(workspace::show).post(workspace_overview::start),
+        )
         .route("/app/{organization}/workspaces/{workspace}/state", get(state::show).post(state::roll_back))
         .route("/app/{organization}/workspaces/{workspace}/governance", get(governance::show))
         .route("/app/{organization}/workspaces/{workspace}/state/resource", get(resource::show))

@@ -26,13 +26,9 @@ impl OverrideForm {
         Ok(Self { choices, all, commits: commits.unwrap_or_default() })
     }
 
-    /// The failures that only other users can override. A wait names them in its remedy.
-    pub(crate) fn of_others(&self, run: &Run) -> Vec<&RunOverride> {
-        let is_wait = |one: &RunOverride| run.wait_reasons().iter().any(|wait| wait.code == one.code);
-        self.all
-            .iter()
-            .filter(|one| one.refusal.is_some() && !one.permitted.is_empty() && !is_wait(one))
-            .collect()
+    /// What only other users can override.
+    pub(crate) fn of_others(&self) -> Vec<&RunOverride> {
+        self.all.iter().filter(|one| one.refusal.is_some() && !one.permitted.is_empty()).collect()
     }
 
     /// Whether a choice also confirms the plan.

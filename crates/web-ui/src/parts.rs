@@ -7,7 +7,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use client::{Run, Stage, Tone};
 use jiff::Timestamp;
-use wire::{ExecutedStep, PlanCounts, RunState};
+use wire::{ChangeSummary, ExecutedStep, PlanCounts, RunState, Turn};
 
 /// Renders a `<time>` element, which the script converts to a relative time.
 pub(crate) struct TimeElement(Timestamp);
@@ -47,7 +47,7 @@ pub(crate) struct StateBadge<'r> {
 impl HtmlSafe for StateBadge<'_> {}
 
 pub(crate) fn state(run: &Run) -> StateBadge<'_> {
-    StateBadge { tone: tone(run.tone()), name: run.state_label() }
+    StateBadge { tone: tone(run.tone()), name: run.status_label() }
 }
 
 pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateBadge<'n> {
@@ -101,12 +101,39 @@ pub(crate) const fn tone(tone: Tone) -> &'static str {
     }
 }
 
+/// The CSS class for whose turn it is.
+pub(crate) const fn turn(turn: Turn) -> &'static str {
+    match turn {
+        Turn::You | Turn::Others => "waits",
+        Turn::Problem => "bad",
+        Turn::Done => "plain",
+        _ => "works",
+    }
+}
+
+/// A message of the daemon, with the parts in backticks as code.
+#[derive(Template)]
+#[template(
+    source = "{% for part in message.split('`') %}{% if loop.index0 % 2 == 1 %}<code>{{ part }}</code>{% else %}{{ part }}{% endif %}{% endfor %}",
+    ext = "html"
+)]
+pub(crate) struct WithCode<'m> {
+    message: &'m str,
+}
+
+impl HtmlSafe for WithCode<'_> {}
+
+pub(crate) const fn with_code(message: &str) -> WithCode<'_> {
+    WithCode { message }
+}
+
 /// Names who can take an action: `ada or grace can`.
 pub(crate) fn who_can(users: &[String]) -> String {
     const MAX_NAMED: usize = 5;
-    let mut named = Vec::from_iter(users.iter().take(MAX_NAMED).cloned());
-    named.extend((users.len() > MAX_NAMED).then(|| text::count(users.len() - MAX_NAMED, "other")));
-    format!("{} can", if named.is_empty() { "no one".to_owned() } else { text::listed(&named, "or") })
+    format!(
+        "{} can",
+        if users.is_empty() { "no one".to_owned() } else { text::some_listed(users, MAX_NAMED, "or") }
+    )
 }
 
 /// Encodes query parameters, without the empty ones.
@@ -130,10 +157,14 @@ pub(crate) fn passed(policies: usize) -> String {
     }
 }
 
-/// A run's title: the first line of its message, or else its ID.
-pub(crate) fn title(run: &Run) -> &str {
-    let line = run.message.lines().next().unwrap_or_default().trim();
-    if line.is_empty() { &run.id } else { line }
+/// A run's title.
+pub(crate) fn title(run: &Run) -> String {
+    lifecycle::wire::title(&run.message, by(run))
+}
+
+/// A change's title.
+pub(crate) fn change_title(change: &ChangeSummary) -> String {
+    lifecycle::wire::title(&change.title, &change.created_by)
 }
 
 /// The user who queued a run. For the daemon's runs, the author of the pull request or the commit.

@@ -15,6 +15,10 @@ const PRELOADED_BLOCKS: usize = 25;
 /// In a list of so few blocks, short creations and destructions start open too.
 const FEW_BLOCKS: usize = 10;
 const FEW_ROWS: usize = 30;
+/// The old values of a destroyed resource would push the other destructions out of view.
+const FEW_DESTROYED_ROWS: usize = 5;
+/// A plan with more changes than this has a filter.
+pub(crate) const FILTERED_FROM: usize = 5;
 /// Further addresses of a repeated edit are folded.
 const NAMED_ADDRESSES: usize = 3;
 
@@ -116,7 +120,8 @@ impl Plans<'_> {
         };
         let rows = block.lines.as_ref().map(|_| block.rows(self.names));
         let is_edit = block.kind != StepKind::Drift && block.action.has_both_sides();
-        let is_short = |rows: &Vec<Row>| listed_with <= FEW_BLOCKS && (1..=FEW_ROWS).contains(&rows.len());
+        let few = if block.action == Action::Destroy { FEW_DESTROYED_ROWS } else { FEW_ROWS };
+        let is_short = |rows: &Vec<Row>| listed_with <= FEW_BLOCKS && (1..=few).contains(&rows.len());
         let mut listed = block.listed(self.names);
         let only = if listed.len() == 1 { listed.pop() } else { None };
         let scope = if block.kind == StepKind::Drift { block.scope(self.names) } else { String::new() };

@@ -4,21 +4,20 @@ use askama::Template;
 use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{CheckedPolicy, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEvent, Stage};
+use client::{CheckedPolicy, Client, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEvent, Stage};
 use jiff::Timestamp;
 use lifecycle::{Progress, State};
 use review::Review;
 use serde::Deserialize;
 use serde_json::Value;
 use text::terminal;
-use wire::{ExecutedStep, PolicyResult, RunEventAttributes, TaskResult};
+use wire::{ExecutedStep, NextStep, Offer, PolicyResult, RunEventAttributes, TaskResult};
 
 use crate::frame::{Layout, page};
 use crate::log::Excerpt;
 use crate::overrides::OverrideForm;
 use crate::plan::{PlanQuery, PlanView};
 use crate::problem::{Problem, Result};
-use crate::remedies::{Remedies, Wait};
 use crate::run_actions::AvailableActions;
 use crate::run_path::RunPath;
 use crate::session::CurrentUser;
@@ -89,15 +88,15 @@ struct RunPage {
     overrides: OverrideForm,
     approvals: Option<wire::RunApprovals>,
     origin: wire::RunOrigin,
-    waits: Vec<Wait>,
-    /// The users whose confirmation the plan needs.
-    confirmers: Vec<String>,
+    next: NextStep,
     can_retry: bool,
     review: Option<Review>,
     /// Whether the plan's log stands in for its review.
     is_unreviewable: bool,
     plan: PlanView,
     failed_policies: Vec<PolicyRow>,
+    /// The advisory policies that failed, which stop nothing.
+    advisories: Vec<PolicyRow>,
     passed_policies: Vec<PolicyRow>,
     moments: Vec<TimelineEntry>,
     tabs: Vec<LogTab>,
@@ -158,33 +157,26 @@ async fn render(
         None => Vec::new(),
     };
     let policies = checks.iter().flat_map(policies);
-    let (passed_policies, failed_policies) = policies.partition(|policy| policy.class == "good");
+    let (passed_policies, failed_policies): (_, Vec<_>) = policies.partition(|policy| policy.class == "good");
+    let (advisories, failed_policies) =
+        failed_policies.into_iter().partition(|policy| policy.class == "waits");
     let has_waiting_plan = run.state().is_some_and(State::has_waiting_plan);
     let approvals = if has_waiting_plan { client.approvals(id).await.ok() } else { None };
-    let (overrides, origin) = futures::try_join!(OverrideForm::of(client, &run), client.run_origin(id))?;
-    let decision = AvailableActions::of(&run, review.as_ref(), Timestamp::now());
-    let decision = decision.with_approvals(&run, approvals.as_ref(), &visitor.name);
-    let needs_names = decision.others.is_some() || !run.wait_reasons().is_empty();
-    let permitted = if needs_names { here.permitted_users(&workspace.id).await? } else { Default::default() };
-    let remedies = Remedies {
-        client: &here,
-        user: &visitor.name,
-        place: &place,
-        run: &run,
-        workspace: &workspace,
-        actions: &decision,
-        overrides: &overrides.all,
-        approvals: approvals.as_ref(),
-        permitted: &permitted,
-    };
-    let moments = moments(&events, &origin.cause);
+    let (overrides, origin, next) =
+        futures::try_join!(OverrideForm::of(client, &run), client.run_origin(id), next_step(client, &run))?;
+    let has_confirmed =
+        approvals.as_ref().is_some_and(|approvals| approvals.confirmed_by.contains(&visitor.name));
+    let decision = AvailableActions::of(&run, review.as_ref(), has_confirmed, Timestamp::now());
+    let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
+    let moments = moments(&events, is_automatic.then_some(&origin.cause));
     let page_of = RunPage {
-        waits: Box::pin(remedies.waits()).await?,
-        confirmers: remedies.confirmers(),
+        next,
+        advisories,
         overrides,
         origin,
         tasks: stages.iter().flat_map(|stage| &stage.results).map(task).collect(),
-        frame: Layout::new(visitor, &place.organization, "workspaces"),
+        // The next step names the freeze that concerns this run.
+        frame: Layout { freezes: Vec::new(), ..Layout::new(visitor, &place.organization, "workspaces") },
         spans: spans(&run, Timestamp::now()),
         progress: crate::progress::section(client, &run, &place).await,
         decision,
@@ -204,6 +196,17 @@ async fn render(
         notice,
     };
     page(&page_of)
+}
+
+/// The form of a confirmation identifies the warnings of `run`, so it must show those, and not ones that were read later.
+async fn next_step(client: &Client, run: &Run) -> Result<NextStep, ClientError> {
+    let mut next = client.next_step(&run.id).await?;
+    next.warnings = run.next_step().map_or_else(|| run.warnings(), |own| own.warnings.clone());
+    if next.offer.is_some_and(Offer::confirms) && !run.can_confirm() {
+        // The plan finished between the two requests, so the page does not have it yet.
+        next.offer = None;
+    }
+    Ok(next)
 }
 
 /// Returns the log tabs, and the log tail of the `wanted` stage, by default the latest.
@@ -233,16 +236,14 @@ fn checks_policies(run: &Run) -> bool {
     }
 }
 
-/// Converts run events to timeline entries. `cause` is why the run was queued.
-fn moments(events: &[RunEvent], cause: &str) -> Vec<TimelineEntry> {
-    let moment = |event: &RunEvent| TimelineEntry {
+/// Converts run events to timeline entries. `cause` is why the daemon queued the run, if it did.
+fn moments(events: &[RunEvent], cause: Option<&String>) -> Vec<TimelineEntry> {
+    let moment = |(index, event): (usize, &RunEvent)| TimelineEntry {
         at: event.created_at,
-        what: match event.description.as_str() {
-            "" => event.action.to_string(),
-            text if text.strip_prefix("Queued by ") == Some(lifecycle::access::DAEMON) => {
-                format!("Queued: {cause}")
-            }
-            text => text.to_owned(),
+        what: match (cause, event.description.as_str()) {
+            (Some(cause), _) if index == 0 => format!("Queued: {cause}"),
+            (_, "") => event.action.to_string(),
+            (_, text) => text.to_owned(),
         },
         badge: match &*event.action {
             RunEventAttributes::APPROVED => Some(("good", "Approval")),
@@ -252,7 +253,7 @@ fn moments(events: &[RunEvent], cause: &str) -> Vec<TimelineEntry> {
         },
         comment: event.comment.clone(),
     };
-    events.iter().map(moment).collect()
+    events.iter().enumerate().map(moment).collect()
 }
 
 fn task(result: &TaskResult) -> TaskRow {
@@ -328,6 +329,41 @@ impl RunPage {
         let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
         let auto_apply = self.run.auto_apply.then_some("auto-apply");
         facts.chain(self.run.options.modes()).chain(auto_apply).collect::<Vec<_>>().join(", ")
+    }
+
+    fn offers(&self, offer: Offer) -> bool {
+        self.next.offer == Some(offer)
+    }
+
+    fn starts_apply(&self) -> bool {
+        self.offers(Offer::Apply) || self.offers(Offer::ApproveAndApply)
+    }
+
+    fn has_waiting_plan(&self) -> bool {
+        self.run.state().is_some_and(State::has_waiting_plan)
+    }
+
+    /// The stages that the run has yet to reach.
+    fn stages_ahead(&self) -> Vec<Stage> {
+        [Stage::Plan, Stage::Apply]
+            .into_iter()
+            .filter(|stage| self.run.progress(*stage) == Progress::Ahead)
+            .collect()
+    }
+
+    /// Whether a rule counts every confirmation so far.
+    fn are_all_approvals(&self) -> bool {
+        let rules = || self.approvals.iter().flat_map(|approvals| &approvals.rules);
+        self.origin.approvers.iter().all(|user| rules().any(|rule| rule.approved_by.contains(user)))
+    }
+
+    /// Whether a run task has not passed, which matters more than the plan.
+    fn has_open_task(&self) -> bool {
+        self.tasks.iter().any(|task| task.class != "good")
+    }
+
+    fn reviewed(&self) -> Option<&wire::ReviewedPlan> {
+        self.run.signalbox.commit.as_ref()?.reviewed.as_ref()
     }
 
     fn retry_obstacle(&self) -> Option<String> {

@@ -1,20 +1,18 @@
-//! Determines which actions the run page offers.
+//! The actions of the run page besides the next step, and what a confirmation would destroy.
 
 use client::Run;
 use jiff::Timestamp;
-use lifecycle::catalog::{BlockerKind, REPOSITORY_UNREACHABLE};
 use review::{Action, Review};
 
 use crate::plan::addresses;
 
 /// The maximum number of destroyed resources listed in the confirmation dialog.
 const MAX_LISTED_DESTROYS: usize = 50;
+/// How many of them are named beside the next step.
+const MAX_NAMED_IN_STEP: usize = 4;
 
 /// The run actions currently available to the user.
 pub(crate) struct AvailableActions {
-    pub(crate) confirm: bool,
-    /// Whether a confirmation would only be recorded, and not start the apply.
-    pub(crate) is_deferred: bool,
     pub(crate) withdraw: bool,
     pub(crate) discard: bool,
     pub(crate) replan: bool,
@@ -28,27 +26,11 @@ pub(crate) struct AvailableActions {
     pub(crate) more_destroyed: usize,
     pub(crate) forgotten: Vec<String>,
     pub(crate) more_forgotten: usize,
-    /// Describes who must act, if this user cannot.
-    pub(crate) others: Option<&'static str>,
 }
 
 impl AvailableActions {
-    /// Adjusts the actions to the confirmations that are recorded.
-    pub(crate) fn with_approvals(
-        self,
-        run: &Run,
-        approvals: Option<&wire::RunApprovals>,
-        user: &str,
-    ) -> Self {
-        let Some(approvals) = approvals else { return self };
-        let withdraw = run.actions.is_confirmable && approvals.confirmed_by.iter().any(|other| other == user);
-        let is_deferred = approvals.needs_others_than(user)
-            || run.wait_reason(BlockerKind::Freeze).is_some()
-            || run.signalbox.wait_reasons.iter().any(|reason| reason.code == REPOSITORY_UNREACHABLE.code);
-        Self { confirm: self.confirm && approvals.is_for_caller(), is_deferred, withdraw, ..self }
-    }
-
-    pub(crate) fn of(run: &Run, review: Option<&Review>, now: Timestamp) -> Self {
+    /// `has_confirmed` is whether the user's own confirmation is recorded.
+    pub(crate) fn of(run: &Run, review: Option<&Review>, has_confirmed: bool, now: Timestamp) -> Self {
         let (can, may) = (run.actions, run.permissions);
         let listed =
             |has| review.map(|review| addresses(review, has, MAX_LISTED_DESTROYS)).unwrap_or_default();
@@ -61,9 +43,7 @@ impl AvailableActions {
         let can_kill = run.is_canceling() && may.can_force_cancel;
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {
-            confirm: run.can_confirm(),
-            is_deferred: false,
-            withdraw: false,
+            withdraw: can.is_confirmable && has_confirmed,
             discard: can.is_discardable && may.can_discard,
             replan: can.is_discardable && may.can_discard && !run.plan_only,
             cancel: can.is_cancelable && may.can_cancel,
@@ -74,19 +54,22 @@ impl AvailableActions {
             more_destroyed,
             forgotten,
             more_forgotten,
-            others: run.waits_for_others(),
         }
     }
 
-    /// Whether there is any action or notice to show.
-    pub(crate) fn is_any(&self) -> bool {
-        self.confirm
-            || self.withdraw
-            || self.discard
-            || self.cancel
-            || self.force_cancel
-            || self.force_cancel_from.is_some()
-            || self.others.is_some()
+    /// What the plan destroys and what it forgets: each with a phrase, the first addresses, and the number of the others.
+    pub(crate) fn losses(&self) -> Vec<(String, &[String], usize)> {
+        let destroys = format!("It destroys {}", text::count(self.destroys(), "resource"));
+        let all_forgotten = self.forgotten.len() + self.more_forgotten;
+        let forgets = format!("It removes {} from the state", text::count(all_forgotten, "resource"));
+        [(destroys, &self.destroyed, self.destroys()), (forgets, &self.forgotten, all_forgotten)]
+            .into_iter()
+            .filter(|(.., count)| *count > 0)
+            .map(|(phrase, addresses, count)| {
+                let named = &addresses[..addresses.len().min(MAX_NAMED_IN_STEP)];
+                (phrase, named, count - named.len())
+            })
+            .collect()
     }
 
     /// The number of resources that the plan destroys.

@@ -68,7 +68,7 @@ impl RunQuery {
     pub(crate) fn sort(&self, runs: &mut [Run]) {
         runs.sort_by(|one, other| {
             let order = match self.order().trim_start_matches('-') {
-                "state" => one.state_label().cmp(other.state_label()),
+                "state" => one.status_label().cmp(other.status_label()),
                 "plan" => one.plan_counts().cmp(&other.plan_counts()),
                 "user" => by(one).cmp(by(other)),
                 _ => one.created_at.cmp(&other.created_at),

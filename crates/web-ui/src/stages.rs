@@ -72,11 +72,11 @@ pub(crate) enum Phase {
 impl Phase {
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Self::Queued => "Queued",
+            Self::Queued => "Pending",
             Self::Plan => "Plan",
             Self::PolicyCheck => "Policy check",
             Self::Waiting => "Waiting for a user",
-            Self::ApplyQueued => "Queued for apply",
+            Self::ApplyQueued => "Waiting to apply",
             Self::Apply => "Apply",
         }
     }
@@ -175,11 +175,11 @@ mod tests {
 
     #[test]
     fn phase_durations_follow_timestamps() {
-        assert_eq!(rendered(State::Pending, false, &[], 7), ["Queued 7s …"]);
+        assert_eq!(rendered(State::Pending, false, &[], 7), ["Pending 7s …"]);
         let planned = [("plan-queued-at", 1), ("planning-at", 2), ("planned-at", 12)];
         assert_eq!(
             rendered(State::NeedsConfirmation, false, &planned, 72),
-            ["Queued 2.0s", "Plan 10s", "Waiting for a user 1m00s …"]
+            ["Pending 2.0s", "Plan 10s", "Waiting for a user 1m00s …"]
         );
         let mut applied = planned.to_vec();
         applied.extend([
@@ -191,7 +191,7 @@ mod tests {
         ]);
         assert_eq!(
             rendered(State::Applied, true, &applied, 1000),
-            ["Queued 2.0s", "Plan 10s", "Policy check 3.0s", "Waiting for a user 1m00s", "Apply 5.0s"]
+            ["Pending 2.0s", "Plan 10s", "Policy check 3.0s", "Waiting for a user 1m00s", "Apply 5.0s"]
         );
         let failed = [("planning-at", 0), ("errored-at", 3)];
         assert_eq!(rendered(State::PlanErrored(Stage::Plan), false, &failed, 1000), ["Plan failed 3.0s"]);

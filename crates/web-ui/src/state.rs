@@ -34,10 +34,10 @@ struct StatePage {
     backend: Option<String>,
 }
 
-struct Output {
-    name: String,
+pub(crate) struct Output {
+    pub(crate) name: String,
     /// `None` for a sensitive output.
-    value: Option<String>,
+    pub(crate) value: Option<String>,
 }
 
 impl From<StateOutput> for Output {
@@ -49,7 +49,7 @@ impl From<StateOutput> for Output {
 }
 
 /// Like [`unless_hidden`], but also tolerates an invalid state, because this page offers the rollback.
-fn unless_invalid<T>(
+pub(crate) fn unless_invalid<T>(
     read: Result<Option<T>, ClientError>,
     why: &mut Option<String>,
 ) -> Result<Option<T>, ClientError> {
@@ -69,7 +69,7 @@ pub(crate) async fn show(
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
     let versions = unless_hidden(client.state_history(&head.workspace.id).await)?;
-    let backend = head.workspace.signalbox.state_kept_by.clone().filter(|by| by != "signalbox");
+    let backend = head.backend().map(str::to_owned);
     let addresses = match backend {
         Some(_) => unless_hidden(client.known_addresses(&head.workspace.id).await)?,
         None => unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?,

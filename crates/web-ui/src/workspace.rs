@@ -1,10 +1,9 @@
-//! A workspace: its queue, its history and its variables.
+//! A workspace's runs and variables.
 
 use askama::Template;
-use axum::extract::{Form, Path, Query};
-use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{ClientError, Run};
+use axum::extract::{Path, Query};
+use axum::response::Html;
+use client::Run;
 use jiff::Timestamp;
 
 use wire::{Variable, VariableSet};
@@ -56,16 +55,7 @@ pub(crate) async fn show(
     Path(place): Path<WorkspacePath>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    render(&visitor, &place, query, StartForm::default()).await
-}
-
-async fn render(
-    visitor: &CurrentUser,
-    place: &WorkspacePath,
-    query: RunQuery,
-    start: StartForm,
-) -> Result<Html<String>> {
-    let (client, frame, head) = WorkspaceHeader::of(visitor, place, "runs").await?;
+    let (client, frame, head) = WorkspaceHeader::of(&visitor, &place, "runs").await?;
     let (filter, search) = query.criteria(Some(&head.workspace.id));
     let found = client.search_runs(&filter, &search, query.page_number(), PAGE_SIZE).await?;
     let pages = PageLinks::of(&found, |page| {
@@ -75,7 +65,7 @@ async fn render(
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
     query.sort(&mut history);
-    page(&WorkspacePage { frame, head, queue, history, bars, pages, query, start })
+    page(&WorkspacePage { frame, head, queue, history, bars, pages, query, start: StartForm::default() })
 }
 
 /// The height of the chart, in pixels.
@@ -108,35 +98,13 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
         let parts: Vec<_> = all.iter().map(|span| format!("{} {}", span.part.name(), span.took())).collect();
         Bar {
             run: run.id.clone(),
-            title: format!("{}: {}. {}", run.state_label(), crate::parts::title(run), parts.join(", ")),
+            title: format!("{}: {}. {}", run.status_label(), crate::parts::title(run), parts.join(", ")),
             tone: crate::parts::tone(run.tone()),
             x: index * 14,
             pieces,
         }
     };
     spans.iter().enumerate().map(bar).collect()
-}
-
-pub(crate) async fn start(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
-    Form(start): Form<StartForm>,
-) -> Result<Response> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
-    match client.create_run(&workspace.id, &start.run()).await {
-        Ok(run) => Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)).into_response()),
-        Err(error @ (ClientError::Invalid(_) | ClientError::Conflict(_) | ClientError::Server { .. })) => {
-            let start = StartForm { refusal: Some(error.to_string()), ..start };
-            let status = if matches!(error, ClientError::Conflict(_)) {
-                StatusCode::CONFLICT
-            } else {
-                StatusCode::UNPROCESSABLE_ENTITY
-            };
-            Ok((status, render(&visitor, &place, RunQuery::default(), start).await?).into_response())
-        }
-        Err(error) => Err(error.into()),
-    }
 }
 
 #[derive(Template)]

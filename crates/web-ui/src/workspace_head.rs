@@ -1,6 +1,7 @@
 //! The path parameters, header and permission checks shared by all workspace pages.
 
 use client::{Client, LockedBy, Workspace};
+use lifecycle::access::{Action, needed_to_unlock};
 use serde::Deserialize;
 use wire::{AutoApplyPause, BranchStatus, Interruption, Project, WorkspaceNotice, WorkspaceSource};
 
@@ -35,12 +36,6 @@ impl WorkspacePath {
 
 pub(crate) fn workspace_path(organization: &str, workspace: &str) -> String {
     format!("/app/{organization}/workspaces/{workspace}")
-}
-
-/// Whether the user can release the lock without force.
-pub(crate) fn can_unlock(workspace: &Workspace, user: &str) -> bool {
-    workspace.permissions.can_unlock
-        && matches!(&workspace.locked_by, Some(LockedBy::User(by)) if by == user || by == lifecycle::access::DAEMON)
 }
 
 /// The header of every workspace page.
@@ -121,8 +116,15 @@ impl WorkspaceHeader {
         }
     }
 
+    /// Whether the user can release the lock without force.
     pub(crate) fn can_unlock(&self, user: &str) -> bool {
-        can_unlock(&self.workspace, user)
+        self.workspace.permissions.can_unlock
+            && self.locked_by().is_some_and(|holder| needed_to_unlock(holder, user) == Action::Lock)
+    }
+
+    /// The type of the configuration's own backend, if that stores the state.
+    pub(crate) fn backend(&self) -> Option<&str> {
+        self.workspace.signalbox.state_kept_by.as_deref().filter(|by| *by != "signalbox")
     }
 
     pub(crate) fn source(&self) -> String {

@@ -1,16 +1,14 @@
 //! The workspace list, which by default starts with those that need attention.
 
-use std::collections::BTreeMap;
-
 use askama::Template;
 use axum::extract::{Path, Query};
-use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use axum::response::Html;
 use client::{LabeledWorkspace, Page, WorkspaceFilter};
 use lifecycle::{State, wire as status};
 use serde::Deserialize;
 use wire::{Project, WorkspaceCounts};
 
-use crate::frame::{Layout, frame_of, page};
+use crate::frame::{Layout, page};
 use crate::parts::PageLinks;
 use crate::problem::Result;
 use crate::session::CurrentUser;
@@ -259,32 +257,6 @@ pub(crate) async fn list(
         workspaces,
         pages,
     })
-}
-
-#[derive(Template)]
-#[template(path = "organizations.html")]
-struct OrganizationsPage {
-    frame: Layout,
-    organizations: BTreeMap<String, WorkspaceCounts>,
-}
-
-/// The home page. Lists the organizations, or redirects to the workspaces of the only one.
-pub(crate) async fn home(visitor: CurrentUser) -> Result<Response> {
-    let names = visitor.client.organizations().await?;
-    if let [one] = names.as_slice() {
-        return Ok(Redirect::to(&format!("/app/{one}/workspaces")).into_response());
-    }
-    let mut organizations = BTreeMap::new();
-    for name in names {
-        let counts = visitor.client.in_organization(&name).workspace_counts().await?;
-        organizations.insert(name, counts);
-    }
-    Ok(page(&OrganizationsPage { frame: frame_of(&visitor, "organizations"), organizations })?
-        .into_response())
-}
-
-pub(crate) async fn of_organization(Path(organization): Path<String>) -> Redirect {
-    Redirect::to(&format!("/app/{organization}/workspaces"))
 }
 
 #[cfg(test)]

@@ -187,6 +187,23 @@ impl ChangeRun {
         crate::WaitReason::summary(&self.wait_reasons, &self.state_name)
     }
 
+    /// The caller's next step, if the run waits.
+    pub fn next_step(&self) -> Option<&crate::NextStep> {
+        crate::WaitReason::next_step_of(&self.wait_reasons)
+    }
+
+    /// Like [`Self::state_label`], but a stage that waits for a slot or an agent is `Queued`.
+    pub fn status_label(&self) -> &str {
+        self.next_step().map_or(self.state_label(), |step| &step.status)
+    }
+
+    /// One sentence about a run that waits for more than a confirmation.
+    pub fn wait_sentence(&self) -> Option<String> {
+        let waits_for = self.waits_for.as_ref()?;
+        // The run's remarks have the warnings.
+        Some(self.next_step().map_or_else(|| format!("Waiting for {waits_for}."), |step| step.with_notes()))
+    }
+
     /// Whether the plan needs no further confirmation, and waits for something else.
     pub fn is_confirmed(&self) -> bool {
         self.wait_reasons.iter().any(|reason| reason.is_confirmed)

@@ -42,8 +42,18 @@ pub struct ApprovalRule {
 }
 
 impl ApprovalRule {
-    /// The rule in words: `2 approvals from dba, for plans that delete aws_db_instance.*`.
+    /// The rule in words, with who may override it.
     pub fn description(&self) -> String {
+        let teams = if self.override_teams.is_empty() {
+            "no one".to_owned()
+        } else {
+            text::listed(&self.override_teams, "or")
+        };
+        format!("{}; {teams} may override it", self.requirement())
+    }
+
+    /// What the rule asks for: `2 approvals from dba, for plans that delete aws_db_instance.*`.
+    pub fn requirement(&self) -> String {
         let any = |names: &[String], otherwise: &str| match names {
             [] => otherwise.to_owned(),
             names => text::listed(names, "or"),
@@ -56,7 +66,7 @@ impl ApprovalRule {
         };
         let (count, teams) =
             (text::count(self.count, "approval"), any(&self.teams, "any user who may apply"));
-        format!("{count} from {teams}, for {plans}; {} may override it", any(&self.override_teams, "no one"))
+        format!("{count} from {teams}, for {plans}")
     }
 }
 

@@ -29,6 +29,7 @@ mod assessment;
 mod audit;
 mod body;
 mod change;
+mod change_step;
 mod config;
 mod configuration_version;
 mod controls;
@@ -47,6 +48,7 @@ mod oauth_client;
 mod organization;
 mod origin;
 mod overrides;
+mod overview;
 mod page;
 mod policy;
 mod policy_check;
@@ -115,6 +117,7 @@ pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSett
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use governance::{ApprovalRule, Governance, PermittedUsers};
 pub use identity::{IdentityKey, KeyRotation};
+pub use lifecycle::next_step::{NextStep, Offer, Turn};
 pub use limits::WorkspaceLimits;
 pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
 pub use new_run::{CreateRun, NewRun, RunExtras};
@@ -132,6 +135,7 @@ pub use organization::{
 };
 pub use origin::RunOrigin;
 pub use overrides::{EarlierRun, NewOverride, RunOverride};
+pub use overview::{Overview, OverviewItem, OverviewList};
 pub use page::{Meta, PageLinks, Pagination};
 pub use policy::{
     ConfiguredPolicySet, Enforcement, Policy, PolicyAttributes, PolicyRelationships, PolicySet,

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 
 use jiff::Timestamp;
-use lifecycle::catalog::Description;
+use lifecycle::catalog::{self, Description};
 use lifecycle::confirmation::Reason;
+use lifecycle::next_step::NextStep;
 use lifecycle::readiness::Readiness;
 use lifecycle::{PlanOptions, State, wire as status};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -242,6 +243,9 @@ pub struct WaitReason {
     /// What to display in place of the state's name, such as `Confirmed, frozen`. All reasons of a run agree.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state_label: Option<String>,
+    /// The caller's next step. Only a run's first reason has it, and it names no users who merely have a permission.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_step: Option<Box<NextStep>>,
 }
 
 /// A warning about a plan.
@@ -276,21 +280,31 @@ impl WaitReason {
             cleared_by: description.cleared_by.as_str().to_owned(),
             is_confirmed: readiness.is_confirmed,
             state_label: state_label.map(str::to_owned),
+            next_step: None,
         };
         readiness.all(run, workspace).map(reason).collect()
     }
 
+    /// The next step that a run's reasons carry.
+    pub fn next_step_of(reasons: &[Self]) -> Option<&NextStep> {
+        reasons.first()?.next_step.as_deref()
+    }
+
+    /// Words a run's next step for a list, with its first warning or note. `waits_for` stands in with an older daemon.
+    pub fn sentence(reasons: &[Self], waits_for: &str) -> String {
+        let Some(step) = Self::next_step_of(reasons) else { return format!("Waiting for {waits_for}.") };
+        let detail = step.warnings.iter().chain(&step.notes).next();
+        detail.map_or_else(|| step.sentence.clone(), |detail| format!("{} {detail}", step.sentence))
+    }
+
     /// Whether it is a failure in another workspace, which holds the run.
     pub fn is_hold(&self) -> bool {
-        use lifecycle::catalog::BlockerKind::{DownstreamFailed, UpstreamFailed, UpstreamHook};
-        [UpstreamFailed, UpstreamHook, DownstreamFailed]
-            .iter()
-            .any(|kind| kind.description().code == self.code)
+        catalog::is_hold(&self.code)
     }
 
     /// The display name of a run's state, which also shows a hold among its reasons.
     pub fn label<'a>(reasons: &[Self], state_name: &'a str) -> &'a str {
-        if reasons.iter().any(Self::is_hold) { "Pending (held)" } else { state_name }
+        if reasons.iter().any(Self::is_hold) { catalog::HELD } else { state_name }
     }
 
     /// Like [`Self::label`], but also shows missing approvals, and a confirmation that waits.

@@ -17,8 +17,12 @@ esac"#;
 
 /// Starts a daemon with a workspace for each environment. Their plans must not be applied.
 pub fn start() -> World {
-    let add = |setup: Setup, name: &&str| setup.workspace_with_script(name, terraform::SIMPLE, SCRIPT);
-    ENVIRONMENTS.iter().fold(Setup::new(), add).start()
+    ENVIRONMENTS.into_iter().fold(Setup::new(), workspace).start()
+}
+
+/// Adds a workspace that replays what [`select`] chooses.
+pub fn workspace(setup: Setup, name: &str) -> Setup {
+    setup.workspace_with_script(name, terraform::SIMPLE, SCRIPT)
 }
 
 /// Makes the workspace's next plan that of a recording, such as `default-tag/dev`.

@@ -6,6 +6,7 @@ mod changes;
 mod commands;
 mod config_file;
 mod effective;
+mod home;
 mod identity;
 mod overrides;
 mod pages;

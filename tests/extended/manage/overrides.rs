@@ -10,7 +10,7 @@ crate::for_each_obstacle!(overrides);
 async fn overrides(scene: &str) {
     let obstacle = Obstacle::of(scene).await;
     let Obstacle { world, run, code, earlier, .. } = &obstacle;
-    let shown = ok(world, &format!("run show {}", run.id));
+    let shown = ok(world, &format!("run show {} --verbose", run.id));
     assert!(shown.contains(&format!("{} {code} --reason TEXT", run.id)), "{shown}");
     assert!(shown.contains(&format!("Overrides\n  {code}  ")), "{shown}");
 

@@ -43,7 +43,7 @@ async fn confirmed_plan_in_freeze_asks_for_nothing() {
     fails(&world, "operator", "change confirm latest --only a --yes", 1, "confirmed already");
 
     let html = page(&world, "operator", &format!("workspaces/a/runs/{}", run["id"].as_str().unwrap())).await;
-    assert!(html.contains("Confirmed, frozen") && !html.contains("Confirm…"), "{html}");
+    assert!(html.contains("Confirmed, frozen") && !html.contains("/apply\""), "{html}");
     for (tab, expected) in [("needs-somebody", [false, false, true]), ("under-way", [true, true, false])] {
         let html = page(&world, "operator", &format!("workspaces?show={tab}")).await;
         assert_eq!(["a", "b", "c"].map(|name| html.contains(&format!("workspaces/{name}\""))), expected);
@@ -124,7 +124,7 @@ async fn authors_are_named_and_owners_see_deadlocks() {
     assert!(text.contains("Needs Approval") && text.contains("Authors     operator"), "{text}");
     assert!(!text.contains("apply the plan"), "{text}");
     let html = page(&world, "operator", &format!("workspaces/net/runs/{}", run.id)).await;
-    assert!(html.contains("id=\"authors\">operator<") && !html.contains("Confirm…"), "{html}");
+    assert!(html.contains("id=\"authors\">operator<") && !html.contains("/apply\""), "{html}");
 
     assert!(ok(&world, "run waiting").contains(&format!("{} cannot get its approvals", run.id)));
     assert!(page(&world, "owner", "approvals").await.contains("Cannot get its approvals"));

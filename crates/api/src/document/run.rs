@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::confirmation::Reason;
 use lifecycle::id::RunEventId;
+use lifecycle::next_step::{Audience, NextStep, Situation};
 use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
@@ -161,7 +162,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),
             waits_for: readiness.waits_for(),
-            wait_reasons: wait_reasons(run, view.workspace, readiness),
+            wait_reasons: wait_reasons(run, view.workspace, readiness, view.reader, view.access),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),
@@ -175,10 +176,40 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
     }
 }
 
-/// Every reason why the run waits.
-pub(crate) fn wait_reasons(run: &Run, workspace: &str, readiness: &Readiness) -> Vec<wire::WaitReason> {
+/// Every reason why the run waits. The first has the next step of the `reader`, who has this `access`.
+pub(crate) fn wait_reasons(
+    run: &Run,
+    workspace: &str,
+    readiness: &Readiness,
+    reader: &str,
+    access: WorkspacePermissionSet,
+) -> Vec<wire::WaitReason> {
     let key = |warning: &Reason| text::hex(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
-    wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key)
+    let mut all = wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key);
+    if let Some(first) = all.first_mut() {
+        first.next_step = Some(Box::new(brief_step(run, readiness, reader, access)));
+    }
+    all
+}
+
+/// The next step for a list, in which looking up every user's permissions for every run would cost too much.
+pub(crate) fn brief_step(
+    run: &Run,
+    readiness: &Readiness,
+    name: &str,
+    access: WorkspacePermissionSet,
+) -> NextStep {
+    let audience = Audience { name, access, permitted: &|_| Vec::new() };
+    NextStep::of(run.state, Situation::of(run.state, readiness), readiness, audience)
+}
+
+/// The title of a run's change. It lacks the tag of an unrefreshed plan, because the change's other plans may be refreshed.
+pub(crate) fn title(run: &Run) -> String {
+    first_line(&run.options.message.replacen(watcher_rules::NOT_REFRESHED_TAG, "", 1))
+}
+
+pub(crate) fn first_line(text: &str) -> String {
+    text.trim().lines().next().unwrap_or_default().chars().take(300).collect()
 }
 
 fn trigger_reason(run: &Run) -> &'static str {

@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 
 use engine::ListedFreeze;
-use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::Action;
 use lifecycle::controls::Freeze;
 use lifecycle::id::ChangeId;
 use lifecycle::readiness::{Blocker, Readiness};
+use lifecycle::{OrganizationPermissionSet, State, Work};
 use store::{Run, Workspace};
 use wire::{Comment, EndedFreeze, NewConfirmation, NewFreeze, One, RuleStatus, RunApprovals, RunAttributes};
 
@@ -75,7 +75,7 @@ pub(super) async fn awaited(
     };
     let is_awaited =
         |readiness: &Readiness| readiness.awaits(&user.name) || is_owner && readiness.is_deadlocked();
-    Ok(Plain(waiting_plans(&on.reader, is_candidate, is_awaited, window).await?))
+    Ok(Plain(unfinished_runs(&on.reader, is_candidate, is_awaited, window).await?))
 }
 
 pub(super) const APPLIES_PARAMETERS: [Parameter; 1] =
@@ -95,19 +95,39 @@ pub(super) async fn frozen_applies(
             && readiness.ending.is_none()
             && freezes.reduce(|all, one| all && one) == Some(true)
     };
-    let is_visible = |_: &Run, workspace: &Workspace| on.reader.user.access(workspace).allows(Action::Read);
-    Ok(Plain(waiting_plans(&on.reader, is_visible, starts, Window::default()).await?))
+    let is_candidate = |run: &Run, workspace: &Workspace| {
+        run.state.has_waiting_plan() && on.reader.user.access(workspace).allows(Action::Read)
+    };
+    Ok(Plain(unfinished_runs(&on.reader, is_candidate, starts, Window::default()).await?))
 }
 
-/// Lists the waiting plans that pass both tests, oldest first.
-async fn waiting_plans(
+pub(super) const STARTED_PARAMETERS: [Parameter; 1] =
+    [Parameter::new("name", "The freeze's name. Without it, the applies in the workspaces of any freeze.")];
+
+pub(super) async fn started_applies(
+    on: OnDaemon,
+    request: AuthorizedRequest,
+) -> Result<Plain<Vec<RunApprovals>>> {
+    let name = request.query.get("name");
+    let is_covered = |readiness: &Readiness| {
+        readiness.controls.freezes.iter().any(|freeze| name.is_none_or(|name| name == freeze.name))
+    };
+    let is_candidate = |run: &Run, workspace: &Workspace| {
+        matches!(run.state, State::Applying(Work::Executing(_)))
+            && on.reader.user.access(workspace).allows(Action::Read)
+    };
+    Ok(Plain(unfinished_runs(&on.reader, is_candidate, is_covered, Window::default()).await?))
+}
+
+/// Lists the unfinished runs that pass both tests, oldest first.
+async fn unfinished_runs(
     Reader { api, user }: &Reader,
     is_candidate: impl Fn(&Run, &Workspace) -> bool,
     is_wanted: impl Fn(&Readiness) -> bool,
     Window { first, count }: Window,
 ) -> Result<Vec<RunApprovals>> {
     let mut runs = api.store().non_final_runs().await?;
-    runs.retain(|run| run.state.has_waiting_plan());
+    runs.retain(|run| run.plan.is_some());
     runs.sort_by_key(|run| run.seq);
     let workspaces =
         api.store().workspaces_with(&Vec::from_iter(runs.iter().map(|run| run.workspace))).await?;

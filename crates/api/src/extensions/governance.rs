@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use authz::Principal;
 use config::{ApprovalConfig, ChangeAction};
-use lifecycle::access::{Action, DAEMON};
+use lifecycle::access::{Action, needed_to_unlock};
 use lifecycle::id::OrganizationId;
 use store::{Object, PolicySet};
 use wire::{ApprovalRule, Governance, PermittedUsers};
@@ -75,11 +75,7 @@ pub(super) async fn permitted_users(
     let holder = workspace.lock.as_ref().map(|lock| lock.by.as_str());
     for user in authorizer.members(workspace.organization) {
         let access = authorizer.workspace_permissions(Principal::User(&user), &workspace);
-        let unlocks = if holder.is_some_and(|by| by == user || by == DAEMON) {
-            Action::Lock
-        } else {
-            Action::ForceUnlock
-        };
+        let unlocks = holder.map_or(Action::ForceUnlock, |holder| needed_to_unlock(holder, &user));
         let PermittedUsers { queue, apply, stop, unlock, .. } = &mut permitted;
         for (users, action) in
             [(queue, Action::QueueRun), (apply, Action::Apply), (stop, Action::Discard), (unlock, unlocks)]

@@ -3,14 +3,19 @@
 use std::collections::BTreeSet;
 
 use engine::repositories::Flow;
+use lifecycle::id::OrganizationId;
 use store::Visibility;
 use wire::Interruption;
 
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+use crate::reader::Reader;
 
 pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<Interruption>>> {
-    let InOrganization { reader, id, .. } = on;
+    Ok(Plain(visible(&on.reader, on.id).await?))
+}
+
+pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<Interruption>> {
     let mut all = Vec::new();
     for flow in [Flow::Pushes, Flow::Statuses] {
         let found = reader.api.watcher().interruptions(flow).await?;
@@ -30,5 +35,5 @@ pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Pla
         shown.only_statuses = flow == Flow::Statuses;
         (!shown.workspaces.is_empty()).then_some(shown)
     });
-    Ok(Plain(shown.collect()))
+    Ok(shown.collect())
 }

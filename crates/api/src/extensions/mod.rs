@@ -19,9 +19,11 @@ mod interruptions;
 mod limits;
 mod log;
 mod modules;
+mod next_step;
 mod one_workspace;
 mod origin;
 mod overrides;
+mod overview;
 mod policy_sets;
 mod progress;
 mod resource;
@@ -98,6 +100,10 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/agent-pools", OrganizationPermissionSet::SEE)
             .summary("Lists the agent pools of the config file and of the API, with their agents.")
             .to(agent_pools::list),
+        get("/api/signalbox/v1/organizations/{organization}/overview", Visible)
+            .summary("Lists what waits for the caller, what is running and queued, and what is broken, grouped by change.")
+            .parameters(&overview::PARAMETERS)
+            .to(overview::show),
         get("/api/signalbox/v1/organizations/{organization}/workspace-counts", Visible)
             .summary("Counts the workspaces by the status of their runs.")
             .to(workspace_counts::show),
@@ -135,6 +141,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/workspaces/{workspace}/permitted-users", Action::Read)
             .summary("Lists the users who may start, confirm and stop runs, or release the lock.")
             .to(governance::permitted_users),
+        get("/api/signalbox/v1/runs/{run}/next-step", Action::Read)
+            .summary("Says in one sentence what happens next to a run, and what the caller can do about it.")
+            .to(next_step::show),
         get("/api/signalbox/v1/runs/{run}/origin", Action::Read)
             .summary("Reads a run's cause, commit, authors, approvers and engine.")
             .to(origin::show),
@@ -210,6 +219,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Lists the confirmed plans whose applies start when a freeze ends.")
             .parameters(&controls::APPLIES_PARAMETERS)
             .to(controls::frozen_applies),
+        get("/api/signalbox/v1/freezes/started-applies", OrganizationPermissionSet::OWN)
+            .summary("Lists the applies that continue in a freeze's workspaces, because they had started.")
+            .parameters(&controls::STARTED_PARAMETERS)
+            .to(controls::started_applies),
         post("/api/signalbox/v1/freezes/actions/end", OrganizationPermissionSet::OWN)
             .summary("Ends a freeze that a user has started.")
             .conflicts()

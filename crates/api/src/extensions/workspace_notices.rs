@@ -1,19 +1,24 @@
 //! The workspaces that are held, or were removed from the config file and still have resources.
 
 use lifecycle::access::Action;
+use lifecycle::id::OrganizationId;
 use store::Workspace;
 use wire::WorkspaceNotice;
 
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+use crate::reader::Reader;
 
 pub(super) async fn list(on: InOrganization, _: AuthorizedRequest) -> Result<Plain<Vec<WorkspaceNotice>>> {
-    let InOrganization { reader, id, .. } = on;
+    Ok(Plain(visible(&on.reader, on.id).await?))
+}
+
+pub(super) async fn visible(reader: &Reader, id: OrganizationId) -> Result<Vec<WorkspaceNotice>> {
     let mut all = reader.api.store().held_or_orphaned().await?;
     all.retain(|workspace| {
         workspace.organization == id && reader.user.access(workspace).allows(Action::Read)
     });
-    Ok(Plain(all.iter().map(notice).collect()))
+    Ok(all.iter().map(notice).collect())
 }
 
 fn notice(workspace: &Workspace) -> WorkspaceNotice {

@@ -183,9 +183,9 @@ pub(crate) fn has_default_message(run: &store::Run) -> bool {
 
 fn default_message(source: &str) -> &'static str {
     match source {
-        REMOTE_BACKEND | CLOUD_BLOCK => "Queued manually using Terraform",
-        COMMAND_LINE => "Queued manually via the CLI",
-        _ => "Queued manually via the API",
+        REMOTE_BACKEND | CLOUD_BLOCK => lifecycle::wire::STOCK_MESSAGES[0],
+        COMMAND_LINE => lifecycle::wire::STOCK_MESSAGES[1],
+        _ => lifecycle::wire::STOCK_MESSAGES[2],
     }
 }
 

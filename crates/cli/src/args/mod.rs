@@ -125,9 +125,17 @@ pub enum Command {
     /// The link works once, and expires after ten minutes.
     #[command(alias = "page")]
     Open {
-        /// The workspace or the run ID whose page the link opens. Default: the list of workspaces
+        /// The workspace or the run ID whose page the link opens. Default: the home page
         #[arg(value_name = "WORKSPACE|RUN", add = ArgValueCompleter::new(complete::workspaces))]
         target: Option<String>,
+    },
+    /// Show what waits for you, what is running, and what is broken
+    ///
+    /// Prints the same as the web UI's home page. The runs of one push, pull request or command are listed together.
+    Status {
+        /// List up to 500 items under each heading, instead of 10
+        #[arg(long)]
+        all: bool,
     },
     /// Print your user name, your teams and the daemon's address
     Whoami,

@@ -45,6 +45,9 @@ pub(crate) enum RunCommand {
         run: RunArg,
         #[command(flatten)]
         view: super::change::ViewArgs,
+        /// Also list every reason why the run waits, with its code, and what can be overridden
+        #[arg(long, short = 'v')]
+        verbose: bool,
     },
     /// Confirm and apply a plan
     ///

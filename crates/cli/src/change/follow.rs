@@ -140,14 +140,15 @@ fn report(
             true,
         );
     }
-    let label = run.state_label();
+    let label = run.status_label();
     let state = output.notes.with(paint::tone(Tone::of_label(&run.state, label)), &terminal::line(label));
-    let wait = run
-        .waits_for
-        .as_ref()
-        .map(|what| format!(", waits for {}", terminal::line(what)))
-        .unwrap_or_default();
-    output.note(&format!("[{finished}/{all} finished] {}: {state}{wait}", terminal::line(&run.workspace)));
+    let wait = run.wait_sentence().map(|sentence| terminal::line(&sentence));
+    let state = match wait {
+        Some(wait) if run.next_step().is_some_and(wire::NextStep::is_queued) => wait,
+        Some(wait) => format!("{state}. {wait}"),
+        None => state,
+    };
+    output.note(&format!("[{finished}/{all} finished] {}: {state}", terminal::line(&run.workspace)));
     Ok(())
 }
 

@@ -2,8 +2,7 @@
 
 use client::{PlanFingerprint, Tone};
 use jiff::Timestamp;
-use lifecycle::catalog::ClearedBy;
-use wire::{ChangeReview, ChangeSummary};
+use wire::{ChangeReview, ChangeRun, ChangeSummary, Turn};
 
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -63,6 +62,14 @@ pub(super) fn print(
         output.note("\nthis is a part of the change; show it without --resource and --action to confirm it");
         return Ok(());
     };
+    if let Some(step) = change.next_step().filter(|step| step.offer.is_none()) {
+        output.note(&format!("\n{}", line(&step.with_notes())));
+    }
+    let is_stopped =
+        |run: &&ChangeRun| run.has_failed() || run.next_step().is_some_and(|step| step.turn == Turn::Problem);
+    if let Some(run) = change.runs.iter().find(is_stopped) {
+        output.note(&line(&format!("look at {} with: signalbox run show {}", run.workspace, run.id)));
+    }
     if change.runs.iter().any(|run| run.can_confirm) {
         output.note(&format!(
             "\nconfirm these plans with: signalbox change confirm {} --shown {shown}",
@@ -71,14 +78,6 @@ pub(super) fn print(
     }
     if change.runs.iter().any(|run| run.can_confirm && run.needs_explicit_selection()) {
         output.note("each plan that is destructive or has warnings also needs --include WORKSPACE");
-    }
-    // The first stopped run is the one to act on.
-    let mut waits = change
-        .runs
-        .iter()
-        .filter_map(|run| Some((run, run.wait_reasons.first().filter(|_| run.waits_for.is_some())?)));
-    if let Some((run, wait)) = waits.find(|(_, wait)| wait.cleared_by != ClearedBy::Daemon.as_str()) {
-        output.note(&line(&format!("{}: {}", run.workspace, wait.remedy)));
     }
     Ok(())
 }
@@ -104,12 +103,15 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     let mut table = Table::new(["WORKSPACE", "STATE", "PLAN", "RUN", "NOTES"]);
     for run in &change.runs {
         let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
-        let wait = run.waits_for.as_ref().map(|what| format!("waits for {what}"));
+        let wait = run.wait_sentence();
         let notes: Vec<_> =
             run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
         table.row([
             line(&run.workspace).into(),
-            Cell::styled(line(run.state_label()), paint::tone(Tone::of_label(&run.state, run.state_label()))),
+            Cell::styled(
+                line(run.status_label()),
+                paint::tone(Tone::of_label(&run.state, run.status_label())),
+            ),
             Cell::counts(run.counts),
             line(&run.id).into(),
             line(&notes.join("; ")).into(),

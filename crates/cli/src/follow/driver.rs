@@ -10,6 +10,7 @@ use lifecycle::State;
 use review::Review;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
+use wire::Offer;
 
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
@@ -122,7 +123,7 @@ impl<'a> Driver<'a> {
         match &self.run {
             Some(run) if run.awaits_user() => {
                 text.push_str("waiting for a decision:");
-                for step in next_steps(run) {
+                for step in next_steps(run, run.next_step()) {
                     text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.description));
                 }
             }
@@ -144,6 +145,12 @@ impl<'a> Driver<'a> {
         if self.shown.as_ref() != Some(&shown) {
             self.shown = Some(shown);
             view.state(&run)?;
+            // A plan's first step follows its summary. Later ones, such as after an approval, are news here.
+            let is_reported =
+                matches!(&self.waiting, Waiting::Reported(state) if *state == run.signalbox.state);
+            if let Some(sentence) = run.wait_sentence().filter(|_| is_reported && run.awaits_user()) {
+                view.note(&format!("  {}", terminal::line(&sentence)));
+            }
         }
         match self.log_order.next(&run) {
             Next::Log(stage) => {
@@ -201,10 +208,25 @@ impl<'a> Driver<'a> {
                 self.decide(question.yes(), run, view).await
             }
             (Some(question), PromptMode::Interactive) if self.context.output.can_prompt => {
+                if let Some(step) =
+                    run.next_step().filter(|step| step.offer != Some(Offer::Apply) || !step.notes.is_empty())
+                {
+                    view.note(&format!("\n{}", terminal::line(&step.with_notes())));
+                }
                 self.ask(question, run, view);
                 Ok(())
             }
-            _ => view.waits(run),
+            _ => {
+                // Only this names who may act. The run may have moved on since it was read.
+                let step = self
+                    .context
+                    .client
+                    .next_step(self.id)
+                    .await
+                    .ok()
+                    .filter(|step| step.status == run.status_label());
+                view.waits(run, step.as_ref().or(run.next_step()))
+            }
         }
     }
 
@@ -238,7 +260,7 @@ impl<'a> Driver<'a> {
         });
         match decision {
             // Stdin is closed.
-            None => view.waits(&run),
+            None => view.waits(&run, run.next_step()),
             Some(Decision::Unclear) => {
                 view.note(&format!("\n{}", question.hint()));
                 self.ask(question, &run, view);

@@ -7,10 +7,12 @@ use client::{Run, Stage};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use jiff::Timestamp;
 use review::Review;
+use wire::{NextStep, Turn};
 
 use super::super::failure::{Exit, Failure};
-use super::super::next_steps::next_steps;
+use super::super::next_steps::{self, next_steps};
 use super::super::output::Output;
+use super::super::paint::Paint;
 use super::super::review as reviewing;
 use super::super::{paint, progress, terminal, time};
 use super::View;
@@ -69,9 +71,17 @@ impl Human {
         }
         let spinner = self.spinner.get_or_insert_with(spinner);
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
-        let state = terminal::line(run.state_label());
-        spinner.set_message(format!("{state}{canceling}{}{}", waits_for(run), self.status));
+        spinner.set_message(format!("{}{canceling}{}", status(run, Paint::new(false)), self.status));
         spinner.set_elapsed(time::between(run.state_since(), Timestamp::now()));
+    }
+
+    /// Prints the commands that act on a run. Its log is being followed already.
+    fn note_commands(&mut self, run: &Run, step: Option<&NextStep>) {
+        let mut steps = next_steps(run, step);
+        steps.retain(|step| !step.command.starts_with("signalbox logs"));
+        for line in next_steps::commands(&steps, self.output.notes) {
+            self.note(&format!("  {line}"));
+        }
     }
 
     fn clear(&mut self) {
@@ -81,8 +91,15 @@ impl Human {
     }
 }
 
-fn waits_for(run: &Run) -> String {
-    run.waits_for().map(|what| format!(", waits for {}", terminal::line(what))).unwrap_or_default()
+/// A run's status, and what it waits for. The step of a plan that needs a decision follows its summary instead.
+fn status(run: &Run, paint: Paint) -> String {
+    let sentence =
+        run.wait_sentence().filter(|_| !run.awaits_user()).map(|sentence| terminal::line(&sentence));
+    match sentence {
+        Some(sentence) if run.next_step().is_some_and(NextStep::is_queued) => sentence,
+        Some(sentence) => format!("{}. {sentence}", paint.state(run)),
+        None => paint.state(run),
+    }
 }
 
 /// The message comes last, so that a narrow terminal truncates it instead of wrapping.
@@ -109,12 +126,9 @@ impl View for Human {
     }
 
     fn state(&mut self, run: &Run) -> Result<(), Failure> {
-        self.note(&format!("{}: {}{}", self.id, self.output.notes.state(run), waits_for(run)));
-        for reason in run.wait_reasons().iter().filter(|reason| reason.cleared_by != "daemon") {
-            if run.waits_for() != Some(&reason.message) {
-                self.note(&format!("  It also waits for {}.", terminal::line(&reason.message)));
-            }
-            self.note(&format!("  {}", terminal::line(&reason.remedy)));
+        self.note(&format!("{}: {}", self.id, status(run, self.output.notes)));
+        if let Some(step) = run.next_step().filter(|step| step.turn != Turn::Daemon && !run.awaits_user()) {
+            self.note_commands(run, Some(step));
         }
         self.spin(run);
         Ok(())
@@ -169,16 +183,11 @@ impl View for Human {
         Ok(())
     }
 
-    fn waits(&mut self, run: &Run) -> Result<(), Failure> {
-        let mut lines = Vec::new();
-        match run.waits_for_others() {
-            Some(whom) => lines.push(format!("{}: {whom}", self.id)),
-            None => lines.push(format!("{}: waiting for a decision:", self.id)),
-        }
-        let steps = next_steps(run).into_iter().filter(|step| !step.command.starts_with("signalbox logs"));
-        lines
-            .extend(steps.map(|step| format!("  {}  ({})", terminal::line(&step.command), step.description)));
-        self.note(&lines.join("\n"));
+    fn waits(&mut self, run: &Run, step: Option<&NextStep>) -> Result<(), Failure> {
+        let otherwise = || vec![run.waits_for_others().unwrap_or("waiting for a decision").to_owned()];
+        let sentences = step.map_or_else(otherwise, |step| next_steps::sentences(step, self.output.notes));
+        self.note(&format!("{}: {}", self.id, sentences.join("\n  ")));
+        self.note_commands(run, step);
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 use apply_progress::ApplyProgress;
 use client::{Run, Stage};
 use review::Review;
+use wire::NextStep;
 
 use super::super::failure::{Exit, Failure};
 
@@ -33,7 +34,7 @@ pub(crate) trait View {
     fn review(&mut self, review: &Review) -> Result<(), Failure>;
 
     /// Reports that the run needs a decision, without prompting.
-    fn waits(&mut self, run: &Run) -> Result<(), Failure>;
+    fn waits(&mut self, run: &Run, step: Option<&NextStep>) -> Result<(), Failure>;
 
     /// Shows a prompt.
     fn ask(&mut self, question: &str);

@@ -68,7 +68,9 @@ pub(super) async fn confirm(
     if context.output.json {
         context.output.document(&RunJson::new(&run), false)?;
     } else {
-        let what = terminal::line(run.waits_for().unwrap_or("its turn"));
+        let next = terminal::line(
+            &run.wait_sentence().unwrap_or_else(|| "The apply waits for its turn.".to_owned()),
+        );
         let wire::RunApprovals { confirmed_by, rules, .. } = context.client.approvals(&run.id).await?;
         let counts =
             |user: &String| rules.is_empty() || rules.iter().any(|rule| rule.approved_by.contains(user));
@@ -76,7 +78,7 @@ pub(super) async fn confirm(
             let why = "is an author of the plan, or in none of the rules' teams, so this is no approval";
             context.output.note(&format!("{} {why}", terminal::line(user)));
         }
-        context.output.print(&format!("{}: confirmation recorded; the apply waits for {what}\n", run.id))?;
+        context.output.print(&format!("{}: confirmation recorded. {next}\n", run.id))?;
     }
     Ok(if follow { Exit::Waiting } else { Exit::Success })
 }
@@ -284,7 +286,7 @@ pub(super) async fn print_result(args: &ActionArgs, what: &str, context: &Contex
 }
 
 fn hint(run: &Run, context: &Context) {
-    if let Some(step) = next_steps(run).into_iter().next().filter(|_| !run.is_final()) {
+    if let Some(step) = next_steps(run, run.next_step()).into_iter().next().filter(|_| !run.is_final()) {
         context.output.note(&terminal::line(&format!("{} with: {}", step.description, step.command)));
     }
 }

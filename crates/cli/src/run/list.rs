@@ -79,13 +79,13 @@ fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> Str
     let mut table = Table::new(["RUN", "WORKSPACE", "STATE", "PLAN", "QUEUED", "BY", "MESSAGE"]);
     let mut waiting = String::new();
     for run in runs {
-        if let Some(what) = run.waits_for() {
-            waiting += &format!("{} waits for {}\n", terminal::line(&run.id), terminal::line(what));
+        if let Some(sentence) = run.wait_sentence() {
+            waiting += &format!("{}: {}\n", terminal::line(&run.id), terminal::line(&sentence));
         }
         table.row([
             terminal::line(&run.id).into(),
             terminal::line(run.workspace_name.as_deref().unwrap_or_default()).into(),
-            Cell::styled(terminal::line(run.state_label()), paint::state(run)),
+            Cell::styled(terminal::line(run.status_label()), paint::state(run)),
             Cell::counts(run.plan_counts()),
             time::ago(run.created_at, now).into(),
             terminal::line(run.created_by.as_deref().unwrap_or_default()).into(),
@@ -107,7 +107,7 @@ mod tests {
     fn wait_reasons_follow_table() {
         let run = sample::run(State::Pending, |run| run.signalbox.waits_for = Some("run-2 to end".into()));
         let listed = text(&[run], "2026-01-01T00:03:00Z".parse().unwrap(), None, Paint::new(false));
-        assert!(listed.ends_with("why\n\nrun-1 waits for run-2 to end\n"), "{listed}");
+        assert!(listed.ends_with("why\n\nrun-1: Waiting for run-2 to end.\n"), "{listed}");
     }
 
     #[test]

@@ -20,9 +20,9 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
         RunCommand::Replan { action, follow } => Box::pin(start::replan(action, follow, context)).await,
         RunCommand::List(args) => list::run(&args, context).await,
-        RunCommand::Show { mut run, view } => {
+        RunCommand::Show { mut run, view, verbose } => {
             names::resolve_run(&mut run, context).await?;
-            show::run(&run.run, crate::review::View::of(&view)?, context).await
+            show::run(&run.run, crate::review::View::of(&view)?, verbose, context).await
         }
         RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
             let meant = action.run.run.clone();

@@ -7,12 +7,12 @@ use client::{Client, ClientError, LogPosition, Planned, PolicyCheck, Run, RunEve
 use jiff::Timestamp;
 use review::Review;
 use review::edits::Edits;
-use wire::{RunApprovals, RunOrigin, RunOverride, UnappliedCommits};
+use wire::{NextStep, Offer, RunApprovals, RunOrigin, RunOverride, Turn, UnappliedCommits};
 
 use super::super::context::{Context, if_supported};
 use super::super::failure::{Exit, Failure};
 use super::super::json_output::{RunDetails, WithUrl};
-use super::super::next_steps::{confirm_command, next_steps};
+use super::super::next_steps::{self, Step, next_steps};
 use super::super::paint::{self, Paint};
 use super::super::review::{self as reviewing, View};
 use super::super::{progress, terminal, time};
@@ -40,10 +40,12 @@ pub(crate) struct RunReport {
     progress: Option<ApplyProgress>,
     /// An older daemon has none.
     origin: Option<RunOrigin>,
+    /// An older daemon has none.
+    step: Option<NextStep>,
     url: String,
 }
 
-pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit, Failure> {
+pub(super) async fn run(id: &str, view: View, verbose: bool, context: &Context) -> Result<Exit, Failure> {
     let shown = RunReport::fetch(id, view, context).await?;
     let output = context.output;
     if output.json {
@@ -52,10 +54,11 @@ pub(super) async fn run(id: &str, view: View, context: &Context) -> Result<Exit,
         let details =
             RunDetails::new(run, review.as_ref(), edits.as_ref(), progress.as_ref(), checks, tasks, events);
         let details = details.with_controls(overrides, approvals.as_ref(), shown.origin.as_ref());
+        let details = details.with_next_step(shown.step.as_ref());
         let details = details.with_review_error(shown.plan_log.as_ref().map(|_| UNREVIEWABLE));
         output.document(&WithUrl { document: details, url: &shown.url }, false)?;
     } else {
-        output.print(&shown.render(Timestamp::now(), output.paint))?;
+        output.print(&shown.render(verbose, Timestamp::now(), output.paint))?;
     }
     Ok(Exit::Success)
 }
@@ -85,6 +88,10 @@ impl RunReport {
         let is_controlled = run.has_changes && !run.is_final() && !run.wait_reasons().is_empty();
         let approvals = if is_controlled { client.approvals(id).await.ok() } else { None };
         Ok(Self {
+            // The run may have moved on since it was read.
+            step: if_supported(client.next_step(id).await)?
+                .filter(|step| step.status == run.status_label())
+                .or_else(|| run.next_step().cloned()),
             origin: if_supported(client.run_origin(id).await)?,
             url: client.run_page(run.workspace_name.as_deref().unwrap_or_default(), &run.id).await?.into(),
             run,
@@ -103,9 +110,9 @@ impl RunReport {
     }
 
     /// Renders the summary, apply progress, error, timeline and next steps.
-    fn render(&self, now: Timestamp, paint: Paint) -> String {
+    fn render(&self, verbose: bool, now: Timestamp, paint: Paint) -> String {
         let Self { run, events, .. } = self;
-        let mut text = self.render_summary(now, paint);
+        let mut text = self.render_plan(now, paint);
         text.extend(self.progress.as_ref().map(|apply| progress::section(apply, &run.id, paint)));
         let heading = |text: &str| paint.with(paint::HEADING, text);
         if let Some(why) = run.error() {
@@ -116,26 +123,57 @@ impl RunReport {
             let _ = writeln!(text, "\n{}", heading("Timeline"));
             timeline(events, run.created_at, paint, &mut text);
         }
-        let mut steps = next_steps(run);
-        if self.approvals.as_ref().is_some_and(|approvals| !approvals.is_for_caller()) {
-            steps.retain(|step| step.command != confirm_command(&run.id));
+        if verbose {
+            text += &self.render_reasons(paint);
         }
-        if !steps.is_empty() {
-            let _ = writeln!(text, "\n{}", heading("Next"));
-            let width = steps.iter().map(|step| step.command.len()).max().unwrap_or(0);
-            for step in steps {
-                let does = paint.with(paint::FAINT, step.description);
-                let _ = writeln!(text, "  {:width$}  {does}", terminal::line(&step.command));
-            }
+        let mut steps = next_steps(run, self.step.as_ref());
+        if !verbose && (!run.wait_reasons().is_empty() || !self.overrides.is_empty()) {
+            steps.push(Step {
+                command: format!("signalbox run show {} --verbose", run.id),
+                description: "see why, and the overrides",
+            });
         }
-        if let Some(whom) = run.waits_for_others() {
-            let _ = writeln!(text, "  {whom}");
+        // The status and the error already say how a run ended.
+        let step = self
+            .step
+            .as_ref()
+            .filter(|step| !run.is_final() || !matches!(step.turn, Turn::Done | Turn::Problem));
+        let mut lines = step.map(|step| next_steps::sentences(step, paint)).unwrap_or_default();
+        lines.extend(next_steps::commands(&steps, paint));
+        if !lines.is_empty() {
+            let _ = writeln!(text, "\n{}\n  {}", heading("Next"), lines.join("\n  "));
         }
         text
     }
 
-    /// Renders the details needed to confirm the run, including every planned change.
+    /// Renders every reason why the run waits, and its overrides.
+    fn render_reasons(&self, paint: Paint) -> String {
+        let mut text = String::new();
+        if !self.run.signalbox.wait_reasons.is_empty() {
+            let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Why it waits"));
+            for reason in &self.run.signalbox.wait_reasons {
+                let remedy = paint.with(paint::FAINT, &terminal::line(&reason.remedy));
+                let wait = terminal::line(&format!("{} [{}]", reason.message, reason.code));
+                let _ = writeln!(text, "  Waiting for {wait}\n    {remedy}");
+            }
+        }
+        if !self.overrides.is_empty() {
+            let _ = write!(text, "\n{}", obstacles::section(&self.overrides, paint));
+        }
+        text
+    }
+
+    /// Renders what precedes a prompt: the plan, and the next step unless a confirmation simply applies it. The prompt has the
+    /// warnings.
     pub(crate) fn render_summary(&self, now: Timestamp, paint: Paint) -> String {
+        let step = self.step.iter().filter(|step| step.offer != Some(Offer::Apply) || !step.notes.is_empty());
+        step.fold(self.render_plan(now, paint), |text, step| {
+            format!("{text}\n{}\n", terminal::line(&step.with_notes()))
+        })
+    }
+
+    /// Renders the run's details, and every planned change.
+    fn render_plan(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, checks, tasks, review, .. } = self;
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
@@ -156,17 +194,6 @@ impl RunReport {
             if !value.is_empty() {
                 let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<11}")));
             }
-        }
-        if !run.wait_reasons().is_empty() {
-            let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, "Why it waits"));
-            for reason in run.wait_reasons() {
-                let remedy = paint.with(paint::FAINT, &terminal::line(&reason.remedy));
-                let wait = terminal::line(&format!("{} [{}]", reason.message, reason.code));
-                let _ = writeln!(text, "  Waiting for {wait}\n    {remedy}");
-            }
-        }
-        if !self.overrides.is_empty() {
-            let _ = write!(text, "\n{}", obstacles::section(&self.overrides, paint));
         }
         if !self.commits.commits.is_empty() {
             let action = if run.signalbox.is_releasable { "An override" } else { "The plan" };
@@ -335,8 +362,12 @@ mod tests {
             approvals: None,
             progress: None,
             origin: None,
+            step: serde_json::from_value(
+                json!({ "turn": "you", "sentence": "A policy failed. You can override it." }),
+            )
+            .ok(),
             url: String::new(),
         };
-        insta::assert_snapshot!("show", shown.render(at("2026-01-01T00:03:00Z"), Paint::new(false)));
+        insta::assert_snapshot!("show", shown.render(true, at("2026-01-01T00:03:00Z"), Paint::new(false)));
     }
 }

@@ -2,6 +2,7 @@
 
 use client::{PolicyCheck, ResourceCounts, Run};
 use jiff::Timestamp;
+use lifecycle::wire::STOCK_MESSAGES;
 use review::Review;
 use wire::{PolicyResult, RunOrigin};
 
@@ -50,11 +51,9 @@ pub(super) fn fields<'o>(
         _ => String::new(),
     };
     let pinned = run.signalbox.commit.as_deref();
-    let warnings = Vec::from_iter(run.notable_warnings().iter().map(|warning| terminal::line(warning)));
     vec![
-        ("Waits for", terminal::line(run.waits_for().unwrap_or_default())),
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
-        ("Message", terminal::line(&run.message)),
+        ("Message", terminal::line(if STOCK_MESSAGES.contains(&&*run.message) { "" } else { &run.message })),
         ("Change", terminal::line(run.signalbox.change.as_deref().unwrap_or_default())),
         ("Cause", if is_automatic { terminal::line(&origin.cause) } else { String::new() }),
         ("Queued", queued),
@@ -65,7 +64,6 @@ pub(super) fn fields<'o>(
                 pinned.and_then(|commit| commit.merged_with.as_ref()?.get(..SHORT_SHA)).unwrap_or_default(),
             ),
         ),
-        ("Warning", warnings.join(&format!("\n{:12}", ""))),
         (
             "Link",
             terminal::line(

@@ -24,8 +24,9 @@ pub(super) async fn list(Context { client, output }: &Context) -> Result<(), Fai
     }
     let mut text = table.render(output.width, output.paint);
     for (id, cause) in runs.iter().filter_map(|run| Some((&run.run, run.deadlock.as_ref()?))) {
-        let line =
-            format!("{id} cannot get its approvals: {cause}. `signalbox run show {id}` has the remedy");
+        let line = format!(
+            "{id} cannot get its approvals: {cause}. `signalbox run show {id} --verbose` has the remedy"
+        );
         text += &format!("\n{}\n", terminal::line(&line));
     }
     for (id, commit) in runs.iter().filter_map(|run| Some((&run.run, run.newer_commit.as_ref()?))) {

@@ -133,6 +133,15 @@ impl Readiness {
         }
     }
 
+    /// Whether every rule would be met after this user's confirmation.
+    pub fn is_approved_after(&self, user: &str) -> bool {
+        let user = user.to_owned();
+        self.controls.requirements.iter().zip(&self.approvals).all(|(rule, tally)| {
+            let own = tally.remaining.contains(&user).then_some(&user);
+            tally.is_met() || rule.count(tally.approved.iter().chain(own), None).is_met()
+        })
+    }
+
     /// The record of a confirmation that this principal gives now.
     pub fn confirmation_by(&self, by: &str) -> Confirmation {
         let rules = self.controls.requirements.iter().map(|rule| (rule.name().to_owned(), rule.accepts(by)));

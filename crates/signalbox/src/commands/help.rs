@@ -4,7 +4,10 @@ use clap::Command;
 
 /// The everyday commands come first. A build without the daemon lacks some.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Everyday commands", &["run", "change", "logs", "workspace", "state", "output", "search", "open"]),
+    (
+        "Everyday commands",
+        &["status", "run", "change", "logs", "workspace", "state", "output", "search", "open"],
+    ),
     ("Setup commands", &["demo", "init", "serve", "login", "whoami", "logout", "login-config", "import"]),
     ("Automation and policy commands", &["freeze", "drift", "vcs", "sentinel", "module"]),
     ("Settings commands", &["variable", "variable-set", "notification", "team-access"]),

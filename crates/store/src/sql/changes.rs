@@ -35,15 +35,22 @@ pub(crate) async fn outline(
 ) -> Result<Option<ChangeOutline>, Error> {
     let first = select("r.*", id, visible).push(" ORDER BY r.seq LIMIT 1").fetch_all(db).await?;
     let Some(first) = readable(&first, runs::read).pop() else { return Ok(None) };
+    Ok(Some(ChangeOutline { id, first, states: states(db, id, visible).await? }))
+}
+
+pub(crate) async fn states(
+    db: &mut Db,
+    id: ChangeId,
+    visible: &Visibility,
+) -> Result<Vec<(State, u64)>, Error> {
     let rows = select_current("r.state AS id, count(*) AS runs", id, visible)
         .push(" GROUP BY r.state")
         .fetch_all(db)
         .await?;
-    let states = readable(&rows, |row| {
+    Ok(readable(&rows, |row| {
         let record = Record::new(row)?;
         Ok((record.parse("id")?, record.count("runs")?))
-    });
-    Ok(Some(ChangeOutline { id, first, states }))
+    }))
 }
 
 /// Lists change IDs, newest first, with one extra if there is a next page.

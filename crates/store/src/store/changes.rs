@@ -22,6 +22,15 @@ impl Records {
         Ok(Slice { items, more: ids.len() > page.size as usize })
     }
 
+    /// Counts the current runs of a change by their states.
+    pub async fn change_states(
+        &self,
+        id: ChangeId,
+        visible: &Visibility,
+    ) -> Result<Vec<(lifecycle::State, u64)>, Error> {
+        sql::states(&mut self.reader().await?, id, visible).await
+    }
+
     /// A change and its current runs.
     pub async fn change_with_runs(
         &self,

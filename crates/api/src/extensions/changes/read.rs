@@ -14,7 +14,7 @@ use wire::{
 
 use super::groups::{Wanted, group};
 use crate::document::commit::pull_request;
-use crate::document::run::{plan_counts, wait_reasons};
+use crate::document::run::{first_line, plan_counts, title, wait_reasons};
 use crate::jsonapi::{ApiError, Parameter, Result, User};
 use crate::operation::{Action, AuthorizedRequest, InChange, InOrganization, Plain};
 use crate::plan_diffs;
@@ -212,8 +212,7 @@ fn summary<'a>(
             (.., Some(_)) => ChangeCause::Other,
             _ => ChangeCause::Command,
         },
-        // The change's other plans may be refreshed.
-        title: first_line(&first.options.message.replacen(watcher_rules::NOT_REFRESHED_TAG, "", 1)),
+        title: title(first),
         created_by: first.created_by.clone(),
         created_at: first.created_at,
         commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
@@ -251,7 +250,7 @@ fn row(
         destructive: counts.is_some_and(|counts| counts.is_destructive()),
         warnings,
         waits_for: readiness.obstacles(),
-        wait_reasons: wait_reasons(run, &workspace.name, readiness),
+        wait_reasons: wait_reasons(run, &workspace.name, readiness, &user.name, access),
         token,
         can_confirm: actions.is_confirmable && access.allows(Action::Apply) && is_open,
         can_discard: actions.is_discardable && access.allows(Action::Discard),
@@ -270,8 +269,4 @@ fn failed_policies(counts: PolicyCounts) -> Option<String> {
         .map(|(count, level)| format!("{count} {level}"))
         .collect();
     (!failed.is_empty()).then(|| format!("failed policies: {}", failed.join(", ")))
-}
-
-fn first_line(text: &str) -> String {
-    text.trim().lines().next().unwrap_or_default().chars().take(300).collect()
 }

@@ -3,6 +3,7 @@
 mod causes;
 mod consent;
 mod manual;
+mod next_step;
 mod queue;
 mod standing;
 

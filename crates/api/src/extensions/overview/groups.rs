@@ -1,0 +1,97 @@
+//! Sorts runs into the parts of an overview, and groups them by change.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+
+use lifecycle::RunCause;
+use lifecycle::id::{ChangeId, RunId};
+use lifecycle::next_step::{NextStep, Turn};
+use store::Run;
+
+/// A run, with the caller's next step.
+pub(super) struct Member<'r> {
+    pub(super) run: &'r Run,
+    pub(super) workspace: &'r str,
+    pub(super) step: NextStep,
+}
+
+/// The runs of one item. The first stands for all.
+pub(super) type Group<'m> = Vec<&'m Member<'m>>;
+
+#[derive(Default)]
+pub(super) struct Parts<'m> {
+    pub(super) for_you: Vec<Group<'m>>,
+    pub(super) in_progress: Vec<Group<'m>>,
+    pub(super) needs_attention: Vec<Group<'m>>,
+    pub(super) for_others: Vec<Group<'m>>,
+    pub(super) applied: Vec<Group<'m>>,
+}
+
+/// What the runs of a group have in common.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Bond<'r> {
+    Change(ChangeId),
+    /// Scheduled runs belong to no change, but an expired credential fails them all.
+    Error(&'r str),
+    DriftCheck,
+    Alone(RunId),
+}
+
+impl Member<'_> {
+    /// Whether the run holds a slot or an agent.
+    pub(super) fn is_running(&self) -> bool {
+        self.run.state.execution().is_some() && !self.step.is_queued()
+    }
+
+    pub(super) fn error(&self) -> Option<&str> {
+        self.run.error.as_deref().filter(|_| self.step.turn == Turn::Problem)?.trim().lines().next()
+    }
+
+    fn bond(&self) -> Bond<'_> {
+        match (self.run.options.change, self.error()) {
+            (Some(change), _) => Bond::Change(change),
+            (None, Some(error)) => Bond::Error(error),
+            _ if self.run.facts.cause == RunCause::DriftCheck => Bond::DriftCheck,
+            _ => Bond::Alone(self.run.id),
+        }
+    }
+
+    /// Whether it only waits its turn behind another run.
+    fn is_follower(&self) -> bool {
+        self.step.other_run.is_some() && self.step.turn != Turn::Problem
+    }
+}
+
+pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
+    // The later environments of a rollout are no news while the page has the run that they wait for.
+    let is_open = |member: &&Member<'_>| !member.is_follower() && member.step.turn != Turn::Done;
+    let listed: HashSet<_> = members.iter().filter(is_open).map(Member::bond).collect();
+    let mut groups: HashMap<_, Group<'m>> = HashMap::new();
+    for member in members.iter().filter(|member| !(member.is_follower() && listed.contains(&member.bond()))) {
+        let turn = if member.is_follower() { Turn::Daemon } else { member.step.turn };
+        groups.entry((turn, member.bond())).or_default().push(member);
+    }
+    let mut parts = Parts::default();
+    for ((turn, _), mut group) in groups {
+        group.sort_by_key(|member| (!member.is_running(), !member.run.state.is_final(), member.run.seq));
+        match turn {
+            Turn::You => parts.for_you.push(group),
+            Turn::Others => parts.for_others.push(group),
+            Turn::Problem => parts.needs_attention.push(group),
+            Turn::Done => parts.applied.push(group),
+            _ => parts.in_progress.push(group),
+        }
+    }
+    let oldest = |group: &Group<'_>| group.first().map(|lead| lead.run.seq);
+    let newest = |group: &Group<'_>| {
+        Reverse(group.iter().map(|member| (member.run.state_changed_at, member.run.seq)).max())
+    };
+    parts.for_you.sort_by_key(oldest);
+    parts.for_others.sort_by_key(oldest);
+    parts.in_progress.sort_by_key(|group| {
+        group.first().map(|lead| (!lead.is_running(), !lead.step.is_queued(), lead.run.seq))
+    });
+    parts.needs_attention.sort_by_cached_key(newest);
+    parts.applied.sort_by_cached_key(newest);
+    parts
+}

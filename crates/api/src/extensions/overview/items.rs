@@ -1,0 +1,140 @@
+//! Describes the groups of runs that an overview shows.
+
+use std::collections::BTreeSet;
+
+use lifecycle::id::OrganizationId;
+use lifecycle::next_step::Turn;
+use lifecycle::{RunCause, State};
+use wire::{OverviewItem, PlanCounts, RunOrigin};
+
+use super::super::origin;
+use super::groups::{Group, Member};
+use crate::document::run::{plan_counts, title};
+use crate::jsonapi::Result;
+use crate::reader::Reader;
+
+/// The most workspaces that an item names.
+pub(super) const MAX_NAMED: usize = 3;
+/// The most workspaces that are named as running.
+const MAX_RUNNING_NAMED: usize = 8;
+const MAX_ERROR_CHARS: usize = 300;
+
+pub(super) async fn of(
+    reader: &Reader,
+    organization: OrganizationId,
+    groups: &[Group<'_>],
+) -> Result<Vec<OverviewItem>> {
+    let leads = Vec::from_iter(groups.iter().filter_map(|group| Some(group.first()?.run)));
+    let mut origins = origin::of_runs(reader, &leads).await?;
+    let visible = reader.user.visible(organization);
+    let mut items = Vec::new();
+    for group in groups {
+        let Some(lead) = group.first() else { continue };
+        let mut item = describe(lead, group, &origins.remove(&lead.run.id).unwrap_or_default());
+        if let Some(change) =
+            lead.run.options.change.filter(|_| matches!(item.turn, Turn::Daemon | Turn::Done))
+        {
+            let states = reader.api.store().change_states(change, &visible).await?;
+            let count = |has: fn(State) -> bool| {
+                states.iter().filter(|(state, _)| has(*state)).map(|(_, runs)| runs).sum::<u64>()
+            };
+            if item.turn == Turn::Done {
+                // Only the newest applies were read.
+                item.workspace_count = usize::try_from(count(|state| state == State::Applied))
+                    .unwrap_or_default()
+                    .max(group.len());
+                item.counts = item.counts.filter(|_| item.workspace_count == group.len());
+                item.run = item.run.filter(|_| item.workspace_count == 1);
+            } else {
+                item.runs = count(|_| true);
+                item.runs_done = count(|state| state.is_final() || state.waits_for_person());
+            }
+        }
+        items.push(item);
+    }
+    Ok(items)
+}
+
+fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> OverviewItem {
+    // The runs that a failure holds are counted in its detail.
+    let has_failed = lead.run.state.is_final();
+    let (own, others): (Group<'_>, Group<'_>) =
+        group.iter().partition(|member| member.run.state.is_final() == has_failed);
+    let mut item = OverviewItem::default();
+    item.turn = if lead.step.turn == Turn::Others && lead.step.other_run.is_some() {
+        Turn::Daemon
+    } else {
+        lead.step.turn
+    };
+    item.status.clone_from(&lead.step.status);
+    item.title = lifecycle::wire::title(&title(lead.run), &lead.run.created_by);
+    item.cause = match &origin.authors[..] {
+        authors @ [_, ..] if matches!(lead.run.facts.cause, RunCause::Push | RunCause::PullRequest) => {
+            format!("{} by {}", origin.cause, text::some_listed(authors, MAX_NAMED, "and"))
+        }
+        _ => origin.cause.clone(),
+    };
+    item.detail = match item.turn {
+        Turn::Done if origin.is_auto_applied => "Auto-applied.".to_owned(),
+        Turn::Done => format!("Confirmed by {}.", origin.approval()),
+        Turn::Problem if has_failed => failure(lead, &own, others.len()),
+        Turn::Daemon if own.len() > 1 && (lead.is_running() || lead.step.is_queued()) => activity(&own),
+        Turn::Daemon if lead.is_running() => String::new(),
+        _ => waiting(lead, &own),
+    };
+    item.workspaces = own.iter().take(MAX_NAMED).map(|member| member.workspace.to_owned()).collect();
+    item.workspace_count = own.len();
+    item.change = lead.run.options.change.map(|id| id.to_string());
+    item.run = (own.len() == 1).then(|| lead.run.id.to_string());
+    item.counts = own.iter().filter_map(|member| plan_counts(member.run)).reduce(add);
+    let times = own.iter().map(|member| member.run.state_changed_at);
+    item.since = if has_failed { times.max() } else { times.min() };
+    item
+}
+
+fn failure(lead: &Member<'_>, failed: &Group<'_>, held: usize) -> String {
+    let errors = BTreeSet::from_iter(failed.iter().map(|member| member.error()));
+    let error = format!("{:.MAX_ERROR_CHARS$}", lead.error().unwrap_or(&lead.step.sentence));
+    let error = match (failed.len(), errors.len()) {
+        (1, _) => error,
+        (runs, 1) => format!("All {runs} failed with the same error: {error}"),
+        (_, kinds) => format!("{kinds} different errors, such as: {error}"),
+    };
+    if held == 0 { error } else { format!("{error} (This holds {}.)", text::count(held, "later run")) }
+}
+
+/// Says who holds the slots, and how many wait for one.
+fn activity(group: &Group<'_>) -> String {
+    let running = Vec::from_iter(
+        group.iter().filter(|member| member.is_running()).map(|member| member.workspace.to_owned()),
+    );
+    let running = (!running.is_empty())
+        .then(|| format!("Running in {}.", text::some_listed(&running, MAX_RUNNING_NAMED, "and")));
+    let queued =
+        Some(group.iter().filter(|member| member.step.is_queued()).count()).filter(|queued| *queued > 0);
+    Vec::from_iter(running.into_iter().chain(queued.map(|queued| format!("{queued} queued.")))).join(" ")
+}
+
+fn waiting(lead: &Member<'_>, group: &Group<'_>) -> String {
+    let warned = group.iter().filter(|member| !member.step.warnings.is_empty()).count();
+    let warning = match (group.len(), lead.step.warnings.first()) {
+        (1, Some(warning)) => Some(warning.clone()),
+        _ => (warned > 0).then(|| format!("{} with warnings.", text::count(warned, "plan"))),
+    };
+    // The heading already says that it is the caller's turn.
+    let step = (lead.step.turn != Turn::You || lead.step.offer.is_some_and(|offer| !offer.confirms()))
+        .then(|| lead.step.with_notes());
+    Vec::from_iter(step.into_iter().chain(warning)).join(" ")
+}
+
+const fn add(one: PlanCounts, other: PlanCounts) -> PlanCounts {
+    PlanCounts {
+        destroy: one.destroy + other.destroy,
+        forget: one.forget + other.forget,
+        change: one.change + other.change,
+        add: one.add + other.add,
+        import: one.import + other.import,
+        r#move: one.r#move + other.r#move,
+        outputs_only: one.outputs_only && other.outputs_only,
+    }
+}

@@ -1,0 +1,112 @@
+//! The overview of an organization, which the home page and `signalbox status` show.
+
+mod groups;
+mod items;
+mod problems;
+
+use std::collections::HashMap;
+
+use lifecycle::State;
+use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::next_step::Turn;
+use lifecycle::readiness::Readiness;
+use store::{PageRequest, Run, RunFilter, Workspace, WorkspaceFilter, WorkspaceOrder};
+use wire::{Overview, OverviewList};
+
+use self::groups::{Member, Parts};
+use crate::document::run::brief_step;
+use crate::jsonapi::{Parameter, Result};
+use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+use crate::reader::Reader;
+
+pub(super) const PARAMETERS: [Parameter; 1] =
+    [Parameter::new("limit", "The most items in each list, up to 500. The default is 10.")];
+
+const DEFAULT_LIMIT: usize = 10;
+const MAX_LIMIT: usize = 500;
+/// How many of the newest applies are grouped, and how many of the groups are shown.
+const RECENT_APPLIES: u32 = 100;
+const RECENT_CHANGES: usize = 5;
+/// The most workspaces whose failures are grouped.
+const MAX_FAILED: u32 = 5000;
+
+pub(super) async fn show(
+    InOrganization { reader, id, .. }: InOrganization,
+    request: AuthorizedRequest,
+) -> Result<Plain<Overview>> {
+    let limit = request.query.number("limit")?.unwrap_or(DEFAULT_LIMIT).min(MAX_LIMIT);
+    let store = reader.api.store();
+    let visible = reader.user.visible(id);
+    let mut runs = store.non_final_runs().await?;
+    runs.extend(failed_runs(&reader, id).await?);
+    let applies =
+        RunFilter { visible: visible.clone(), states: Some(vec![State::Applied]), ..RunFilter::default() };
+    runs.extend(store.newest_runs(&applies, PageRequest::first(RECENT_APPLIES)).await?.items);
+    let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
+    workspaces.retain(|_, workspace| workspace.organization == id);
+    let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
+
+    let mut overview = Overview::default();
+    overview.workspaces = store.count_workspaces(&visible).await?.iter().map(|(_, count)| count).sum();
+    (overview.slots_held, overview.slots) = reader.api.engine().execution_slots();
+    overview.queued = members.iter().filter(|member| member.step.is_queued()).count();
+    let Parts { for_you, in_progress, needs_attention, for_others, mut applied } = groups::of(&members);
+    applied.truncate(RECENT_CHANGES);
+    for (list, groups) in [
+        (&mut overview.for_you, for_you),
+        (&mut overview.in_progress, in_progress),
+        (&mut overview.needs_attention, needs_attention),
+        (&mut overview.for_others, for_others),
+        (&mut overview.recently_applied, applied),
+    ] {
+        list.total = groups.len();
+        list.items = Box::pin(items::of(&reader, id, &groups[..limit.min(groups.len())])).await?;
+    }
+    add_problems(&reader, id, &mut overview.needs_attention, limit).await?;
+    Ok(Plain(overview))
+}
+
+/// The failed runs after which their workspaces have not run again.
+async fn failed_runs(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
+    let has_failed = |state: &State| matches!(state, State::PlanErrored(_) | State::ApplyErrored);
+    let states = Some(State::all().into_iter().filter(has_failed).collect());
+    let filter =
+        WorkspaceFilter { visible: reader.user.visible(organization), states, ..WorkspaceFilter::default() };
+    let store = reader.api.store();
+    let failed =
+        store.list_workspaces(&filter, WorkspaceOrder::Name, false, PageRequest::first(MAX_FAILED)).await?;
+    let current =
+        store.current_runs(&Vec::from_iter(failed.items.iter().map(|workspace| workspace.id))).await?;
+    Ok(current.into_values().filter(|run| has_failed(&run.state)).collect())
+}
+
+/// Finds the caller's next step for each run in one of the workspaces.
+async fn examine<'r>(
+    reader: &Reader,
+    runs: &'r [Run],
+    workspaces: &'r HashMap<WorkspaceId, Workspace>,
+) -> Result<Vec<Member<'r>>> {
+    let pairs = Vec::from_iter(runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))));
+    let readiness = reader.api.engine().readiness(reader.user.principal(), &pairs).await?;
+    let member = |((run, workspace), readiness): ((&'r Run, &'r Workspace), Readiness)| {
+        let step = brief_step(run, &readiness, &reader.user.name, reader.user.access(workspace));
+        Member { run, workspace: &workspace.name, step }
+    };
+    Ok(pairs.into_iter().zip(readiness).map(member).collect())
+}
+
+/// Adds what is wrong apart from runs. What stops many workspaces comes before the failed runs, and drift after them.
+async fn add_problems(
+    reader: &Reader,
+    organization: OrganizationId,
+    list: &mut OverviewList,
+    limit: usize,
+) -> Result<()> {
+    let first = problems::interruptions(reader, organization).await?;
+    let mut last = problems::orphans(reader, organization).await?;
+    last.extend(problems::drift(reader, organization).await?);
+    list.total += first.len() + last.len();
+    list.items = first.into_iter().chain(list.items.drain(..)).chain(last).take(limit).collect();
+    list.items.iter_mut().for_each(|item| item.turn = Turn::Problem);
+    Ok(())
+}

@@ -1,0 +1,91 @@
+//! The problems of an overview that belong to no run.
+
+use std::cmp::Reverse;
+
+use lifecycle::id::OrganizationId;
+use wire::{DriftStatus, OverviewItem};
+
+use super::super::{interruptions, workspace_notices};
+use super::items::MAX_NAMED;
+use crate::document::assessment;
+use crate::jsonapi::Result;
+use crate::reader::Reader;
+
+fn problem(status: &str, title: String, detail: String, workspace: &str) -> OverviewItem {
+    let mut item = OverviewItem::default();
+    status.clone_into(&mut item.status);
+    item.title = title;
+    item.detail = detail;
+    item.workspaces = vec![workspace.to_owned()];
+    item.workspace_count = 1;
+    item
+}
+
+pub(super) async fn interruptions(
+    reader: &Reader,
+    organization: OrganizationId,
+) -> Result<Vec<OverviewItem>> {
+    let mut items = Vec::new();
+    for one in interruptions::visible(reader, organization).await? {
+        let title = match one.only_statuses {
+            true => format!("Statuses and comments are not reaching {}", one.repository),
+            false => format!("Pushes to {} are not arriving", one.repository),
+        };
+        let named =
+            reader.visible_of(one.workspaces.iter().take(MAX_NAMED).filter_map(|id| id.parse().ok())).await?;
+        let mut item = problem("Interrupted", title, one.reason, "");
+        item.workspaces = named.into_values().map(|workspace| workspace.name).collect();
+        item.workspaces.sort();
+        item.workspace_count = one.workspaces.len();
+        item.since = Some(one.since);
+        items.push(item);
+    }
+    Ok(items)
+}
+
+/// The workspaces that have a conflict in the config file, or were removed from it and still have resources.
+pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
+    let item = |notice: wire::WorkspaceNotice| {
+        let (status, title) = match notice.held {
+            true => ("Conflict", "The config file has a conflict"),
+            false => ("Removed", "A removed workspace still has resources"),
+        };
+        problem(status, title.to_owned(), notice.message, &notice.name)
+    };
+    Ok(workspace_notices::visible(reader, organization).await?.into_iter().map(item).collect())
+}
+
+pub(super) async fn drift(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
+    let mut checks = reader.api.watcher().assessments(None).await?;
+    checks.retain(|_, check| assessment::drift(Some(check)).status != DriftStatus::Clean);
+    let workspaces = reader.visible_of(checks.keys().copied()).await?;
+    let mut items = Vec::new();
+    for (id, check) in checks {
+        let Some(workspace) = workspaces.get(&id).filter(|one| one.organization == organization) else {
+            continue;
+        };
+        let (title, detail) = match &check.result {
+            Ok(found) if found.drifted > 0 => {
+                let addresses =
+                    Vec::from_iter(found.proposed_changes.iter().map(|change| change.address.clone()));
+                (
+                    format!("Drift in {}", text::count(found.drifted, "resource")),
+                    text::some_listed(&addresses, MAX_NAMED, "and"),
+                )
+            }
+            Ok(found) => (
+                text::count(found.checks_failed, "failed check"),
+                text::some_listed(&found.failed_checks, MAX_NAMED, "and"),
+            ),
+            Err(error) => {
+                ("The drift check failed".to_owned(), error.lines().next().unwrap_or_default().to_owned())
+            }
+        };
+        let mut item = problem("Drift", title, detail, &workspace.name);
+        item.run = check.checked_by().map(|run| run.to_string());
+        item.since = Some(check.at);
+        items.push(item);
+    }
+    items.sort_by_key(|item| Reverse(item.since));
+    Ok(items)
+}

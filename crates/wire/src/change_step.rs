@@ -1,0 +1,119 @@
+//! Sums up the next steps of a change's runs.
+
+use lifecycle::State;
+
+use crate::{ChangeReview, ChangeRun, NextStep, Offer, Turn};
+
+impl ChangeRun {
+    /// What the caller's confirmation would do, if the plan waits for it.
+    pub fn offer_to_confirm(&self) -> Option<Offer> {
+        self.next_step()?.offer.filter(|offer| self.can_confirm && offer.confirms())
+    }
+
+    /// Whether a stage of the run failed.
+    pub const fn has_failed(&self) -> bool {
+        matches!(
+            self.state.known(),
+            Some(State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed)
+        )
+    }
+}
+
+impl ChangeReview {
+    /// The most urgent next step among the runs, for the whole change. `None` if all have ended without a failure.
+    pub fn next_step(&self) -> Option<NextStep> {
+        self.own_step()
+            .or_else(|| self.failure_step())
+            .or_else(|| self.waiting_step())
+            .or_else(|| self.working_step())
+    }
+
+    fn own_step(&self) -> Option<NextStep> {
+        let own = Vec::from_iter(self.runs.iter().filter_map(|run| Some((run, run.offer_to_confirm()?))));
+        let (_, first) = *own.first()?;
+        let approves = own.iter().any(|(_, offer)| matches!(offer, Offer::Approve | Offer::ApproveAndApply));
+        let offer = match own.iter().all(|(_, offer)| *offer == first) {
+            true => first,
+            false if approves => Offer::ApproveAndApply,
+            false => Offer::Apply,
+        };
+        let waits = if own.len() == 1 { "waits" } else { "wait" };
+        let what = if approves { "approval" } else { "decision" };
+        let mut step =
+            step(Turn::You, format!("{} {waits} for your {what}.", text::count(own.len(), "plan")));
+        step.offer = Some(offer);
+        step.notes.extend(match own.iter().filter(|(run, _)| run.needs_explicit_selection()).count() {
+            0 => None,
+            1 if own.len() == 1 => {
+                Some("It is destructive or has a warning, so you must select it.".to_owned())
+            }
+            1 => {
+                Some("One is destructive or has a warning, and is left out unless you select it.".to_owned())
+            }
+            some => Some(format!(
+                "{some} are destructive or have warnings, and are left out unless you select them."
+            )),
+        });
+        Some(step)
+    }
+
+    fn failure_step(&self) -> Option<NextStep> {
+        let failed =
+            Vec::from_iter(self.runs.iter().filter(|run| run.has_failed()).map(|run| run.workspace.clone()));
+        let held =
+            self.runs.iter().filter(|run| run.wait_reasons.iter().any(crate::WaitReason::is_hold)).count();
+        let mut step = match &failed[..] {
+            [] => return None,
+            [one] => step(Turn::Problem, format!("The run in {one} failed.")),
+            many => step(Turn::Problem, format!("{} runs failed.", many.len())),
+        };
+        step.notes.extend((held > 0).then(|| format!("That holds {}.", text::count(held, "later run"))));
+        Some(step)
+    }
+
+    /// The step of the first run that needs a person, with the workspaces that have the same.
+    fn waiting_step(&self) -> Option<NextStep> {
+        let steps = || self.runs.iter().filter_map(|run| Some((run, run.next_step()?)));
+        let is_stopped = |step: &NextStep| step.turn != Turn::Daemon;
+        let (_, first) = steps().filter(|(_, step)| is_stopped(step)).min_by_key(|(_, step)| step.turn)?;
+        let same =
+            steps().filter(|(_, step)| step.sentence == first.sentence).map(|(run, _)| run.workspace.clone());
+        let mut step = step(
+            first.turn,
+            format!("{}: {}", text::some_listed(&Vec::from_iter(same), 3, "and"), first.sentence),
+        );
+        step.notes.clone_from(&first.notes);
+        Some(step)
+    }
+
+    fn working_step(&self) -> Option<NextStep> {
+        let open = self.runs.iter().filter(|run| run.state.known().is_none_or(|state| !state.is_final()));
+        let open = Vec::from_iter(open);
+        let first = open.first()?;
+        let progress =
+            format!("{} of {} finished.", self.runs.len() - open.len(), text::count(self.runs.len(), "run"));
+        // A run in this state has no wait reason if auto-apply is on.
+        let turn = if open.iter().any(|run| run.state.known() == Some(State::PolicyOverride)) {
+            Turn::Others
+        } else {
+            Turn::Daemon
+        };
+        let mut step = step(
+            turn,
+            if turn == Turn::Others {
+                "A policy failed, and needs an override.".to_owned()
+            } else {
+                progress
+            },
+        );
+        step.notes.extend(first.wait_sentence().map(|sentence| format!("{}: {sentence}", first.workspace)));
+        Some(step)
+    }
+}
+
+fn step(turn: Turn, sentence: String) -> NextStep {
+    let mut step = NextStep::default();
+    step.turn = turn;
+    step.sentence = sentence;
+    step
+}
