@@ -15,11 +15,6 @@ approval "databases" {
   workspaces = ["prod-database"]
   count      = 2
 }
-freeze "year-end" {
-  workspaces = ["prod-app"]
-  cron       = "* * * * *"
-  reason     = "Closing the books"
-}
 "#;
 const SOFT: &str =
     "policy \"keep-buckets\" {\n  query = \"data.p.deny\"\n  enforcement_level = \"soft-mandatory\"\n}\n";
@@ -76,6 +71,8 @@ async fn busy_world() -> World {
         .policy_set("storage", "staging-storage", SOFT, DENY)
         .block(RULES)
         .start();
+    world.workspace("prod-app").await;
+    cli(&world, "freeze start prod-app --reason Incident", 0);
     let mut runs = Vec::new();
     for (workspace, recording, message) in PLANS {
         replay::select(&world, workspace, recording);

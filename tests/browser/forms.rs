@@ -179,7 +179,7 @@ async fn live_updates_work_with_20_windows() {
     let browser = Browser::signed_in(&world, "operator", DESKTOP).await;
     // Windows, unlike background tabs, all stay visible and compete for the six connections.
     for _ in 1..20 {
-        browser.opens_window("/app/acme/workspaces/net").await;
+        browser.opens_window("/app/acme/workspaces/net/runs").await;
     }
     browser.types("#user", "nobody\u{e007}").await;
     browser.shows("#runs", "None match").await;
@@ -189,5 +189,5 @@ async fn live_updates_work_with_20_windows() {
     browser.shows("#head", "Retry of").await;
     browser.shows("#head", "Needs Confirmation").await;
     browser.returns_to_first_window().await;
-    browser.shows("#workspaces", "Needs Confirmation").await;
+    browser.shows("#waiting-for-you", "Needs Confirmation").await;
 }

@@ -40,6 +40,7 @@ pub(crate) async fn read(api: &ApiState, run: &Run) -> Result<Option<PlanDiff>> 
         Some(diff) => diff,
         None => compare(api, run, digest).await?,
     };
+    diff.warnings.extend(run.plan.iter().flat_map(|plan| Warning::of_versions(&plan.changed_versions)));
     diff.warnings.extend((!run.options.plan.refresh).then(Warning::not_refreshed));
     let (api, id, log) = (api.clone(), run.id, log_tail(api, run).await?);
     let with_warnings = async_util::spawn_blocking(move || {

@@ -97,7 +97,11 @@ pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
     }
     step(run.can_waive(), override_command(id, "plan-failed"), "let its pull request be merged");
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");
-    step(can.is_cancelable && may.can_cancel, format!("signalbox run cancel {id}"), "cancel it");
+    step(
+        can.is_cancelable && !can.is_discardable && may.can_cancel,
+        format!("signalbox run cancel {id}"),
+        "cancel it",
+    );
     let killable = run.is_canceling() && may.can_force_cancel;
     step(killable, format!("signalbox run cancel --force {id}"), "kill it");
     let has_log = Stage::EXECUTED.into_iter().any(|stage| run.progress(stage) == Progress::Begun);

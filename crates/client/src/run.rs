@@ -178,6 +178,25 @@ impl Run {
         Some(wire::WaitReason::sentence(&self.signalbox.wait_reasons, self.waits_for()?))
     }
 
+    /// The user who queued a self. For the daemon's runs, the author of the pull request or the commit.
+    pub fn initiator(&self) -> &str {
+        let user = self.created_by.as_ref().filter(|name| *name != lifecycle::access::DAEMON);
+        let proposer = || Some(&self.signalbox.commit.as_ref()?.pull_request.as_ref()?.author);
+        let author = || {
+            self.commit
+                .as_ref()
+                .filter(|_| self.trigger_reason != "manual" && self.trigger_reason != "run_trigger")?
+                .sender_username
+                .as_ref()
+        };
+        user.or_else(proposer).or_else(author).or(self.created_by.as_ref()).map_or("", String::as_str)
+    }
+
+    /// The first line of the message, or who started a run without one.
+    pub fn title(&self) -> String {
+        lifecycle::wire::title(&self.message, self.initiator())
+    }
+
     /// Whether the run was canceled but has not stopped yet.
     pub fn is_canceling(&self) -> bool {
         self.canceled_at.is_some() && !self.is_final()

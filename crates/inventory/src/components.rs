@@ -86,6 +86,29 @@ impl Components {
         }
     }
 
+    /// The providers and modules that both have in different versions, each as a name, the `earlier` version and this one.
+    pub fn changed_since(&self, earlier: &Self) -> Vec<[String; 3]> {
+        let before = earlier.versions();
+        let changed = self.versions().into_iter().filter_map(|(name, new)| {
+            let old = before.get(&name).filter(|old| **old != new)?;
+            Some([name, (*old).to_owned(), new.to_owned()])
+        });
+        changed.collect()
+    }
+
+    /// The versions by name. That of a module from git is its `ref`, and a local module has none.
+    fn versions(&self) -> BTreeMap<String, &str> {
+        let providers = self.providers.iter().map(|(address, version)| {
+            // Terraform and OpenTofu install the same provider from different registries.
+            let name = address.split_once('/').map_or(address.as_str(), |(_, name)| name);
+            (format!("provider {name}"), version.as_str())
+        });
+        let modules = self.modules.iter().map(|Module { key, source, version }| {
+            (format!("module {key}"), reference(source).filter(|_| version.is_empty()).unwrap_or(version))
+        });
+        providers.chain(modules).filter(|(_, version)| !version.is_empty()).collect()
+    }
+
     /// Formats the search index lines, such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc
     /// ./modules/vpc`.
     pub fn lines(&self) -> Vec<String> {
@@ -101,21 +124,39 @@ impl Components {
 
 /// Drops a URL's user and password, and every parameter but `ref`, because those can hold credentials.
 fn public_source(source: &str) -> String {
-    let (location, query) = source.split_once('?').unwrap_or((source, ""));
-    let reference = query
-        .split('&')
-        .find(|pair| pair.starts_with("ref="))
-        .map(|pair| format!("?{pair}"))
-        .unwrap_or_default();
+    let location = source.split_once('?').map_or(source, |(location, _)| location);
+    let reference = reference(source).map(|reference| format!("?ref={reference}")).unwrap_or_default();
     match location.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1))) {
         Some((scheme, rest)) => format!("{scheme}://{rest}{reference}"),
         None => format!("{location}{reference}"),
     }
 }
 
+fn reference(source: &str) -> Option<&str> {
+    source.split_once('?')?.1.split('&').find_map(|pair| pair.strip_prefix("ref="))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn changed_versions_name_no_source() {
+        let components = |provider: &str, tag: &str, others: &[&str]| {
+            let module =
+                |key: &str, source: String| Module { key: key.into(), source, version: String::new() };
+            let own = module("db", format!("git::https://ci:secret@example.com/db.git?ref={tag}"));
+            Components {
+                providers: [("example.com/hashicorp/random".to_owned(), provider.to_owned())].into(),
+                modules: others.iter().map(|key| module(key, "git::x?ref=v1".into())).chain([own]).collect(),
+            }
+        };
+
+        let changed =
+            components("3.9.0", "v2", &["same", "new"]).changed_since(&components("3.6.3", "v1", &["same"]));
+
+        assert_eq!(changed, [["module db", "v1", "v2"], ["provider hashicorp/random", "3.6.3", "3.9.0"]]);
+    }
 
     #[test]
     fn nested_modules_are_listed_without_credentials() {

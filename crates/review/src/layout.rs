@@ -9,6 +9,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use serde::{Deserialize, Serialize};
 
 use crate::document::{self, MAX_INLINE_LEN, is_document};
+use crate::line::FORCES;
 use crate::notation::{self, is_identifying, short};
 use crate::pairing::Move;
 use crate::placeholder::Placeholders;
@@ -18,7 +19,6 @@ use crate::{Json, Line, LineKind, compare, context, text_diff};
 
 /// JSON that is inside more documents is compared as text, which bounds the recursion.
 const MAX_NESTED_DOCUMENTS: usize = 3;
-const FORCES: &str = "forces replacement";
 const MOVED: &str = "moved from position";
 const RESORTED: &str = "re-sorted from position";
 /// A larger old value is folded if the new one is not known yet.
@@ -92,6 +92,8 @@ impl<'n> Name<'n> {
 struct Shape {
     path: String,
     identity: String,
+    /// The line's note, without the position that a block moved from.
+    note: String,
 }
 
 #[derive(Default)]
@@ -111,10 +113,7 @@ impl Layout {
             let Some(edit) = edits.last_mut() else { continue };
             if line.kind.is_change() {
                 let mut hasher = DefaultHasher::new();
-                let end =
-                    line.note.find(MOVED).or_else(|| line.note.find(RESORTED)).unwrap_or(line.note.len());
-                let note = line.note[..end].trim_end_matches(", ");
-                (edit.shape, line.kind, line.depth, note, shape).hash(&mut hasher);
+                (edit.shape, line.kind, line.depth, shape).hash(&mut hasher);
                 edit.shape = hasher.finish();
             }
             edit.lines.push(line);
@@ -127,18 +126,30 @@ impl Layout {
     }
 
     fn push(&mut self, name: Name<'_>, identity: &str, line: Line) {
-        self.lines.push((line, Shape { path: name.path.to_owned(), identity: identity.to_owned() }));
+        let shape =
+            Shape { path: name.path.to_owned(), identity: identity.to_owned(), note: line.note.clone() };
+        self.lines.push((line, shape));
     }
 
     fn extend(&mut self, lines: Vec<Line>) {
-        self.lines.extend(lines.into_iter().map(|line| (line, Shape::default())));
+        self.lines.extend(lines.into_iter().map(|line| {
+            let shape = Shape { note: line.note.clone(), ..Shape::default() };
+            (line, shape)
+        }));
     }
 
     /// Adds a note to each line of this depth since `start`.
     fn annotate(&mut self, start: usize, depth: usize, note: &str) {
-        for (line, _) in self.lines[start..].iter_mut().filter(|(line, _)| line.depth == depth) {
-            line.note = if line.note.is_empty() { note.to_owned() } else { format!("{}, {note}", line.note) };
+        for (line, shape) in self.lines[start..].iter_mut().filter(|(line, _)| line.depth == depth) {
+            append(&mut line.note, note);
+            append(&mut shape.note, note);
         }
+    }
+
+    /// Like [`Self::annotate`], for a position. That differs between workspaces, so it is no part of the shape.
+    fn annotate_position(&mut self, start: usize, depth: usize, note: &str) {
+        let lines = self.lines[start..].iter_mut().filter(|(line, _)| line.depth == depth);
+        lines.for_each(|(line, _)| append(&mut line.note, note));
     }
 
     fn node(&mut self, name: Name<'_>, node: &Node, depth: usize) {
@@ -212,7 +223,7 @@ impl Layout {
             }
             if let Some((old, cause)) = item.moved_from {
                 let words = if cause == Move::Resorted { RESORTED } else { MOVED };
-                self.annotate(start, depth, &format!("{words} {old}"));
+                self.annotate_position(start, depth, &format!("{words} {old}"));
             }
         }
         self.normalized(name, &normalized, depth);
@@ -409,6 +420,13 @@ impl Layout {
     }
 }
 
+fn append(notes: &mut String, note: &str) {
+    if !notes.is_empty() {
+        notes.push_str(", ");
+    }
+    notes.push_str(note);
+}
+
 /// The text of a fold at this depth.
 fn as_text(lines: &[(Line, Shape)], depth: usize) -> String {
     let text = |(line, _): &(Line, Shape)| {
@@ -417,7 +435,7 @@ fn as_text(lines: &[(Line, Shape)], depth: usize) -> String {
     lines.iter().map(text).collect::<Vec<_>>().join("\n")
 }
 
-fn is_unknown(value: &Json) -> bool {
+pub(crate) fn is_unknown(value: &Json) -> bool {
     matches!(value, Json::Opaque(text) if text == UNKNOWN)
 }
 

@@ -19,6 +19,7 @@
 mod change;
 mod check;
 mod compare;
+mod computed;
 mod context;
 mod counts;
 mod credential;

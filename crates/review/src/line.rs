@@ -5,6 +5,12 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The note of a line whose change forces a replacement.
+pub(crate) const FORCES: &str = "forces replacement";
+
+/// The note of a line whose value only the provider sets, and that merely becomes unknown.
+pub(crate) const COMPUTED: &str = "computed";
+
 /// A line of a diff. It belongs to the nearest earlier line with a smaller depth.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "DiffLine")]
@@ -81,6 +87,12 @@ impl Line {
             (Some(head), Some(changed), Some(tail)) => [head, changed, tail].map(printable),
             _ => [printable(text), String::new(), String::new()],
         }
+    }
+
+    /// Whether the line's change forces a replacement.
+    #[must_use]
+    pub fn forces_replacement(&self) -> bool {
+        self.note.split(", ").any(|note| note == FORCES)
     }
 
     /// The printable lines of a fold.

@@ -1,10 +1,12 @@
 //! The diff of a whole plan, in a form that can be cached, filtered and grouped.
 
+use std::cell::LazyCell;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::Read;
 
 use serde::{Deserialize, Serialize};
 
+use crate::computed::Configured;
 use crate::layout::Edit;
 use crate::placeholder::Placeholders;
 use crate::read::{Plan, describe};
@@ -104,16 +106,18 @@ impl PlanDiff {
                 diffs.extend((bytes <= max_bytes).then_some(diff));
             }
         };
+        let configured = LazyCell::new(|| Configured::read(json));
         for (change, source) in review.changes.iter_mut().zip(&sources.changes) {
             let mut json = source.parse();
             describe(change, &json, false);
             add(&mut |secrets, shown| {
-                ResourceDiff::of_resource(change, std::mem::take(&mut json), secrets, shown)
+                let is_unset = |attribute: &str| configured.omits(&change.address, attribute);
+                ResourceDiff::of_resource(change, std::mem::take(&mut json), &is_unset, secrets, shown)
             });
         }
         for (at, change) in review.relevant_drift() {
             add(&mut |secrets, shown| {
-                ResourceDiff::of_resource(change, sources.drift[at].parse(), secrets, shown)
+                ResourceDiff::of_resource(change, sources.drift[at].parse(), &|_| false, secrets, shown)
             });
         }
         for (output, source) in review.outputs.iter().zip(&sources.outputs) {

@@ -46,9 +46,11 @@ impl ResourceDiff {
         }
     }
 
+    /// `is_unset` tells whether the configuration leaves an attribute to the provider.
     pub(crate) fn of_resource(
         change: &Change,
         mut json: Json,
+        is_unset: &dyn Fn(&str) -> bool,
         secrets: Secrets<'_>,
         placeholders: &mut Placeholders,
     ) -> Self {
@@ -76,6 +78,7 @@ impl ResourceDiff {
             }
         }
         let mut edits = layout::edits(&tree, placeholders);
+        crate::computed::mark(&mut edits, &tree, is_unset);
         placeholders.replace_in_lines(&mut context);
         placeholders.replace(&mut identity);
         edits.extend((!context.is_empty()).then(|| Edit { lines: context, ..Edit::default() }));

@@ -64,7 +64,7 @@ impl Values {
         let of_change = |change: &Change| {
             let diff = |source: &Source| {
                 secrets.with(|secrets| {
-                    ResourceDiff::of_resource(change, source.parse(), secrets, &mut placeholders)
+                    ResourceDiff::of_resource(change, source.parse(), &|_| false, secrets, &mut placeholders)
                 })
             };
             Self::new(&change.address, found.get(&key(change)).map(diff))

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 /// The warning about a failed check, which the plan's JSON reports too.
 const CHECK_IN_LOG: &str = "Check block assertion failed";
 const MAX_WARNINGS: usize = 50;
+/// More changed versions share one warning.
+const MAX_VERSION_WARNINGS: usize = 3;
 const MAX_DETAIL_CHARS: usize = 4000;
 
 /// A warning of Terraform or a provider, or a failed check.
@@ -36,6 +38,17 @@ impl Warning {
     #[must_use]
     pub fn not_refreshed() -> Self {
         Self::new("Not refreshed: changes made outside Terraform are not shown", "", Vec::new())
+    }
+
+    /// The warnings about what has another version than in the last apply. Each is a name, its old version and its new one.
+    #[must_use]
+    pub fn of_versions(changed: &[[String; 3]]) -> Vec<Self> {
+        let lines = changed.iter().map(|[name, old, new]| format!("The {name} changes from {old} to {new}"));
+        if changed.len() <= MAX_VERSION_WARNINGS {
+            return lines.map(|line| Self::new(&line, "", Vec::new())).collect();
+        }
+        let summary = format!("{} providers and modules change their versions", changed.len());
+        vec![Self::new(&summary, &Vec::from_iter(lines).join("\n"), Vec::new())]
     }
 
     /// Whether the detail is shown only on request. That of a failed check is what tells it from others.

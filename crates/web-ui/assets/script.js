@@ -60,7 +60,7 @@ const plans = new Set(plansIn(document)), selection = document.getElementById("s
 if (selection) {
   const count = () => {
     const selected = selection.querySelectorAll(":checked").length;
-    const left = selection.querySelectorAll("[name=run]:not(:checked)").length;
+    const left = selection.querySelectorAll("[data-confirmable]:not(:checked)").length;
     for (const label of selection.querySelectorAll("[data-selected]")) label.textContent = selected ? ` ${selected} plan${selected > 1 ? "s" : ""}` : "";
     for (const button of selection.querySelectorAll("[name=decision]")) button.disabled = !selected;
     for (const part of selection.querySelectorAll("[data-of]")) part.hidden = !document.getElementById(part.dataset.of)?.checked;

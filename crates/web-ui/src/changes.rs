@@ -23,6 +23,7 @@ use crate::problem::{Problem, Result};
 use crate::session::CurrentUser;
 
 const PAGE_SIZE: u32 = 25;
+const MAX_UNFOLDED_RUNS: usize = 10;
 /// The most destroyed resources of one plan that the confirmation names.
 const MAX_LISTED_DESTROYS: usize = 10;
 
@@ -71,6 +72,14 @@ struct SectionView<'a> {
     /// The workspaces of the other runs.
     above: Vec<&'a str>,
     list: Blocks,
+}
+
+impl SectionView<'_> {
+    /// Whether the runs are folded below the edit. Those that the user must look at never are.
+    fn is_folded(&self) -> bool {
+        self.runs.len() > MAX_UNFOLDED_RUNS
+            && self.runs.iter().all(|run| !run.destructive && run.remarks().is_empty())
+    }
 }
 
 struct Notice {

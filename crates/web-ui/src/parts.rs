@@ -157,28 +157,9 @@ pub(crate) fn passed(policies: usize) -> String {
     }
 }
 
-/// A run's title.
-pub(crate) fn title(run: &Run) -> String {
-    lifecycle::wire::title(&run.message, by(run))
-}
-
 /// A change's title.
 pub(crate) fn change_title(change: &ChangeSummary) -> String {
     lifecycle::wire::title(&change.title, &change.created_by)
-}
-
-/// The user who queued a run. For the daemon's runs, the author of the pull request or the commit.
-pub(crate) fn by(run: &Run) -> &str {
-    let user = run.created_by.as_ref().filter(|name| *name != lifecycle::access::DAEMON);
-    let proposer = || Some(&run.signalbox.commit.as_ref()?.pull_request.as_ref()?.author);
-    let author = || {
-        run.commit
-            .as_ref()
-            .filter(|_| run.trigger_reason != "manual" && run.trigger_reason != "run_trigger")?
-            .sender_username
-            .as_ref()
-    };
-    user.or_else(proposer).or_else(author).or(run.created_by.as_ref()).map_or("", String::as_str)
 }
 
 /// The pagination links of a list.

@@ -5,7 +5,6 @@ use lifecycle::State;
 use lifecycle::wire::run_status;
 use serde::Deserialize;
 
-use crate::parts::by;
 use crate::sorting::Heading;
 
 /// The query parameters of the run list.
@@ -70,7 +69,7 @@ impl RunQuery {
             let order = match self.order().trim_start_matches('-') {
                 "state" => one.status_label().cmp(other.status_label()),
                 "plan" => one.plan_counts().cmp(&other.plan_counts()),
-                "user" => by(one).cmp(by(other)),
+                "user" => one.initiator().cmp(other.initiator()),
                 _ => one.created_at.cmp(&other.created_at),
             };
             if self.order().starts_with('-') { order.reverse() } else { order }

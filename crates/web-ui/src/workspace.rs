@@ -98,7 +98,7 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
         let parts: Vec<_> = all.iter().map(|span| format!("{} {}", span.part.name(), span.took())).collect();
         Bar {
             run: run.id.clone(),
-            title: format!("{}: {}. {}", run.status_label(), crate::parts::title(run), parts.join(", ")),
+            title: format!("{}: {}. {}", run.status_label(), run.title(), parts.join(", ")),
             tone: crate::parts::tone(run.tone()),
             x: index * 14,
             pieces,

@@ -43,8 +43,7 @@ pub(crate) async fn show(
 ) -> Result<Response> {
     // Earlier releases listed the runs at this address, and bookmarks have their filters.
     if runs.is_filtered() || runs.page_number() > 1 || !runs.sort.is_empty() {
-        let query = runs.for_page(runs.page_number(), &runs.sort);
-        return Ok(Redirect::to(&format!("{}/runs?{query}", place.address())).into_response());
+        return Ok(crate::workspace::show(visitor, Path(place), Query(runs)).await?.into_response());
     }
     Ok(render(&visitor, &place, StartForm::default()).await?.into_response())
 }

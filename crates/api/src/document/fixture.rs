@@ -59,6 +59,7 @@ pub(crate) fn plan() -> PlanSummary {
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
+        changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
         reviewed: None,

@@ -86,7 +86,7 @@ pub(super) fn print(
 pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     let summary = &change.summary;
     let mut lines = vec![
-        paint.with(paint::HEADING, &line(&summary.title)),
+        paint.with(paint::HEADING, &line(&lifecycle::wire::title(&summary.title, &summary.created_by))),
         line(&format!("{}, {}: {}", summary.id, summary.origin(), tally(summary))),
         String::new(),
     ];

@@ -2,6 +2,7 @@
 
 use client::{Run, RunFilter, RunSearch};
 use jiff::Timestamp;
+use lifecycle::wire::STOCK_MESSAGES;
 use serde_json::json;
 
 use super::super::args::ListArgs;
@@ -88,8 +89,8 @@ fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> Str
             Cell::styled(terminal::line(run.status_label()), paint::state(run)),
             Cell::counts(run.plan_counts()),
             time::ago(run.created_at, now).into(),
-            terminal::line(run.created_by.as_deref().unwrap_or_default()).into(),
-            terminal::line(&run.message).into(),
+            terminal::line(run.initiator()).into(),
+            terminal::line(if STOCK_MESSAGES.contains(&&*run.message) { "" } else { &run.message }).into(),
         ]);
     }
     let table = table.render(width, paint);

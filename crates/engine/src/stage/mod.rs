@@ -6,6 +6,7 @@
 mod ancestry;
 mod apply;
 mod basis;
+mod changed_versions;
 pub(crate) mod checkouts;
 mod conclusion;
 mod configuration;

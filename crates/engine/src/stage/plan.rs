@@ -15,7 +15,7 @@ use super::configuration::store_configuration;
 use super::diagnostic::append_module_advice;
 use super::plan_files::{make_durable, read_plan};
 use super::reviewed;
-use super::{ancestry, basis, inputs, provenance, verify};
+use super::{ancestry, basis, changed_versions, inputs, provenance, verify};
 use crate::consent::of_plan::approvals_of;
 use crate::context::Context;
 use crate::logs::secrets;
@@ -88,6 +88,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     {
         plan.inputs = inputs::of_plan(context, run, workspace, &remote_states.unwrap_or_default()).await?;
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
+        plan.changed_versions = Box::pin(changed_versions::of(context, run, plan)).await?;
         let code = configuration_version.or(run.configuration_version);
         if !run.facts.plan_only || run.facts.cause.is_assessment() {
             let mut basis = basis::of_plan(context, run, plan, target, had_resources).await?;

@@ -55,6 +55,7 @@ impl Plan {
             basis: None,
             inputs: Vec::new(),
             changed_outputs: Some(self.file.changed_outputs.clone()),
+            changed_versions: Vec::new(),
             approvals: Box::default(),
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),

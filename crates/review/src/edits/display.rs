@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Block, SharedLine, SharedWarning, Target};
+use crate::line::COMPUTED;
 use crate::seen::has_placeholder;
 use crate::{Action, Line, LineKind, Step, StepKind, printable};
 
@@ -186,8 +187,24 @@ impl Block {
                 enclosing.extend(one.line.kind.is_change().then_some(one));
             }
         }
-        rows
+        fold_computed(rows)
     }
+}
+
+/// Replaces the rows of computed values with one fold at the end, unless there is only one.
+fn fold_computed(rows: Vec<Row>) -> Vec<Row> {
+    let (mut computed, mut rows): (Vec<_>, Vec<_>) =
+        rows.into_iter().partition(|row| row.line.note == COMPUTED);
+    if let [only] = &mut computed[..] {
+        only.line.note.clear();
+        rows.append(&mut computed);
+    }
+    if !computed.is_empty() {
+        let text = |Row { line, scope }: &Row| format!("~ {}  {scope}", line.text).trim_end().to_owned();
+        let line = Line::new(LineKind::Folded, 0, Vec::from_iter(computed.iter().map(text)).join("\n"));
+        rows.push(Line { note: format!("{} values known after apply", computed.len()), ..line }.into());
+    }
+    rows
 }
 
 /// Describes subsets of a block's targets.

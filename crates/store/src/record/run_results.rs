@@ -68,6 +68,9 @@ pub struct PlanSummary {
     /// The names of the outputs that it changes; `None` for a plan of an earlier release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_outputs: Option<Vec<String>>,
+    /// What has another version than in the workspace's last apply: its name, the old version and the new one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed_versions: Vec<[String; 3]>,
     /// Its authors, confirmations and overrides.
     #[serde(default, skip_serializing_if = "Approvals::is_empty")]
     pub approvals: Box<Approvals>,

@@ -223,6 +223,7 @@ pub(crate) async fn run_updates_accumulate(store: Store) {
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
+        changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
         reviewed: None,

@@ -328,6 +328,7 @@ pub fn plan_with_changes(json: store::Digest) -> PlanSummary {
         destroys_all: false,
         inputs: Vec::new(),
         changed_outputs: None,
+        changed_versions: Vec::new(),
         approvals: Box::default(),
         plain_variables: None,
         reviewed: None,

@@ -188,7 +188,9 @@ fn reader_is_never_offered_a_change() {
     for state in State::all() {
         let step = step(&unblocked(RunCause::User, state), "dee", Access::READ);
         assert!(
-            step.offer.is_none() && step.turn != Turn::You && step.sentence.ends_with('.'),
+            step.offer.is_none_or(|offer| offer == Offer::OpenRun)
+                && step.turn != Turn::You
+                && step.sentence.ends_with('.'),
             "{state:?}: {step:?}"
         );
     }
