@@ -192,7 +192,7 @@ async fn database_replacement_waits_for_two_approvers() {
 
     let browser = Browser::signed_in(&world, "owner", PHONE).await;
     browser.goes_to(&page).await;
-    browser.shows("main", "The apply waits until the freeze").await;
+    browser.shows("main", "The apply waits until an owner ends the freeze").await;
     audit(&browser, PHONE, "run-frozen-phone").await;
     cli(&world, "freeze end", 0);
     browser.shows("#head", "Applied").await;

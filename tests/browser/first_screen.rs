@@ -23,12 +23,12 @@ const DENY: &str = "package p\nimport rego.v1\ndeny contains \"buckets must not 
 /// A run's workspace, its recorded plan and its message. `operator` starts them all.
 const PLANS: [(&str, &str, &str); 8] = [
     ("dev-app", "instance-type/dev", "Use larger instances"),
-    ("dev-storage", "remove-bucket/dev", "Remove the logs bucket"),
+    ("dev-storage", "remove-bucket/dev", "Remove the assets bucket"),
     ("prod-network", "replace-subnet/dev", "Move the private subnet"),
-    ("prod-storage", "remove-bucket/dev", "Remove the logs bucket in production"),
+    ("prod-storage", "remove-bucket/dev", "Remove the assets bucket in production"),
     ("prod-database", "create-before-destroy/dev", "Rename the security group"),
     ("prod-app", "user-data/prod", "Change the boot script"),
-    ("staging-storage", "remove-bucket/dev", "Remove the logs bucket in staging"),
+    ("staging-storage", "remove-bucket/dev", "Remove the assets bucket in staging"),
     ("staging-network", "remove-rule/dev", "Remove an ingress rule"),
 ];
 

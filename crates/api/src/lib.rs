@@ -61,6 +61,7 @@ mod state;
 mod tls;
 mod trackers;
 mod unread;
+mod unrepaired;
 mod unsupported;
 
 use axum::Router;

@@ -65,7 +65,6 @@ fn offered(run: &Run, next: &NextStep) -> Option<Step> {
             (format!("signalbox workspace unlock {}", run.workspace_name.as_ref()?), "unlock the workspace")
         }
         Offer::Retry => (format!("signalbox run retry {id}"), "try it again"),
-        Offer::OpenRun => (format!("signalbox run show {}", next.other_run.as_ref()?), "look at that run"),
         _ => return None,
     };
     Some(Step { command, description })
@@ -75,6 +74,11 @@ fn offered(run: &Run, next: &NextStep) -> Option<Step> {
 pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
     let mut steps = Vec::from_iter(next.and_then(|next| offered(run, next)));
+    let other = next.and_then(|next| next.other_run.as_ref());
+    steps.extend(other.map(|other| Step {
+        command: format!("signalbox run show {other}"),
+        description: "look at that run",
+    }));
     let mut step = |possible: bool, command: String, does| {
         if possible {
             steps.push(Step { command, description: does });

@@ -65,6 +65,11 @@ impl Client {
         self.get_json(url, &[("first", first.to_string()), ("count", count.to_string())]).await
     }
 
+    /// Returns whether a workspace is up to date, behind, paused or partly applied.
+    pub async fn workspace_status(&self, workspace_id: &str) -> Result<wire::WorkspaceStatus, ClientError> {
+        self.get_json(self.extension_url(["workspaces", workspace_id, "status"]), &[]).await
+    }
+
     /// Returns the order, rules, freezes and policy sets that bind a workspace.
     pub async fn governance(&self, workspace_id: &str) -> Result<Governance, ClientError> {
         self.get_json(self.extension_url(["workspaces", workspace_id, "governance"]), &[]).await

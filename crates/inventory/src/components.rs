@@ -86,27 +86,35 @@ impl Components {
         }
     }
 
-    /// The providers and modules that both have in different versions, each as a name, the `earlier` version and this one.
+    /// The providers and modules that both have in different versions, each as a name, the `earlier` version and this one. A module
+    /// from another source has that in place of its version.
     pub fn changed_since(&self, earlier: &Self) -> Vec<[String; 3]> {
         let before = earlier.versions();
-        let changed = self.versions().into_iter().filter_map(|(name, new)| {
-            let old = before.get(&name).filter(|old| **old != new)?;
-            Some([name, (*old).to_owned(), new.to_owned()])
-        });
+        let changed =
+            self.versions().into_iter().filter_map(|(name, (source, new))| match before.get(&name)? {
+                (old_source, old) if *old_source != source => {
+                    Some([name, format!("{old_source} ({old})"), format!("{source} ({new})")])
+                }
+                (_, old) => (*old != new).then(|| [name, (*old).to_owned(), new.to_owned()]),
+            });
         changed.collect()
     }
 
-    /// The versions by name. That of a module from git is its `ref`, and a local module has none.
-    fn versions(&self) -> BTreeMap<String, &str> {
+    /// The source and the version by name. The version of a module from git is its `ref`. Local modules are left out.
+    fn versions(&self) -> BTreeMap<String, (String, &str)> {
         let providers = self.providers.iter().map(|(address, version)| {
             // Terraform and OpenTofu install the same provider from different registries.
             let name = address.split_once('/').map_or(address.as_str(), |(_, name)| name);
-            (format!("provider {name}"), version.as_str())
+            (format!("provider {name}"), (String::new(), version.as_str()))
         });
-        let modules = self.modules.iter().map(|Module { key, source, version }| {
-            (format!("module {key}"), reference(source).filter(|_| version.is_empty()).unwrap_or(version))
+        let remote =
+            self.modules.iter().filter(|module| !module.source.is_empty() && !module.source.starts_with('.'));
+        let modules = remote.map(|Module { key, source, version }| {
+            let version =
+                if version.is_empty() { reference(source).unwrap_or("no fixed version") } else { version };
+            (format!("module {key}"), (public_location(source), version))
         });
-        providers.chain(modules).filter(|(_, version)| !version.is_empty()).collect()
+        providers.chain(modules).collect()
     }
 
     /// Formats the search index lines, such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc
@@ -124,11 +132,16 @@ impl Components {
 
 /// Drops a URL's user and password, and every parameter but `ref`, because those can hold credentials.
 fn public_source(source: &str) -> String {
-    let location = source.split_once('?').map_or(source, |(location, _)| location);
     let reference = reference(source).map(|reference| format!("?ref={reference}")).unwrap_or_default();
+    public_location(source) + &reference
+}
+
+/// A source without its user, its password and its parameters.
+fn public_location(source: &str) -> String {
+    let location = source.split_once('?').map_or(source, |(location, _)| location);
     match location.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1))) {
-        Some((scheme, rest)) => format!("{scheme}://{rest}{reference}"),
-        None => format!("{location}{reference}"),
+        Some((scheme, rest)) => format!("{scheme}://{rest}"),
+        None => location.to_owned(),
     }
 }
 
@@ -141,21 +154,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changed_versions_name_no_source() {
-        let components = |provider: &str, tag: &str, others: &[&str]| {
-            let module =
-                |key: &str, source: String| Module { key: key.into(), source, version: String::new() };
-            let own = module("db", format!("git::https://ci:secret@example.com/db.git?ref={tag}"));
+    fn changes_of_version_and_of_source_name_no_credentials() {
+        let components = |provider: &str, source: &str| {
+            let module = |key: &str, source: &str| Module {
+                key: key.into(),
+                source: source.into(),
+                version: String::new(),
+            };
             Components {
                 providers: [("example.com/hashicorp/random".to_owned(), provider.to_owned())].into(),
-                modules: others.iter().map(|key| module(key, "git::x?ref=v1".into())).chain([own]).collect(),
+                modules: vec![module("db", source), module("local", &format!("./{provider}"))],
             }
         };
+        let applied = components("3.6.3", "git::https://ci:secret@host/db?ref=v1");
+        let changed = |provider, source| components(provider, source).changed_since(&applied);
 
-        let changed =
-            components("3.9.0", "v2", &["same", "new"]).changed_since(&components("3.6.3", "v1", &["same"]));
-
-        assert_eq!(changed, [["module db", "v1", "v2"], ["provider hashicorp/random", "3.6.3", "3.9.0"]]);
+        assert_eq!(
+            changed("3.9.0", "git::https://host/db?ref=v1"),
+            [["provider hashicorp/random", "3.6.3", "3.9.0"]]
+        );
+        assert_eq!(
+            changed("3.6.3", "git::https://host/db?ref=v2&sshkey=secret"),
+            [["module db", "v1", "v2"]]
+        );
+        assert_eq!(changed("3.6.3", "git::https://host/db"), [["module db", "v1", "no fixed version"]]);
+        assert_eq!(
+            changed("3.6.3", "git::https://ci:secret@host/fork?ref=v1"),
+            [["module db", "git::https://host/db (v1)", "git::https://host/fork (v1)"]]
+        );
     }
 
     #[test]

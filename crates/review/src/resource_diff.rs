@@ -4,7 +4,7 @@ use crate::layout::{self, Edit};
 use crate::notation::short;
 use crate::placeholder::Placeholders;
 use crate::secrets::Secrets;
-use crate::tree::Node;
+use crate::tree::{Leaf, Node};
 use crate::{Action, Change, Json, Seen, ValueChange, compare};
 
 /// The attributes that Terraform prints even if they do not change.
@@ -98,6 +98,12 @@ fn identity_of(members: &[(String, Node)]) -> String {
     for (name, node) in members.iter().filter(|(name, _)| IDENTITY.contains(&name.as_str())) {
         let value = match node {
             Node::Same(value) => value.clone(),
+            // The line that has the old ID may be folded.
+            Node::Leaf(Leaf { before: Some(old), after: Some(new), .. })
+                if name == "id" && layout::is_unknown(new) =>
+            {
+                old.clone()
+            }
             Node::Object(_, tags) => Json::Object(
                 tags.iter().filter_map(unchanged).map(|(key, tag)| (key.to_owned(), tag.clone())).collect(),
             ),

@@ -29,7 +29,10 @@ impl Ending {
     fn of(phase: Phase, state: State) -> Option<Self> {
         match (phase, state) {
             (Phase::Plan, State::PlanErrored(Stage::Plan))
-            | (Phase::PolicyCheck, State::PlanErrored(Stage::PolicyCheck))
+            | (
+                Phase::PolicyCheck,
+                State::PlanErrored(Stage::PolicyCheck) | State::PolicyOverride | State::PolicySoftFailed,
+            )
             | (Phase::Apply, State::ApplyErrored) => Some(Self::Errored),
             (Phase::Plan, State::Canceled(Stage::Plan)) | (Phase::Apply, State::Canceled(Stage::Apply)) => {
                 Some(Self::Canceled)

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::{Client, ClientError, Run, RunFilter};
 use lifecycle::State;
-use wire::{Drift, DriftStatus, Governance, NextStep};
+use wire::{Currency, Drift, DriftStatus, Governance, NextStep, WorkspaceStatus};
 
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
@@ -27,6 +27,7 @@ struct OverviewPage {
     head: WorkspaceHeader,
     /// The current run, if it is unfinished or has failed.
     current: Option<(Run, NextStep)>,
+    status: WorkspaceStatus,
     recent: Vec<Run>,
     applied: Option<Run>,
     /// `None` if there is no state, or the user may not read it.
@@ -54,10 +55,11 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
     let all = RunFilter { workspace_id: Some(id.clone()), ..RunFilter::default() };
     let applies =
         RunFilter { statuses: vec![lifecycle::wire::run_status(State::Applied).to_owned()], ..all.clone() };
-    let (recent, mut applied, governance, resources) = futures::try_join!(
+    let (recent, mut applied, governance, status, resources) = futures::try_join!(
         client.runs(&all, 1, RECENT_RUNS),
         client.runs(&applies, 1, 1),
         client.governance(id),
+        client.workspace_status(id),
         count_resources(&client, &head)
     )?;
     let outputs = unless_invalid(client.current_outputs(id).await, &mut None)?;
@@ -71,6 +73,7 @@ async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) 
         organization: place.organization.clone(),
         head,
         current,
+        status,
         recent: recent.items,
         applied: applied.items.pop(),
         resources,
@@ -90,26 +93,13 @@ async fn count_resources(client: &Client, head: &WorkspaceHeader) -> Result<Opti
 }
 
 impl OverviewPage {
-    /// Whether the workspace has applied its code: a CSS class, a word or two, and a remark.
-    fn status(&self) -> (&'static str, &'static str, String) {
-        let Self { head, .. } = self;
-        let state = head.workspace.current_run.as_deref().and_then(Run::state);
-        match (&head.pause, &head.branch) {
-            (Some(pause), _) => ("waits", "Paused", format!("auto-apply, by {}", pause.by)),
-            (None, Some(wire::BranchStatus { behind: Some(commit), .. })) => {
-                ("waits", "Behind", format!("{commit:.10} is not applied"))
-            }
-            _ if state == Some(State::ApplyErrored) => {
-                ("bad", "Partly applied", "the last apply failed".to_owned())
-            }
-            _ if self.applied.is_none() && state != Some(State::NoChanges) => {
-                ("", "Not applied", "no run has been applied".to_owned())
-            }
-            (None, Some(_)) => ("good", "Up to date", "with its branch".to_owned()),
-            _ if matches!(state, Some(State::Applied | State::NoChanges)) => {
-                ("good", "Up to date", "as of the last run".to_owned())
-            }
-            _ => ("waits", "Behind", "the last run is not applied".to_owned()),
+    /// The CSS class of the status.
+    const fn tone(&self) -> &'static str {
+        match self.status.currency {
+            Currency::UpToDate => "good",
+            Currency::Behind | Currency::Paused => "waits",
+            Currency::PartlyApplied | Currency::HookFailed => "bad",
+            _ => "",
         }
     }
 

@@ -30,18 +30,24 @@ impl ChangeReview {
 
     fn own_step(&self) -> Option<NextStep> {
         let own = Vec::from_iter(self.runs.iter().filter_map(|run| Some((run, run.offer_to_confirm()?))));
-        let (_, first) = *own.first()?;
-        let approves = own.iter().any(|(_, offer)| matches!(offer, Offer::Approve | Offer::ApproveAndApply));
-        let offer = match own.iter().all(|(_, offer)| *offer == first) {
-            true => first,
-            false if approves => Offer::ApproveAndApply,
-            false => Offer::Apply,
+        own.first()?;
+        let approves = |(_, offer): &(_, Offer)| matches!(offer, Offer::Approve | Offer::ApproveAndApply);
+        let applies = |(_, offer): &(_, Offer)| matches!(offer, Offer::Apply | Offer::ApproveAndApply);
+        let offer = match (own.iter().any(approves), own.iter().any(applies)) {
+            (true, true) => Offer::ApproveAndApply,
+            (true, false) => Offer::Approve,
+            (false, true) => Offer::Apply,
+            (false, false) => Offer::ApplyLater,
         };
         let waits = if own.len() == 1 { "waits" } else { "wait" };
-        let what = if approves { "approval" } else { "decision" };
+        let what = if own.iter().all(approves) { "approval" } else { "decision" };
         let mut step =
             step(Turn::You, format!("{} {waits} for your {what}.", text::count(own.len(), "plan")));
         step.offer = Some(offer);
+        // This names a freeze that delays the applies.
+        let delayed =
+            own.iter().filter(|one| !applies(one)).find_map(|(run, _)| run.next_step()?.notes.last());
+        step.notes.extend(delayed.cloned());
         step.notes.extend(match own.iter().filter(|(run, _)| run.needs_explicit_selection()).count() {
             0 => None,
             1 if own.len() == 1 => {

@@ -75,6 +75,7 @@ mod user;
 mod variable;
 mod vcs;
 mod workspace;
+mod workspace_status;
 
 /// A string that is often a constant.
 pub type Text = std::borrow::Cow<'static, str>;
@@ -206,3 +207,4 @@ pub use workspace::{
     WorkspaceAttributes, WorkspaceCounts, WorkspaceExtension, WorkspaceMeasures, WorkspacePermissions,
     WorkspaceRelationships, WorkspaceSource,
 };
+pub use workspace_status::{Currency, WorkspaceStatus};

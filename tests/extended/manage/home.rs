@@ -1,6 +1,6 @@
 //! The home page and `signalbox status`.
 
-use client::NewRun;
+use client::{NewRun, Stage};
 use serde_json::json;
 
 use super::{each, json_of, ok, piped};
@@ -119,7 +119,9 @@ async fn shows_nothing_of_workspaces_that_the_viewer_may_not_read() {
     let page = Visitor::sign_in(&world, "reader").await.get("/app/acme").await.1;
     for text in [status(&world, "reader"), piped(&world, "reader", "status --json", "").1, page] {
         assert!(
-            text.contains("Held, because") && !text.contains("secret") && !text.contains("precondition"),
+            text.contains("Held, because a workspace that you may not read")
+                && !text.contains("secret")
+                && !text.contains("precondition"),
             "{text}"
         );
     }
@@ -143,4 +145,104 @@ async fn run_show_says_each_thing_once() {
     assert_eq!((text.matches("run confirm").count(), text.contains("needs-approval")), (1, false), "{text}");
     assert!(ok(&world, "run show net --verbose").contains("[needs-approval]"));
     assert_eq!(json_of(&world, "run show net")["next_step"]["offer"], "approve");
+}
+
+async fn status_of(world: &World, workspace: &str) -> &'static str {
+    let id = world.workspace(workspace).await.resource.id;
+    world.client("reader").workspace_status(&id).await.unwrap().currency.label()
+}
+
+#[tokio::test]
+async fn failed_apply_needs_attention_until_a_whole_run_succeeds() {
+    let world = Setup::new().workspace("net", terraform::BROKEN_APPLY).start();
+    assert_eq!(status_of(&world, "net").await, "Unknown");
+    world.auto_applies("net", "Apply Errored").await;
+
+    let dropped = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+    ok(&world, &format!("run discard {}", dropped.id));
+    ok(&world, "run start net --target terraform_data.first --auto-apply --follow");
+
+    assert_eq!(status_of(&world, "net").await, "Partly applied");
+    assert!(status(&world, "reader").contains("Needs attention\n  Apply Errored"));
+
+    std::fs::write(world.source("net").join("main.tf"), terraform::SIMPLE).unwrap();
+    world.auto_applies("net", "Applied").await;
+    assert_eq!(status_of(&world, "net").await, "Up to date");
+    assert!(!status(&world, "reader").contains("Needs attention"));
+
+    std::fs::write(world.source("net").join("more.tf"), "resource \"terraform_data\" \"more\" {}").unwrap();
+    let waiting = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+    assert_eq!(status_of(&world, "net").await, "Behind");
+    ok(&world, &format!("run discard {}", waiting.id));
+    assert_eq!(status_of(&world, "net").await, "Behind");
+    ok(&world, "run start net --destroy --auto-apply --follow");
+    assert_eq!(status_of(&world, "net").await, "Destroyed");
+    assert!(status(&world, "reader").contains("Applied  Destroy: Run by owner"));
+}
+
+#[tokio::test]
+async fn interrupted_apply_needs_attention() {
+    let (world, run, gate) = Setup::new().applying().await;
+    world.cancel(&run).await;
+    wait_for("Terraform is interrupted", async || {
+        world.log(&run, Stage::Apply).await.contains("Interrupt received").then_some(())
+    })
+    .await;
+    gate.open();
+    world.reaches(&run, "Canceled").await;
+
+    assert_eq!(status_of(&world, "net").await, "Partly applied");
+    assert!(status(&world, "reader").contains("Needs attention\n  Canceled"));
+}
+
+#[tokio::test]
+async fn failed_hook_is_no_success() {
+    let world = Setup::new()
+        .workspace_with("net", terraform::SIMPLE, |net| net.with(&hook("after_apply", "exit 1")))
+        .start();
+    world.auto_applies("net", "Applied").await;
+
+    let text = status(&world, "reader");
+
+    assert!(text.contains("Needs attention") && !text.contains("Recently applied"), "{text}");
+    assert_eq!(status_of(&world, "net").await, "Hook failed");
+}
+
+#[tokio::test]
+async fn run_behind_another_change_is_listed() {
+    let world = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE).start();
+    world.reaches(&world.queue("a").await, "Needs Confirmation").await;
+    assert_eq!(piped(&world, "owner", "run start * --follow --message Later", "").0, 4);
+
+    let text = status(&world, "owner");
+
+    assert!(
+        text.contains("Needs Confirmation  Later\n    b · ") && text.contains("Pending  Later\n    a · "),
+        "{text}"
+    );
+}
+
+#[tokio::test]
+async fn paused_workspace_and_pool_without_agents_need_attention() {
+    let pool = format!("agent_pool \"edge\" {{\ntoken_sha256 = \"{}\"\n}}", "a".repeat(64));
+    let world = Setup::new()
+        .block(&pool)
+        .workspace_with("far", terraform::SIMPLE, |far| far.with("agent_pool = \"edge\""))
+        .workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true"))
+        .start();
+    let manual = NewRun { auto_apply: Some(false), ..NewRun::default() };
+    let run = world.reaches(&world.queue_as("operator", "net", manual).await, "Needs Confirmation").await;
+    ok(&world, &format!("run discard {}", run.id));
+    world.queue("far").await;
+
+    let text = wait_for("the run is offered to the pool", async || {
+        Some(status(&world, "reader")).filter(|text| text.contains("start an agent in the pool edge"))
+    })
+    .await;
+
+    assert!(
+        text.contains("Paused  Auto-apply was paused by owner") && !text.contains("In progress"),
+        "{text}"
+    );
+    assert_eq!(status_of(&world, "net").await, "Paused");
 }

@@ -4,7 +4,6 @@ use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::confirmation::Reason;
 use lifecycle::id::RunEventId;
-use lifecycle::next_step::{Audience, NextStep, Situation};
 use lifecycle::readiness::Readiness;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
@@ -14,7 +13,7 @@ use wire::{
     RunPermissions, RunRelationships, RunState, ShownVariable, StateVersionAttributes, WorkspaceAttributes,
 };
 
-use super::{policy_check, user};
+use super::{next_step, policy_check, user};
 
 /// The context needed to render a run.
 #[derive(Debug, Clone)]
@@ -187,20 +186,9 @@ pub(crate) fn wait_reasons(
     let key = |warning: &Reason| text::hex(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
     let mut all = wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key);
     if let Some(first) = all.first_mut() {
-        first.next_step = Some(Box::new(brief_step(run, readiness, reader, access)));
+        first.next_step = Some(Box::new(next_step::brief(run, readiness, reader, access, &[])));
     }
     all
-}
-
-/// The next step for a list, in which looking up every user's permissions for every run would cost too much.
-pub(crate) fn brief_step(
-    run: &Run,
-    readiness: &Readiness,
-    name: &str,
-    access: WorkspacePermissionSet,
-) -> NextStep {
-    let audience = Audience { name, access, permitted: &|_| Vec::new() };
-    NextStep::of(run.state, Situation::of(run.state, readiness), readiness, audience)
 }
 
 /// The title of a run's change. It lacks the tag of an unrefreshed plan, because the change's other plans may be refreshed.

@@ -2,20 +2,31 @@
 
 use engine::PublicSettings;
 use lifecycle::access::Action;
+use lifecycle::id::{OrganizationId, WorkspaceId};
 use store::Workspace;
 use wire::AutoApplyPause;
 
 use super::one_workspace;
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
+use crate::reader::Reader;
 
 pub(super) async fn list(
     on: InOrganization,
     request: AuthorizedRequest,
 ) -> Result<Plain<Vec<AutoApplyPause>>> {
-    let InOrganization { reader, id, .. } = on;
+    let all = visible(&on.reader, on.id, one_workspace::of(&request)?).await?;
+    Ok(Plain(all.iter().filter_map(shown).collect()))
+}
+
+/// The paused workspaces that the caller may read: all, or `only` this one.
+pub(super) async fn visible(
+    reader: &Reader,
+    id: OrganizationId,
+    only: Option<WorkspaceId>,
+) -> Result<Vec<Workspace>> {
     let store = reader.api.store();
-    let mut all = match one_workspace::of(&request)? {
+    let mut all = match only {
         Some(only) => {
             store.workspaces_with(&[only]).await?.into_values().filter(|one| one.pause.is_some()).collect()
         }
@@ -27,7 +38,7 @@ pub(super) async fn list(
     let settings = reader.api.engine().public_settings(&Vec::from_iter(&all)).await?;
     // A pause makes no difference where nothing would be auto-applied.
     all.retain(|workspace| settings.get(&workspace.id).is_some_and(auto_applies));
-    Ok(Plain(all.iter().filter_map(shown).collect()))
+    Ok(all)
 }
 
 const fn auto_applies(settings: &PublicSettings) -> bool {

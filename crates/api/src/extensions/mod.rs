@@ -37,6 +37,7 @@ mod users;
 mod vcs;
 mod workspace_counts;
 mod workspace_notices;
+mod workspace_status;
 
 use lifecycle::OrganizationPermissionSet;
 
@@ -135,6 +136,9 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Reads a resource's attributes, except secrets, and the runs and states that changed it.")
             .parameters(&resource::PARAMETERS)
             .to(resource::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/status", Action::Read)
+            .summary("Says whether a workspace is up to date, behind, paused or partly applied.")
+            .to(workspace_status::show),
         get("/api/signalbox/v1/workspaces/{workspace}/governance", Action::Read)
             .summary("Reads a workspace's order, approval rules, freezes and policy sets.")
             .to(governance::show),

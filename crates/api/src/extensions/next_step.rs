@@ -3,6 +3,7 @@
 use engine::PullRequestOverride;
 use lifecycle::next_step::{Audience, NextStep, Situation};
 
+use crate::document::next_step::situation;
 use crate::jsonapi::Result;
 use crate::operation::{AuthorizedRequest, OnRun, Plain};
 
@@ -14,7 +15,8 @@ pub(super) async fn show(
     // The plan of a pull request has ended, but an override still lets it be merged.
     let situation = match reader.api.engine().pull_request_override(&run).await? {
         Some(PullRequestOverride::Possible) => Situation::NeedsOverride,
-        _ => Situation::of(run.state, &readiness),
+        _ if run.facts.on_agent => situation(&run, &readiness, &reader.api.engine().deserted_pools().await?),
+        _ => situation(&run, &readiness, &[]),
     };
     let user = &reader.user;
     let permitted = |action| user.authorizer.permitted_users(&workspace, action);

@@ -104,8 +104,7 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
     for run in &change.runs {
         let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
         let wait = run.wait_sentence();
-        let notes: Vec<_> =
-            run.remarks().into_iter().chain(wait.as_deref()).chain(after.as_deref()).collect();
+        let notes: Vec<_> = run.remarks().into_iter().chain(wait.as_deref().or(after.as_deref())).collect();
         table.row([
             line(&run.workspace).into(),
             Cell::styled(

@@ -45,6 +45,19 @@ fn status(agent: &Agent, jobs: usize, now: Timestamp) -> AgentStatus {
 }
 
 impl Engine {
+    /// The pools that have jobs waiting and no agent online, and that do not start their own on Kubernetes.
+    pub async fn deserted_pools(&self) -> Result<Vec<AgentPoolId>, store::Error> {
+        let config = self.config();
+        let is_deserted = |pool: &PoolStatus| {
+            let launches = pool.in_config_file
+                && config.agent_pools.get(&pool.name).is_some_and(|own| own.kubernetes.is_some());
+            pool.queued_jobs > 0
+                && !launches
+                && !pool.agents.iter().any(|(agent, ..)| is_online(agent, self.now()))
+        };
+        Ok(self.agent_pools().await?.into_iter().filter(is_deserted).map(|pool| pool.id).collect())
+    }
+
     /// Returns the pools of all organizations, config file pools first.
     pub async fn agent_pools(&self) -> Result<Vec<PoolStatus>, store::Error> {
         let (store, config) = (&self.context.store, self.config());

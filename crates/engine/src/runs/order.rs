@@ -15,8 +15,6 @@ use watcher_rules::{Cursor, Dependencies};
 use crate::Engine;
 use crate::context::Context;
 
-const HIDDEN: &str = "(hidden)";
-
 /// A run whose plan waits, or is about to be decided on.
 pub(super) struct Planned<'a> {
     pub(super) run: &'a Run,
@@ -32,7 +30,7 @@ struct Names(HashSet<WorkspaceId>);
 
 impl Names {
     fn of(&self, id: WorkspaceId, name: &str) -> String {
-        if self.0.contains(&id) { HIDDEN } else { name }.to_owned()
+        if self.0.contains(&id) { lifecycle::readiness::HIDDEN } else { name }.to_owned()
     }
 }
 

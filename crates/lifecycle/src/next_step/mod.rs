@@ -22,10 +22,22 @@ impl NextStep {
     pub fn of(state: State, situation: Situation<'_>, readiness: &Readiness, audience: Audience<'_>) -> Self {
         let mut step = match situation {
             Situation::Finished => finished(state, audience),
+            Situation::Interrupted => {
+                failed("The apply was canceled midway, so only a part may be applied.", audience)
+            }
+            Situation::HookFailed => {
+                Self::new(Turn::Problem, "The plan was applied, but an after_apply hook failed.")
+            }
             Situation::Ending(ending) => {
                 Self::new(Turn::Daemon, "Signalbox is about to end this run.").noting(ending)
             }
             Situation::Blocked(blocker) => waits::step(blocker, audience),
+            Situation::NoAgent(pool) => Self::new(
+                Turn::Problem,
+                format!(
+                    "Waiting for an operator to start an agent in the pool {pool}, which has none online."
+                ),
+            ),
             Situation::NeedsOverride => decision::override_step(audience),
             Situation::NeedsApproval => decision::approval_step(readiness, audience),
             Situation::NeedsConfirmation => decision::confirmation_step(readiness, audience),
@@ -60,6 +72,10 @@ fn finished(state: State, audience: Audience<'_>) -> NextStep {
         State::Canceled(_) => return NextStep::new(Turn::Done, "The run was canceled."),
         _ => return NextStep::new(Turn::Done, "This is only a plan, and cannot be applied."),
     };
+    failed(failure, audience)
+}
+
+fn failed(failure: &str, audience: Audience<'_>) -> NextStep {
     let offer = audience.access.allows(Action::QueueRun).then_some(Offer::Retry);
     NextStep { offer, ..NextStep::new(Turn::Problem, failure) }
 }

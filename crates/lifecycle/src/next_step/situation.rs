@@ -8,10 +8,16 @@ use crate::readiness::{Blocker, Ending, Readiness};
 pub enum Situation<'r> {
     /// The run has ended.
     Finished,
+    /// The run was canceled after its apply had started. Its state does not show that, so the caller chooses this.
+    Interrupted,
+    /// The run was applied, but an `after_apply` hook failed. Its state does not show that either.
+    HookFailed,
     /// The daemon is about to end the run.
     Ending(&'r Ending),
     /// No decision on this run helps until the blocker is gone.
     Blocked(&'r Blocker),
+    /// The run waits for the pool with this name, which has no agent online. The caller chooses this too.
+    NoAgent(&'r str),
     /// A soft-mandatory policy has failed.
     NeedsOverride,
     /// An approval rule is not met.
@@ -42,7 +48,10 @@ impl<'r> Situation<'r> {
 
     /// Whether the run waits only for a slot or an agent.
     pub const fn is_queued(self) -> bool {
-        matches!(self, Self::Blocked(Blocker::Slot(_) | Blocker::Agent { .. } | Blocker::Launcher(_)))
+        matches!(
+            self,
+            Self::NoAgent(_) | Self::Blocked(Blocker::Slot(_) | Blocker::Agent { .. } | Blocker::Launcher(_))
+        )
     }
 
     /// Whether a person must decide on the run's own plan.

@@ -3,13 +3,22 @@
 use super::step::{Audience, NextStep, Offer, Turn};
 use crate::access::{self, Action, DAEMON};
 use crate::controls::Freeze;
-use crate::readiness::{Blocker, Lock, Stall};
+use crate::readiness::{Blocker, HIDDEN, Lock, Stall};
 use crate::rollout::Blocker as Earlier;
 
 pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
     let problem = |sentence: &str| NextStep::new(Turn::Problem, sentence);
     let automatic = |sentence: &str| NextStep::new(Turn::Daemon, sentence);
     match blocker {
+        Blocker::Upstream(other, earlier) | Blocker::Downstream(other, earlier) if other == HIDDEN => {
+            match earlier {
+                Earlier::Unfinished(_) => {
+                    automatic("Waiting for a workspace that runs first, and that you may not read.")
+                }
+                _ => problem("Held, because a workspace that you may not read has no successful run.")
+                    .noting("ask an owner"),
+            }
+        }
         Blocker::Conflict(reason) => problem("Waiting for an operator to correct the config file.")
             .noting(format!("the conflict: {reason}")),
         Blocker::Unmatched(entries) => {
@@ -28,6 +37,7 @@ pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
         }
         Blocker::Upstream(other, Earlier::FailedHook(run)) => {
             problem(&format!("Held, because an after_apply hook failed in {other}."))
+                .noting("push a fix or a revert")
                 .behind(*run)
                 .offering(Offer::OpenRun)
         }
@@ -36,6 +46,7 @@ pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
             other,
             Earlier::Failed(run) | Earlier::FailedHook(run) | Earlier::Abandoned(run),
         ) => problem(&format!("Held, because the run in {other} did not succeed."))
+            .noting("retry that run, or push a fix")
             .behind(*run)
             .offering(Offer::OpenRun),
         Blocker::HeldRun(run) => {
@@ -80,9 +91,17 @@ pub(super) fn delay_of_apply(blocker: &Blocker) -> Option<String> {
     }
 }
 
-fn frozen(Freeze { name, until, .. }: &Freeze) -> String {
-    let end = until.map(|until| format!(", at {}", until.strftime("%Y-%m-%d %H:%M UTC"))).unwrap_or_default();
-    format!("The apply waits until the freeze {name} ends{end}.")
+fn frozen(Freeze { name, until, reason, started_by, .. }: &Freeze) -> String {
+    // The name of a freeze that a user started is generated, and says nothing.
+    let end = match (started_by, until) {
+        (Some(by), None) => format!("an owner ends the freeze that {by} started"),
+        (Some(by), Some(_)) => format!("the freeze that {by} started ends"),
+        (None, _) => format!("the freeze {name} ends"),
+    };
+    let time =
+        until.map(|until| format!(", at {}", until.strftime("%Y-%m-%d %H:%M UTC"))).unwrap_or_default();
+    let reason = if reason.is_empty() { String::new() } else { format!(" ({reason})") };
+    format!("The apply waits until {end}{time}{reason}.")
 }
 
 fn locked(Lock { by, reason, .. }: &Lock, audience: Audience<'_>) -> NextStep {
@@ -98,6 +117,8 @@ fn locked(Lock { by, reason, .. }: &Lock, audience: Audience<'_>) -> NextStep {
         (false, false) => NextStep::new(Turn::Others, format!("Waiting for {by} to unlock the workspace.")),
     };
     let step = if reason.is_empty() { step } else { step.noting(format!("the reason: {reason}")) };
+    let may_force = !can_unlock && audience.access.allows(Action::ForceUnlock);
+    let step = step.noting(if may_force { "if they cannot, you may force the unlock" } else { "" });
     NextStep { offer: can_unlock.then_some(Offer::Unlock), ..step }
 }
 

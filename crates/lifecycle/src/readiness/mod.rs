@@ -26,6 +26,9 @@ use crate::confirmation::Reason;
 use crate::consent::Decision;
 use crate::controls::Controls;
 
+/// Stands for the name of a workspace that the reader may not read.
+pub const HIDDEN: &str = "(hidden)";
+
 /// Everything that keeps a run from continuing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Readiness {

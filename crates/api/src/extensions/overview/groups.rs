@@ -1,11 +1,12 @@
 //! Sorts runs into the parts of an overview, and groups them by change.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use lifecycle::RunCause;
 use lifecycle::id::{ChangeId, RunId};
 use lifecycle::next_step::{NextStep, Turn};
+use lifecycle::queue::Fetch;
 use store::Run;
 
 /// A run, with the caller's next step.
@@ -43,8 +44,13 @@ impl Member<'_> {
         self.run.state.execution().is_some() && !self.step.is_queued()
     }
 
+    /// Whether it is still fetching its configuration, which takes no execution slot.
+    pub(super) fn is_fetching(&self) -> bool {
+        self.run.entry().fetch == Fetch::Due
+    }
+
     pub(super) fn error(&self) -> Option<&str> {
-        self.run.error.as_deref().filter(|_| self.step.turn == Turn::Problem)?.trim().lines().next()
+        self.run.error.as_deref().filter(|_| self.step.turn == Turn::Problem).map(str::trim)
     }
 
     fn bond(&self) -> Bond<'_> {
@@ -55,25 +61,30 @@ impl Member<'_> {
             _ => Bond::Alone(self.run.id),
         }
     }
-
-    /// Whether it only waits its turn behind another run.
-    fn is_follower(&self) -> bool {
-        self.step.other_run.is_some() && self.step.turn != Turn::Problem
-    }
 }
 
 pub(super) fn of<'m>(members: &'m [Member<'m>]) -> Parts<'m> {
-    // The later environments of a rollout are no news while the page has the run that they wait for.
-    let is_open = |member: &&Member<'_>| !member.is_follower() && member.step.turn != Turn::Done;
-    let listed: HashSet<_> = members.iter().filter(is_open).map(Member::bond).collect();
+    let bonds: HashMap<_, _> =
+        members.iter().map(|member| (member.run.id.to_string(), member.bond())).collect();
+    // The later environments of a rollout are no news while the page has the run of that change that they wait for.
+    let follows_own_change = |member: &Member<'_>| {
+        let earlier = member.step.other_run.as_ref().filter(|_| member.step.turn != Turn::Problem);
+        earlier.and_then(|run| bonds.get(run)) == Some(&member.bond())
+    };
     let mut groups: HashMap<_, Group<'m>> = HashMap::new();
-    for member in members.iter().filter(|member| !(member.is_follower() && listed.contains(&member.bond()))) {
-        let turn = if member.is_follower() { Turn::Daemon } else { member.step.turn };
-        groups.entry((turn, member.bond())).or_default().push(member);
+    for member in members.iter().filter(|member| !follows_own_change(member)) {
+        groups.entry((member.step.turn, member.bond())).or_default().push(member);
     }
     let mut parts = Parts::default();
     for ((turn, _), mut group) in groups {
-        group.sort_by_key(|member| (!member.is_running(), !member.run.state.is_final(), member.run.seq));
+        group.sort_by_key(|member| {
+            (
+                !member.is_running(),
+                member.is_running() && member.is_fetching(),
+                !member.run.state.is_final(),
+                member.run.seq,
+            )
+        });
         match turn {
             Turn::You => parts.for_you.push(group),
             Turn::Others => parts.for_others.push(group),

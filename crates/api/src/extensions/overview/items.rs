@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use lifecycle::id::OrganizationId;
 use lifecycle::next_step::Turn;
 use lifecycle::{RunCause, State};
+use store::Run;
 use wire::{OverviewItem, PlanCounts, RunOrigin};
 
 use super::super::origin;
@@ -31,8 +32,11 @@ pub(super) async fn of(
     for group in groups {
         let Some(lead) = group.first() else { continue };
         let mut item = describe(lead, group, &origins.remove(&lead.run.id).unwrap_or_default());
-        if let Some(change) =
-            lead.run.options.change.filter(|_| matches!(item.turn, Turn::Daemon | Turn::Done))
+        if let Some(change) = lead
+            .run
+            .options
+            .change
+            .filter(|_| item.turn == Turn::Done || lead.is_running() || lead.step.is_queued())
         {
             let states = reader.api.store().change_states(change, &visible).await?;
             let count = |has: fn(State) -> bool| {
@@ -61,13 +65,12 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
     let (own, others): (Group<'_>, Group<'_>) =
         group.iter().partition(|member| member.run.state.is_final() == has_failed);
     let mut item = OverviewItem::default();
-    item.turn = if lead.step.turn == Turn::Others && lead.step.other_run.is_some() {
-        Turn::Daemon
-    } else {
-        lead.step.turn
-    };
+    item.turn = lead.step.turn;
     item.status.clone_from(&lead.step.status);
     item.title = lifecycle::wire::title(&title(lead.run), &lead.run.created_by);
+    if own.iter().all(|member| member.run.facts.destroy) {
+        item.title.insert_str(0, "Destroy: ");
+    }
     item.cause = match &origin.authors[..] {
         authors @ [_, ..] if matches!(lead.run.facts.cause, RunCause::Push | RunCause::PullRequest) => {
             format!("{} by {}", origin.cause, text::some_listed(authors, MAX_NAMED, "and"))
@@ -75,8 +78,7 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
         _ => origin.cause.clone(),
     };
     item.detail = match item.turn {
-        Turn::Done if origin.is_auto_applied => "Auto-applied.".to_owned(),
-        Turn::Done => format!("Confirmed by {}.", origin.approval()),
+        Turn::Done => consent(&own),
         Turn::Problem if has_failed => failure(lead, &own, others.len()),
         Turn::Daemon if own.len() > 1 && (lead.is_running() || lead.step.is_queued()) => activity(&own),
         Turn::Daemon if lead.is_running() => String::new(),
@@ -92,9 +94,25 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
     item
 }
 
+/// Says who let applied runs through.
+fn consent(applied: &Group<'_>) -> String {
+    let confirmers = |run: &Run| {
+        let recorded = run.approvals().confirmations.iter().map(|one| one.by.clone());
+        Vec::from_iter(recorded.chain(run.confirmed_by.clone()))
+    };
+    let each = Vec::from_iter(applied.iter().map(|member| confirmers(member.run)));
+    let names = Vec::from_iter(BTreeSet::from_iter(each.concat()));
+    match (text::some_listed(&names, MAX_NAMED, "and"), each.iter().any(Vec::is_empty)) {
+        (names, _) if names.is_empty() => "Auto-applied.".to_owned(),
+        (names, true) => format!("Partly auto-applied, and otherwise confirmed by {names}."),
+        (names, false) => format!("Confirmed by {names}."),
+    }
+}
+
 fn failure(lead: &Member<'_>, failed: &Group<'_>, held: usize) -> String {
     let errors = BTreeSet::from_iter(failed.iter().map(|member| member.error()));
-    let error = format!("{:.MAX_ERROR_CHARS$}", lead.error().unwrap_or(&lead.step.sentence));
+    let error = Vec::from_iter(lead.error().unwrap_or(&lead.step.sentence).split_whitespace()).join(" ");
+    let error = format!("{error:.MAX_ERROR_CHARS$}");
     let error = match (failed.len(), errors.len()) {
         (1, _) => error,
         (runs, 1) => format!("All {runs} failed with the same error: {error}"),
@@ -106,7 +124,10 @@ fn failure(lead: &Member<'_>, failed: &Group<'_>, held: usize) -> String {
 /// Says who holds the slots, and how many wait for one.
 fn activity(group: &Group<'_>) -> String {
     let running = Vec::from_iter(
-        group.iter().filter(|member| member.is_running()).map(|member| member.workspace.to_owned()),
+        group
+            .iter()
+            .filter(|member| member.is_running() && !member.is_fetching())
+            .map(|member| member.workspace.to_owned()),
     );
     let running = (!running.is_empty())
         .then(|| format!("Running in {}.", text::some_listed(&running, MAX_RUNNING_NAMED, "and")));

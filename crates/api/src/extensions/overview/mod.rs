@@ -4,7 +4,7 @@ mod groups;
 mod items;
 mod problems;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use lifecycle::State;
 use lifecycle::id::{OrganizationId, WorkspaceId};
@@ -14,7 +14,7 @@ use store::{PageRequest, Run, RunFilter, Workspace, WorkspaceFilter, WorkspaceOr
 use wire::{Overview, OverviewList};
 
 use self::groups::{Member, Parts};
-use crate::document::run::brief_step;
+use crate::document::next_step;
 use crate::jsonapi::{Parameter, Result};
 use crate::operation::{AuthorizedRequest, InOrganization, Plain};
 use crate::reader::Reader;
@@ -38,10 +38,10 @@ pub(super) async fn show(
     let store = reader.api.store();
     let visible = reader.user.visible(id);
     let mut runs = store.non_final_runs().await?;
-    runs.extend(failed_runs(&reader, id).await?);
-    let applies =
-        RunFilter { visible: visible.clone(), states: Some(vec![State::Applied]), ..RunFilter::default() };
-    runs.extend(store.newest_runs(&applies, PageRequest::first(RECENT_APPLIES)).await?.items);
+    runs.extend(failed_plans(&reader, id).await?);
+    let within = RunFilter { visible: visible.clone(), ..RunFilter::default() };
+    runs.extend(reader.unrepaired_applies(within.clone()).await?);
+    runs.extend(recent_applies(&reader, within).await?);
     let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
     workspaces.retain(|_, workspace| workspace.organization == id);
     let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
@@ -66,9 +66,18 @@ pub(super) async fn show(
     Ok(Plain(overview))
 }
 
-/// The failed runs after which their workspaces have not run again.
-async fn failed_runs(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
-    let has_failed = |state: &State| matches!(state, State::PlanErrored(_) | State::ApplyErrored);
+/// The newest applies. One whose hook failed is a problem until the next apply, and is then left out.
+async fn recent_applies(reader: &Reader, within: RunFilter) -> Result<Vec<Run>> {
+    let filter = RunFilter { states: Some(vec![State::Applied]), ..within };
+    let mut runs = reader.api.store().newest_runs(&filter, PageRequest::first(RECENT_APPLIES)).await?.items;
+    let mut seen = HashSet::new();
+    runs.retain(|run| seen.insert(run.workspace) || !run.has_failed_hook());
+    Ok(runs)
+}
+
+/// The failed plans after which their workspaces have not run again.
+async fn failed_plans(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
+    let has_failed = |state: &State| matches!(state, State::PlanErrored(_));
     let states = Some(State::all().into_iter().filter(has_failed).collect());
     let filter =
         WorkspaceFilter { visible: reader.user.visible(organization), states, ..WorkspaceFilter::default() };
@@ -88,8 +97,10 @@ async fn examine<'r>(
 ) -> Result<Vec<Member<'r>>> {
     let pairs = Vec::from_iter(runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))));
     let readiness = reader.api.engine().readiness(reader.user.principal(), &pairs).await?;
+    let deserted = reader.api.engine().deserted_pools().await?;
     let member = |((run, workspace), readiness): ((&'r Run, &'r Workspace), Readiness)| {
-        let step = brief_step(run, &readiness, &reader.user.name, reader.user.access(workspace));
+        let step =
+            next_step::brief(run, &readiness, &reader.user.name, reader.user.access(workspace), &deserted);
         Member { run, workspace: &workspace.name, step }
     };
     Ok(pairs.into_iter().zip(readiness).map(member).collect())
@@ -104,6 +115,7 @@ async fn add_problems(
 ) -> Result<()> {
     let first = problems::interruptions(reader, organization).await?;
     let mut last = problems::orphans(reader, organization).await?;
+    last.extend(problems::pauses(reader, organization).await?);
     last.extend(problems::drift(reader, organization).await?);
     list.total += first.len() + last.len();
     list.items = first.into_iter().chain(list.items.drain(..)).chain(last).take(limit).collect();

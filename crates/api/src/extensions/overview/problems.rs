@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use lifecycle::id::OrganizationId;
 use wire::{DriftStatus, OverviewItem};
 
-use super::super::{interruptions, workspace_notices};
+use super::super::{auto_apply_pauses, interruptions, workspace_notices};
 use super::items::MAX_NAMED;
 use crate::document::assessment;
 use crate::jsonapi::Result;
@@ -53,6 +53,19 @@ pub(super) async fn orphans(reader: &Reader, organization: OrganizationId) -> Re
         problem(status, title.to_owned(), notice.message, &notice.name)
     };
     Ok(workspace_notices::visible(reader, organization).await?.into_iter().map(item).collect())
+}
+
+/// A paused workspace is easy to forget, because it has no run that waits.
+pub(super) async fn pauses(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {
+    let item = |workspace: &store::Workspace| {
+        let pause = workspace.pause.as_ref()?;
+        let detail = "It resumes when a plan of the current code is confirmed, or has no changes.".to_owned();
+        let mut item =
+            problem("Paused", format!("Auto-apply was paused by {}", pause.by), detail, &workspace.name);
+        item.since = Some(pause.at);
+        Some(item)
+    };
+    Ok(auto_apply_pauses::visible(reader, organization, None).await?.iter().filter_map(item).collect())
 }
 
 pub(super) async fn drift(reader: &Reader, organization: OrganizationId) -> Result<Vec<OverviewItem>> {

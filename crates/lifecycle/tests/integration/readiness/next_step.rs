@@ -165,9 +165,10 @@ fn only_the_holder_is_offered_to_unlock() {
     let mut locked = unblocked(RunCause::User, State::Pending);
     locked.0.lock = Some(lock());
 
+    assert!(said(&locked, "bob", Access::ADMIN).0.ends_with("If they cannot, you may force the unlock."));
     assert_eq!(said(&locked, "ada", Access::WRITE).1, Some(Offer::Unlock));
     assert_eq!(
-        said(&locked, "bob", Access::ADMIN),
+        said(&locked, "bob", Access::WRITE),
         ("Waiting for ada to unlock the workspace. The reason: maintenance.".into(), None)
     );
 }
