@@ -98,7 +98,7 @@ def test_authors_cannot_approve(daemon, repository):
     run, rule = rule_of(daemon, merge(repository, "huge", "maintainer", "rebase"))
     shown = daemon.cli("run", "show", run.id, token="bob").stdout
     assert len(shown.partition("The plan ships these commits\n")[2].split("\n\n")[0].splitlines()) == 2, shown
-    assert "have an approver confirm it" in shown
+    assert "This plan needs 2 approvals. You can give one." in shown
     assert rule == (1, ["ada", "bob", "cyd"])
     daemon.cli("run", "confirm", run.id, "--yes", token="bob")
     assert "needs-approval" in run.codes()

@@ -174,7 +174,7 @@ def test_a_corrected_variable_needs_a_new_confirmation(daemon, signalbox):
     assert named_runs(signalbox(*end)) == []
     shown = signalbox("run", "show", run.id)
     assert "Needs Confirmation" in shown
-    assert "the plan has the old value of size" in shown
+    assert "Warning: The plan has the old value of size" in shown
 
     signalbox(*suggested(shown, "run replan"))
     second = nth_run(daemon, "app", 2).expect("Needs Confirmation")
@@ -237,7 +237,7 @@ def test_a_pattern_orders_discovered_workspaces(daemon, signalbox, clone):
     commit = push(daemon, clone, files)
     run_of(daemon, "staging-app", commit).ends("Plan Errored")
     held = run_of(daemon, "prod-app", commit).waits_for("upstream-failed")
-    assert "upstream workspace staging-app" in held.text()
+    assert "Held, because the run in staging-app" in held.text()
     assert held.status() == "pending"
 
 
@@ -247,7 +247,7 @@ def test_an_unmatched_pattern_holds_a_run_until_it_is_overridden(daemon, signalb
     discover(daemon, clone, "prod", "live/prod/**", depends_on=["staging-*"])
     start(daemon)
     held = run_of(daemon, "prod-app", push(daemon, clone, {"live/prod/app/main.tf": server("1")}))
-    assert "matches staging-* in depends_on" in held.waits_for("config-conflict").text()
+    assert "depends on staging-*, which no workspace" in held.waits_for("config-conflict").text()
 
     signalbox("run", "override", held.id, "config-conflict", "--reason", "No staging yet", "--yes")
     held.waits_for("first-plan")

@@ -87,7 +87,7 @@ def test_an_apply_waits_for_its_repository_and_finds_the_revert(daemon, signalbo
     Path(clone.url).rename(clone.url + ".away")
     signalbox("vcs", "sync", status=1)
 
-    assert "a successful fetch of the repository" in signalbox("run", "confirm", bad.id, "--yes")
+    assert "once the repository can be fetched" in signalbox("run", "confirm", bad.id, "--yes")
 
     Path(clone.url + ".away").rename(clone.url)
     signalbox("vcs", "sync")
@@ -191,7 +191,7 @@ def test_a_merge_that_a_hotfix_displaced_is_applied_after_the_freeze(daemon, sig
     assert "Behind its branch" in page(daemon, "workspaces/app")
     signalbox("freeze", "end")
     again.ends("Applied")
-    assert "up to date" in page(daemon, "workspaces/app")
+    assert "Up to date" in page(daemon, "workspaces/app")
     assert "terraform_data.cache" in signalbox("state", "list", "app")
     assert daemon.json("workspace", "show", "app")["branch"]["behind"] is None
 

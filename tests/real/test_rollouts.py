@@ -125,7 +125,7 @@ def test_schedules_that_are_due_together_keep_their_order_behind_a_smoke_test(da
     # A plan without changes runs no hook, so it proves nothing.
     daemon.run("staging").expect("No Changes")
     (scratch / "healthy").touch()
-    shown = signalbox("run", "show", "prod")
+    shown = signalbox("run", "show", "prod", "--verbose")
     assert "Pending (held)" in shown
     signalbox(*suggested(shown, "run start"))
     prod.expect("Applied")
@@ -144,7 +144,7 @@ def test_a_hotfix_behind_a_held_run_is_told_how_to_go_first(daemon, signalbox, c
     (scratch / "outage").touch()
     held = run_of(daemon, "prod", push(daemon, clone, module(2), "Ship version 2"))
     held.waits_for("upstream-failed")
-    shown = signalbox("run", "show", held.id)
+    shown = signalbox("run", "show", held.id, "--verbose")
     assert "Ship version 2" in shown.partition("An override ships these commits")[2]
 
     # The hotfix has the code that failed in staging, so `auto_apply` does not cover it.
@@ -296,7 +296,7 @@ def test_a_teardown_stops_at_a_failure_and_continues_after_a_retry(daemon, signa
     alone = daemon.run("net", "--destroy")
     alone.waits_for("dependents-have-resources")
     for output in (signalbox("run", "show", alone.id), alone.log()):
-        assert "workspaces that depend on this one still have resources: app, db" in output
+        assert "that depend on this one still have resources: app, db" in output
     alone.act("discard")
 
     (scratch / "in-use").touch()

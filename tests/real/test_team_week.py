@@ -344,7 +344,7 @@ def revert(team: Team) -> None:
     assert "Push a fix" in shown
     team.await_status(RELEASE, "staging-app", "failure", "an after_apply hook failed")
     team.await_status(RELEASE, "prod-app", "pending", "an upstream after_apply hook failed")
-    assert "an after_apply hook of" in team.signalbox("run", "show", "prod-app")
+    assert "an after_apply hook failed in staging-app" in team.signalbox("run", "show", "prod-app")
     assert team.service("staging").startswith("app:1.1")
 
     team.ship(REVERT, app())
@@ -626,7 +626,7 @@ def fix_a_colleagues_merge(pair: Pair) -> None:
         "Apply Errored"
     )
     held = pair.waiting(MIGRATION, "prod-db", "upstream-failed")
-    assert "Push a fix" in pair.bob("run", "show", held.id)
+    assert "Retry that run, or push a fix" in pair.bob("run", "show", held.id)
 
     pair.land(pair.bob, FIX, database(2))
     run = pair.waiting(FIX, "prod-db")
@@ -690,7 +690,8 @@ def fix_an_emergency(pair: Pair) -> None:
     """Bob cannot be reached, so Ada goes ahead alone."""
     pair.land(pair.ada, EMERGENCY, live("prod/app", "service", replicas=8))
     run = pair.waiting(EMERGENCY, "prod-app")
-    command = suggested_override(pair.ada("run", "show", run.id), "Incident 42", "frozen", "needs-approval")
+    reasons = pair.ada("run", "show", run.id, "--verbose")
+    command = suggested_override(reasons, "Incident 42", "frozen", "needs-approval")
     assert "owners" in pair.bob(*command, status=1)
     assert EMERGENCY in pair.bob("run", "show", run.id).partition("The plan ships these commits")[2]
     assert {"frozen", "needs-approval"} <= set(run.codes())

@@ -81,9 +81,9 @@ def test_following_a_change_reports_low_disk_space(daemon):
     daemon.server["min_free_space"] = "1000TiB"
     daemon.start()
     with in_background(daemon, "run", "start", "app-*", "--follow") as follow:
-        read_until(follow, "min_free_space")
+        read_until(follow, "to free space in the data directory")
         follow.send_signal(signal.SIGTERM)
-    assert "min_free_space" in daemon.cli("change", "show", "latest").stdout
+    assert "and needs 1000 TiB" in daemon.cli("change", "show", "latest").stdout
 
 
 def test_bulk_confirmation_skips_a_rejected_upload(daemon, tmp_path):
@@ -121,7 +121,7 @@ def test_a_fetched_run_without_a_slot_is_queued(daemon, scratch, tmp_path):
     run = daemon.run("app")
     wait_for("the fetch to end", lambda: run.status() == "planning" and codes(run) == ["slot"])
     shown = daemon.cli("run", "show", run.id).stdout
-    assert "a free execution slot" in shown
+    assert "Queued: next in line for a slot" in shown
     assert "running" not in shown
     (scratch / "go").touch()
     run.expect("Needs Confirmation")

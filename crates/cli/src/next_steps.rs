@@ -100,6 +100,12 @@ pub(crate) fn next_steps(run: &Run, next: Option<&NextStep>) -> Vec<Step> {
         step(may.can_force_execute, override_command(id, &held.code), "discard the held run, and go first");
     }
     step(run.can_waive(), override_command(id, "plan-failed"), "let its pull request be merged");
+    let has_warnings = next.is_some_and(|next| !next.warnings.is_empty());
+    step(
+        has_warnings && can.is_discardable && may.can_discard && !run.plan_only,
+        format!("signalbox run replan {id}"),
+        "plan again, with the current code and settings",
+    );
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");
     step(
         can.is_cancelable && !can.is_discardable && may.can_cancel,

@@ -60,8 +60,15 @@ pub(crate) async fn deliveries_for(
     let words = approval_title(&readiness).unwrap_or(words);
     let permitted = |action| context.authorizer().permitted_users(workspace, action);
     let team = Audience { name: "", access: WorkspacePermissionSet::NONE, permitted: &permitted };
-    let next_step = (trigger == "run:needs_attention" && !told.is_empty())
-        .then(|| NextStep::of(entry.to, Situation::of(entry.to, &readiness), &readiness, team));
+    let next_step = (trigger == "run:needs_attention" && !told.is_empty()).then(|| {
+        let mut step = NextStep::of(entry.to, Situation::of(entry.to, &readiness), &readiness, team);
+        // A warning's own words can name a workspace that the recipients may not read.
+        step.warnings = readiness
+            .warnings()
+            .map(|warning| format!("Warning: {}.", warning.kind().description().summary))
+            .collect();
+        step
+    });
     let unmet = Vec::from_iter(readiness.unmet().map(ToString::to_string));
     let message = |notification: Object<Notification>| {
         let organization = context.authorizer().organization_name(workspace.organization).to_owned();

@@ -194,8 +194,8 @@ impl Progress {
     }
 }
 
-/// Words an unfinished run's next step. Statuses can be public, so only the catalog's summaries appear. Of the waits that end
-/// without any action, only the one for an apply's slot does, which saves forge requests.
+/// Words an unfinished run's next step. Statuses can be public, so only the catalog's summaries appear. Waits that end
+/// without any action are left out, which saves forge requests.
 fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
     let mut outcome = of_run(run);
     let Some(readiness) = readiness else { return outcome };
@@ -209,9 +209,6 @@ fn with_wait(run: &Run, readiness: Option<&Readiness>) -> Outcome {
         }
         Situation::NeedsApproval => {
             outcome = Outcome::new(Pending, format!("Waiting for approval: {changes}"))
-        }
-        queued if queued.is_queued() && run.state.is_apply_queued() => {
-            return Outcome::new(Pending, "Queued for apply");
         }
         _ => {}
     }

@@ -153,7 +153,9 @@ impl<'a> ChangePage<'a> {
     /// The words on the button that confirms the selected plans.
     fn verb(&self) -> &'static str {
         match self.next.as_ref().and_then(|next| next.offer) {
-            Some(Offer::ApplyLater) | None => Offer::Apply.label(),
+            // The user may apply, but is no approver.
+            None => "Confirm",
+            Some(Offer::ApplyLater) => Offer::Apply.label(),
             Some(offer) => offer.label(),
         }
     }

@@ -69,6 +69,12 @@ pub(super) fn print(
         |run: &&ChangeRun| run.has_failed() || run.next_step().is_some_and(|step| step.turn == Turn::Problem);
     if let Some(run) = change.runs.iter().find(is_stopped) {
         output.note(&line(&format!("look at {} with: signalbox run show {}", run.workspace, run.id)));
+        if run.has_failed() {
+            output.note(&line(&format!(
+                "push a fix, or try it again with: signalbox run retry {}",
+                run.workspace
+            )));
+        }
     }
     if change.runs.iter().any(|run| run.can_confirm) {
         output.note(&format!(

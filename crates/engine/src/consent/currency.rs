@@ -2,11 +2,13 @@
 //!
 //! A plan's settings are in its run's snapshot, and its policies and its engine's version are in its record.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use lifecycle::readiness::StampChanges;
 use runner::{RunDir, StageSettings};
 use store::{Digest, Extent, Origin, PlanSummary, Run, Settings, Workspace, unless_lost};
+use versions::EngineSettings;
 use versions::Version;
 
 use super::caches::Compared;
@@ -17,6 +19,14 @@ use crate::stage::policy_versions::PolicyVersions;
 use crate::workspaces::fingerprints::Selection;
 use crate::workspaces::settings;
 
+/// What is looked up once for a batch of plans.
+#[derive(Default)]
+pub(crate) struct Lookups {
+    policies: PolicyVersions,
+    /// The version of the binary that the settings select. Finding it searches `PATH`.
+    engines: HashMap<EngineSettings, Option<String>>,
+}
+
 impl Context {
     /// What has changed since the run got its settings.
     pub(crate) async fn stamp_changes(
@@ -24,7 +34,7 @@ impl Context {
         run: &Run,
         workspace: &Workspace,
         plan: &PlanSummary,
-        policies: &mut PolicyVersions,
+        lookups: &mut Lookups,
     ) -> Result<StampChanges, store::Error> {
         // The name of a held workspace may refer to another one's block.
         if run.facts.plan_only
@@ -37,10 +47,11 @@ impl Context {
         // Without its snapshot, the run's apply fails.
         let Some(compared) = self.compared(run, workspace).await? else { return Ok(StampChanges::default()) };
         let mut then = compared.then.clone().with_version(&plan.terraform_version);
-        let mut now = compared.now.clone().with_version(&self.next_version(run, plan, &compared).await);
+        let mut now =
+            compared.now.clone().with_version(&self.next_version(run, plan, &compared, lookups).await);
         let checked = plan.basis.as_ref().and_then(|basis| basis.policy_sets.clone());
         if let Some(mut checked) = checked.filter(|_| run.state.has_waiting_plan()) {
-            let current = policies.of(self, workspace).await?;
+            let current = lookups.policies.of(self, workspace).await?;
             // A set that no longer applies has no objection.
             checked.0.retain(|key, _| current.0.contains_key(key));
             let authorizer = self.authorizer();
@@ -153,12 +164,18 @@ impl Context {
     }
 
     /// The version of the engine that a new plan would use, as far as the daemon can tell.
-    async fn next_version(&self, run: &Run, plan: &PlanSummary, compared: &Compared) -> String {
-        let mut found = None;
-        if !run.facts.on_agent {
+    async fn next_version(
+        &self,
+        run: &Run,
+        plan: &PlanSummary,
+        compared: &Compared,
+        lookups: &mut Lookups,
+    ) -> String {
+        if !run.facts.on_agent && !lookups.engines.contains_key(&compared.engine) {
             let binary = self.runner.programs().find(&compared.engine, self.runner.host()).await;
-            found = binary.and_then(|binary| binary.version);
+            lookups.engines.insert(compared.engine.clone(), binary.and_then(|binary| binary.version));
         }
+        let found = lookups.engines.get(&compared.engine).filter(|_| !run.facts.on_agent).cloned().flatten();
         let planned = Version::parse(&plan.terraform_version).ok();
         match (found, &compared.engine.terraform_version) {
             (Some(version), _) if Some(&version) != compared.reported_version.as_ref() => version,

@@ -6,7 +6,7 @@ pub(crate) mod caches;
 pub(crate) mod confirm;
 mod contributors;
 pub(crate) mod controls;
-mod currency;
+pub(crate) mod currency;
 mod decide;
 pub(crate) mod follow;
 pub(crate) mod freezes;

@@ -19,8 +19,8 @@ use watcher_rules::Cursor;
 
 use super::order::{Planned, is_held};
 use crate::Engine;
+use crate::consent::currency::Lookups;
 use crate::context::Context;
-use crate::stage::policy_versions::PolicyVersions;
 
 /// A run to examine.
 #[derive(Clone, Copy)]
@@ -190,13 +190,13 @@ impl Context {
             self.load_configurations(subjects, &mut batch).await?;
             let mut relations = self.load_relations(subjects, &batch, viewer).await?;
             let absent = WorkspaceSnapshot::default();
-            let mut policies = PolicyVersions::default();
+            let mut lookups = Lookups::default();
             let mut examined = Vec::with_capacity(subjects.len());
             for subject in subjects {
                 let workspace = batch.workspaces.get(&subject.workspace.id).unwrap_or(&absent);
                 let mut run = self.run_snapshot(subject, workspace, &batch);
                 run.relations = relations.remove(&subject.entry.run).unwrap_or_default();
-                self.load_conditions(subject, &mut run, &mut policies).await?;
+                self.load_conditions(subject, &mut run, &mut lookups).await?;
                 examined.push(readiness::of(workspace, &run));
             }
             Ok(examined)
@@ -208,12 +208,12 @@ impl Context {
         &self,
         &Subject { run, workspace, plan, .. }: &Subject<'_>,
         snapshot: &mut RunSnapshot,
-        policies: &mut PolicyVersions,
+        lookups: &mut Lookups,
     ) -> Result<(), store::Error> {
         let Some(run) = run else { return Ok(()) };
         snapshot.controls = self.controls(run, workspace, plan).await?;
         if let Some(plan) = plan.or(run.plan.as_ref().filter(|_| run.state.has_waiting_plan())) {
-            snapshot.stamp = Box::pin(self.stamp_changes(run, workspace, plan, policies)).await?;
+            snapshot.stamp = Box::pin(self.stamp_changes(run, workspace, plan, lookups)).await?;
             let repositories = self.repositories_of_run(run, workspace).await?;
             snapshot.is_repository_unreachable = repositories.iter().any(|live| live.fetches.is_failing());
         }

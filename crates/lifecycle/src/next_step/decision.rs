@@ -84,13 +84,18 @@ fn permitted(audience: Audience<'_>, action: Action, otherwise: &str) -> String 
 }
 
 /// Explains a wait that a user would not expect, unless the step or a warning does.
-pub(super) fn background(reason: &Reason) -> Option<String> {
+pub(super) fn background(reason: &Reason, readiness: &Readiness) -> Option<String> {
     match reason {
         Reason::Paused(pause) => Some(format!("Auto-apply was paused by {}.", text::escaped(&pause.by))),
         Reason::NoPermission | Reason::CreatorDistrusted => {
             Some(format!("It was not auto-applied, because {reason}."))
         }
-        Reason::Lapsed(by, _) => Some(format!("The confirmation of {by} no longer covers it.")),
+        Reason::Lapsed(by, cause) if readiness.warnings().any(|warning| warning.to_string() == *cause) => {
+            Some(format!("The confirmation of {by} no longer covers it."))
+        }
+        Reason::Lapsed(by, cause) => {
+            Some(format!("The confirmation of {by} no longer covers it, because {cause}."))
+        }
         _ => None,
     }
 }

@@ -52,7 +52,9 @@ impl NextStep {
         };
         status.clone_into(&mut step.status);
         if situation.needs_decision() {
-            step.notes.extend(readiness.confirmations.iter().filter_map(decision::background));
+            step.notes.extend(
+                readiness.confirmations.iter().filter_map(|reason| decision::background(reason, readiness)),
+            );
             step.notes.extend(readiness.blockers.iter().filter_map(waits::delay_of_apply));
         }
         step.warnings = warnings(readiness);

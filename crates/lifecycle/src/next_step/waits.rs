@@ -3,7 +3,7 @@
 use super::step::{Audience, NextStep, Offer, Turn};
 use crate::access::{self, Action, DAEMON};
 use crate::controls::Freeze;
-use crate::readiness::{Blocker, HIDDEN, Lock, Stall};
+use crate::readiness::{Blocker, HIDDEN, Lock, LowSpace, Stall};
 use crate::rollout::Blocker as Earlier;
 
 pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
@@ -68,7 +68,10 @@ pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
         Blocker::Lock(lock) => locked(lock, audience),
         Blocker::Freeze(freeze) => automatic(&frozen(freeze)),
         Blocker::Fetch => problem("The apply starts once the repository can be fetched again."),
-        Blocker::Space(_) => problem("Waiting for an operator to free space in the data directory."),
+        Blocker::Space(LowSpace { free, required }) => problem(
+            "Waiting for an operator to free space in the data directory.",
+        )
+        .noting(format!("it has {} free, and needs {}", text::bytes(*free), text::bytes(*required))),
         Blocker::Recovery(Stall { machine, cause }) => {
             problem(&format!("Waiting for an operator to repair {machine}."))
                 .noting(format!("the fault: {cause}"))

@@ -44,6 +44,10 @@ pub(super) async fn show(
     runs.extend(recent_applies(&reader, within).await?);
     let mut workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
     workspaces.retain(|_, workspace| workspace.organization == id);
+    // No run will mend the failure of a removed workspace. If it still has resources, that is listed.
+    let is_removed =
+        |run: &Run| workspaces.get(&run.workspace).is_some_and(|workspace| workspace.removed_at.is_some());
+    runs.retain(|run| !(run.state.is_final() && run.error.is_some() && is_removed(run)));
     let members = Box::pin(examine(&reader, &runs, &workspaces)).await?;
 
     let mut overview = Overview::default();
