@@ -109,7 +109,12 @@ def measure(count: int) -> tuple[bool, float]:
         per_plan = (cpu_seconds(daemon) - before) / count
         report("daemon CPU per plan", f"{1000 * per_plan:.0f} ms")
         (change,) = query(daemon, "SELECT DISTINCT change_id FROM runs")
-        met = [measure_idle(daemon), measure_home(daemon), measure_confirmation(daemon), measure_overtaking(daemon, forge)]
+        met = [
+            measure_idle(daemon),
+            measure_home(daemon),
+            measure_confirmation(daemon),
+            measure_overtaking(daemon, forge),
+        ]
         measure_discard(daemon, change)
         report("slow-query warnings", str(daemon.log().count("slow")))
         daemon.stop()

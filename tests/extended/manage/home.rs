@@ -44,7 +44,8 @@ async fn says_who_holds_the_slots() {
         "{listed}"
     );
     // Programs get the statuses that they always got.
-    assert!(!each(&json_of(&world, "run list"), "label").to_string().contains("Queued"));
+    let labels = each(&json_of(&world, "run list")["runs"], "label").to_string();
+    assert!(labels.contains("Pending") && !labels.contains("Queued"), "{labels}");
 
     gate.open();
     assert_eq!(piped(&world, "owner", "change show latest --follow", "").0, 4);
@@ -132,9 +133,14 @@ async fn shows_nothing_of_workspaces_that_the_viewer_may_not_read() {
 async fn run_show_says_each_thing_once() {
     let rule = "approval \"two\" {\nworkspaces = [\"net\"]\ncount = 2\n}";
     let world = Setup::new().workspace("net", terraform::SIMPLE).block(rule).start();
-    let (_, _, followed) = piped(&world, "operator", "run start net --follow", "");
-    assert_eq!(followed.matches("Waiting for approval by admin and owner.").count(), 1, "{followed}");
-    assert!(!followed.contains("run confirm"), "{followed}");
+    assert_eq!(piped(&world, "operator", "run start net", "").0, 0);
+    let for_author = wait_for("the plan waits for approvals", async || {
+        Some(piped(&world, "operator", "run show net", "").1)
+            .filter(|text| text.contains("Waiting for approval"))
+    })
+    .await;
+    assert_eq!(for_author.matches("Waiting for approval by admin and owner.").count(), 1, "{for_author}");
+    assert!(!for_author.contains("run confirm"), "{for_author}");
 
     let text = ok(&world, "run show net");
 
