@@ -149,7 +149,7 @@ impl Driver {
         self.was_idle = is_idle;
         match due {
             Some(Due::WaitInQueue) if let Some(stage) = run.entry().awaits_agent() => {
-                self.delegate(&run, stage, Execution::Running).await
+                Box::pin(self.delegate(&run, stage, Execution::Running)).await
             }
             // The workspace actor starts queued runs.
             None | Some(Due::WaitInQueue) => Ok(Next::Wait),
@@ -223,7 +223,7 @@ impl Driver {
             && (run.facts.on_agent
                 || last_resort && self.context.store.job(run.id, stage).await.is_ok_and(|job| job.is_some()))
         {
-            return self.delegate(run, stage, self.requested).await;
+            return Box::pin(self.delegate(run, stage, self.requested)).await;
         }
         let mut caller =
             LocalStage { context: &self.context, run, job, wake: &self.wake, loan: &mut self.loan };
