@@ -84,7 +84,11 @@ fn describe(lead: &Member<'_>, group: &Group<'_>, origin: &RunOrigin) -> Overvie
         Turn::Daemon if lead.is_running() => String::new(),
         _ => waiting(lead, &own),
     };
-    item.workspaces = own.iter().take(MAX_NAMED).map(|member| member.workspace.to_owned()).collect();
+    let mut named = own.clone();
+    named.sort_by_key(|member| {
+        (!member.is_running(), member.is_running() && member.is_fetching(), member.workspace)
+    });
+    item.workspaces = named.iter().take(MAX_NAMED).map(|member| member.workspace.to_owned()).collect();
     item.workspace_count = own.len();
     item.change = lead.run.options.change.map(|id| id.to_string());
     item.run = (own.len() == 1).then(|| lead.run.id.to_string());
