@@ -55,6 +55,7 @@ mod redact;
 mod resource_counts;
 mod reviews;
 mod routes;
+mod selection;
 mod serve;
 mod spool;
 mod state;

@@ -1,17 +1,41 @@
-//! Finds the applies that left their workspaces half changed.
+//! Finds the failures that no later run has repaired.
 
 use std::collections::HashSet;
 
+use lifecycle::id::OrganizationId;
 use lifecycle::{Stage, State};
-use store::{PageRequest, Run, RunFilter};
+use store::{PageRequest, Run, RunFilter, WorkspaceFilter, WorkspaceOrder};
 
 use crate::jsonapi::Result;
 use crate::reader::Reader;
 
 /// How many of the newest failed and canceled applies are examined.
 const MAX_EXAMINED: u32 = 2000;
+/// The most workspaces whose current runs are read.
+const MAX_WORKSPACES: u32 = 5000;
 
 impl Reader {
+    /// The current run of each visible workspace, if it is in such a state.
+    pub(crate) async fn current_runs_in(
+        &self,
+        organization: OrganizationId,
+        is_wanted: fn(State) -> bool,
+    ) -> Result<Vec<Run>> {
+        let states = Some(State::all().into_iter().filter(|state| is_wanted(*state)).collect());
+        let filter = WorkspaceFilter {
+            visible: self.user.visible(organization),
+            states,
+            ..WorkspaceFilter::default()
+        };
+        let store = self.api.store();
+        let found = store
+            .list_workspaces(&filter, WorkspaceOrder::Name, false, PageRequest::first(MAX_WORKSPACES))
+            .await?;
+        let current =
+            store.current_runs(&Vec::from_iter(found.items.iter().map(|workspace| workspace.id))).await?;
+        Ok(current.into_values().filter(|run| is_wanted(run.state)).collect())
+    }
+
     /// For each workspace within the filter, the last apply that failed or was canceled midway, unless a run of the whole
     /// configuration has succeeded since. Starting or discarding another run repairs nothing.
     pub(crate) async fn unrepaired_applies(&self, within: RunFilter) -> Result<Vec<Run>> {

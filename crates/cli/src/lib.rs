@@ -87,9 +87,9 @@ pub fn run(command: Command, global: &Global, output: Output) -> Result<ExitCode
         Command::Audit(args) => with_daemon(global, output, async |context| {
             audit::run(args, context).await.map(|()| Exit::Success)
         }),
-        Command::State(command) => with_daemon(global, output, async |context| {
-            state::run(command, context).await.map(|()| Exit::Success)
-        }),
+        Command::State(command) => {
+            with_daemon(global, output, async |context| state::run(command, context).await)
+        }
         Command::Vcs(command) => {
             with_daemon(global, output, async |context| vcs::run(command, context).await)
         }

@@ -1,4 +1,4 @@
-//! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, or `latest`.
+//! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, `latest`, `waiting` or `failed`.
 
 use client::{ClientError, Run, RunFilter, Workspace};
 
@@ -9,6 +9,8 @@ use super::terminal;
 
 /// Selects the newest run visible to the user.
 pub(crate) const LATEST: &str = "latest";
+/// Select each workspace's current such run.
+pub(crate) const SELECTORS: [&str; 2] = ["waiting", "failed"];
 /// `run-` and 16 characters.
 const RUN_ID_LENGTH: usize = 20;
 /// How many recent runs are searched for an ID prefix.
@@ -37,11 +39,30 @@ pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Fai
     if meant.starts_with("run-") {
         return find_by_prefix(meant, context).await;
     }
+    if SELECTORS.contains(&meant) && matches!(client.workspace(meant).await, Err(ClientError::NotFound(_))) {
+        return only_run(meant, context).await;
+    }
     let workspace = workspace(meant, context).await?;
     match workspace.current_run.as_deref() {
         Some(current) if current.is_final() => unfinished_since(current, &workspace, context).await,
         Some(current) => Ok(current.id.clone()),
         None => newest_of(&workspace, context).await,
+    }
+}
+
+async fn only_run(selector: &str, context: &Context) -> Result<String, Failure> {
+    match &context.client.change(selector, false).await?.runs[..] {
+        [run] => Ok(run.id.clone()),
+        [] => Err(Failure::refused(
+            format!("no workspace has a {selector} run"),
+            "`signalbox status` shows what needs you",
+        )),
+        many => Err(Failure::refused(
+            format!("{} workspaces have a {selector} run", many.len()),
+            format!(
+                "name one of them, or use the `change` commands for all: signalbox change show {selector}"
+            ),
+        )),
     }
 }
 

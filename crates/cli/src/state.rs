@@ -9,16 +9,25 @@ use futures::TryStreamExt as _;
 use jiff::Timestamp;
 use serde_json::json;
 use tempfile::NamedTempFile;
+use wire::StateEdit;
 use wire::StateVersionAttributes;
 
 use super::args::StateCommand;
 use super::context::Context;
-use super::failure::Failure;
+use super::failure::{Exit, Failure};
 use super::table::Table;
 use super::{names, state_diff, terminal, time};
 
-pub(crate) async fn run(command: StateCommand, context: &Context) -> Result<(), Failure> {
-    match command {
+pub(crate) async fn run(command: StateCommand, context: &Context) -> Result<Exit, Failure> {
+    let repair = async |args, edit| Box::pin(super::run::repair(args, edit, context)).await;
+    let done = match command {
+        StateCommand::Untaint { repair: args, resource } => {
+            return repair(args, StateEdit::Untaint { address: resource }).await;
+        }
+        StateCommand::Rm { repair: args, resources } => {
+            return repair(args, StateEdit::Rm { addresses: resources }).await;
+        }
+        StateCommand::Mv { repair: args, from, to } => return repair(args, StateEdit::Mv { from, to }).await,
         StateCommand::List { workspace } => list(&workspace.workspace, context).await,
         StateCommand::Show { workspace, resource, limit } => {
             super::state_show::run(&workspace.workspace, &resource, limit.into(), context).await
@@ -42,7 +51,8 @@ pub(crate) async fn run(command: StateCommand, context: &Context) -> Result<(), 
         StateCommand::Push { workspace, file, force } => {
             push(&workspace.workspace, &file, force, context).await
         }
-    }
+    };
+    done.map(|()| Exit::Success)
 }
 
 async fn force_unlock(name: &str, lock_id: String, context: &Context) -> Result<(), Failure> {

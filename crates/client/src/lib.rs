@@ -36,6 +36,7 @@ mod overrides;
 mod page;
 mod planned;
 mod raw;
+mod recovery;
 mod resources;
 mod retry;
 mod run;

@@ -13,8 +13,10 @@ impl Run {
         if !self.is_final() {
             return Some("the run has not finished; wait for it, or cancel it".to_owned());
         }
-        if self.signalbox.commit.is_some() && linked(&self.relationships.configuration_version).is_none() {
-            return Some("the run never fetched its commit; start a new run".to_owned());
+        let is_of_pull_request =
+            self.signalbox.commit.as_ref().is_some_and(|commit| commit.pull_request.is_some());
+        if is_of_pull_request && linked(&self.relationships.configuration_version).is_none() {
+            return Some("the run never fetched its commit; use `signalbox vcs plan`".to_owned());
         }
         let hidden = self.variables.iter().filter(|variable| variable.value.is_none());
         let missing: Vec<_> = hidden
@@ -88,6 +90,7 @@ impl Client {
         let mut extras = RunExtras::default();
         extras.exclude_addrs.clone_from(&run.signalbox.exclude_addrs);
         extras.command_line_variables = command_line_variables;
+        extras.retry_of = Some(run.id.clone());
         let mut body = CreateRun::with_extras(&workspace.id, new, extras);
         if let Some(id) = linked(&run.relationships.configuration_version) {
             body["data"]["relationships"]["configuration-version"] =

@@ -76,6 +76,7 @@ pub use runs::replan::follow_up_id;
 pub use runs::request::RunRequest;
 pub use runs::request::check_text;
 pub use runs::stored_plan::{PlanVariables, Reviewed};
+pub use runs::undo::Restoration;
 pub use runs::withheld::Withheld;
 pub use stage::policy_versions::PolicyVersions;
 pub use stage::set_settings;

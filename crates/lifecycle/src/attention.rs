@@ -36,6 +36,7 @@ impl Attention {
             | Blocker::Unmatched(_)
             | Blocker::Upstream(..)
             | Blocker::Downstream(..)
+            | Blocker::DownstreamUndo(..)
             | Blocker::HeldRun(_)
             | Blocker::Lock(_)
             | Blocker::Freeze(_) => Self::OnWrite,

@@ -62,6 +62,9 @@ pub struct Basis {
     /// The policy sets that have checked the plan. Releases up to format 5 did not record them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_sets: Option<PolicySets>,
+    /// For an undo, the other changes that it takes back.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub also_undoes: Vec<String>,
     /// The result of [`Baseline::hazard`] when the plan ended, for display.
     pub hazard: Option<Hazard>,
 }
@@ -99,6 +102,8 @@ pub enum Hazard {
     PartialChange(RunId),
     #[error("{0} rolled the state back or removed resources from it, so resources may exist that it lacks")]
     StateReplaced(StateVersionId),
+    #[error("{0} removed or moved resources in the state, so resources may exist that it lacks")]
+    StateEdited(RunId),
     #[error("the workspace's source, working directory or variable files have changed")]
     SourceChanged,
     #[error("the workspace's backend or Terraform workspace has changed")]

@@ -112,9 +112,9 @@ catalog! {
             "Push a fix, or use `signalbox run retry {upstream}`. To go ahead without it, use `signalbox run override {run} upstream-failed --reason TEXT`.";
         UpstreamHook: "upstream-hook-failed", User, "an upstream after_apply hook failed",
             "Push a fix, or repeat the hook with `signalbox run start {upstream} --allow-empty-apply`. To go ahead without it, use `signalbox run override {run} upstream-hook-failed --reason TEXT`.";
-        DownstreamUnfinished: "downstream-unfinished", Daemon, "a downstream workspace is destroyed first",
-            "Finish the downstream destroy, or skip it with `signalbox run override {run} downstream-unfinished --reason TEXT`.";
-        DownstreamFailed: "downstream-failed", User, "a downstream destroy was not applied",
+        DownstreamUnfinished: "downstream-unfinished", Daemon, "a downstream workspace is destroyed or undone first",
+            "Finish the downstream run, or skip it with `signalbox run override {run} downstream-unfinished --reason TEXT`.";
+        DownstreamFailed: "downstream-failed", User, "a downstream destroy or undo was not applied",
             "Retry the downstream run with `signalbox run retry {downstream}`, or skip it with `signalbox run override {run} downstream-failed --reason TEXT`.";
         Recovery: "machine-fault", Operator, "the daemon's machine or an agent has a fault",
             "Repair the machine, or stop the run with `signalbox run cancel {run}`.";
@@ -162,7 +162,7 @@ catalog! {
             "Import what that apply created. If the state has it all, use `signalbox run confirm {run}`.";
         PartialChange: "partial-change", User, "a change of source or state was only partly applied",
             "Check the plan against both the old and the new resources, then use `signalbox run confirm {run}`.";
-        StateReplaced: "state-replaced", User, "the state was rolled back, or lost resources in an upload",
+        StateReplaced: "state-replaced", User, "the state was rolled back, or lost addresses in an upload or a repair",
             "Import the resources that still exist. If the plan duplicates none, use `signalbox run confirm {run}`.";
         SourceChanged: "source-changed", User, "the source, working directory or variable files changed",
             "If the change is intended, use `signalbox run confirm {run}`. Otherwise restore the setting, and use `signalbox run replan {run}`.";
@@ -190,7 +190,7 @@ catalog! {
             "Destroy them first, or all in one command. To go ahead, use `signalbox run confirm {run}`.";
         Rejected: "rejected-commit", User, "the plan replaces a run whose change a user has discarded",
             "Push a fix or a revert. To apply this code after all, use `signalbox run confirm {run}`.";
-        Rollback: "rollback-commit", User, "the commit is a rollback to older code",
+        Rollback: "rollback-commit", User, "the commit is a rollback to older code, or an undo has side effects",
             "If the rollback is intended, use `signalbox run confirm {run}`.";
         Unreviewed: "unreviewed-commit", User, "the pushed code was neither reviewed nor confirmed",
             "Review the plan, then use `signalbox run confirm {run}`.";

@@ -21,6 +21,8 @@ pub enum RunCause {
     Schedule,
     /// Drift detection.
     DriftCheck,
+    /// A user's [undo](crate::undo). Its plan starts at once, and its apply waits for the same undo in downstream workspaces.
+    Undo,
 }
 
 impl RunCause {
@@ -28,7 +30,7 @@ impl RunCause {
     pub const fn is_ordered(self) -> bool {
         match self {
             Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::User | Self::PullRequest | Self::DriftCheck => false,
+            Self::User | Self::PullRequest | Self::DriftCheck | Self::Undo => false,
         }
     }
 
@@ -36,7 +38,7 @@ impl RunCause {
     pub const fn is_indirect(self) -> bool {
         match self {
             Self::Trigger | Self::Schedule | Self::DriftCheck => true,
-            Self::User | Self::Command | Self::Push | Self::PullRequest => false,
+            Self::User | Self::Command | Self::Push | Self::PullRequest | Self::Undo => false,
         }
     }
 
@@ -44,7 +46,7 @@ impl RunCause {
     pub const fn is_automatic(self) -> bool {
         match self {
             Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::User | Self::Command | Self::PullRequest | Self::DriftCheck => false,
+            Self::User | Self::Command | Self::PullRequest | Self::DriftCheck | Self::Undo => false,
         }
     }
 
@@ -53,9 +55,13 @@ impl RunCause {
     pub const fn is_assessment(self) -> bool {
         match self {
             Self::DriftCheck => true,
-            Self::User | Self::Command | Self::Push | Self::PullRequest | Self::Trigger | Self::Schedule => {
-                false
-            }
+            Self::User
+            | Self::Command
+            | Self::Push
+            | Self::PullRequest
+            | Self::Trigger
+            | Self::Schedule
+            | Self::Undo => false,
         }
     }
 
@@ -63,7 +69,7 @@ impl RunCause {
     pub const fn may_name_workspace(self) -> bool {
         match self {
             Self::User | Self::Command | Self::Push | Self::Trigger | Self::Schedule => true,
-            Self::PullRequest | Self::DriftCheck => false,
+            Self::PullRequest | Self::DriftCheck | Self::Undo => false,
         }
     }
 }

@@ -45,6 +45,10 @@ pub enum Reason {
     VariablesChanged(Vec<String>),
     /// With the run that the discarded change has in this workspace.
     DiscardedChange(RunId),
+    /// With the other changes that an undo takes back.
+    AlsoUndoes(Vec<String>),
+    /// With the number of resources that an undo creates or replaces.
+    CreatesAgain(u64),
     DiffersFromReview {
         /// The pull request's number.
         number: u64,
@@ -119,7 +123,7 @@ impl Reason {
             Self::Restored => ReasonKind::Restored,
             Self::Hazard(Hazard::IncompleteApply(_), _) => ReasonKind::IncompleteApply,
             Self::Hazard(Hazard::PartialChange(_), _) => ReasonKind::PartialChange,
-            Self::Hazard(Hazard::StateReplaced(_), _) => ReasonKind::StateReplaced,
+            Self::Hazard(Hazard::StateReplaced(_) | Hazard::StateEdited(_), _) => ReasonKind::StateReplaced,
             Self::Hazard(Hazard::SourceChanged, _) => ReasonKind::SourceChanged,
             Self::Hazard(Hazard::LocationChanged, _) => ReasonKind::LocationChanged,
             Self::Hazard(Hazard::EmptyState, _) => ReasonKind::EmptyState,
@@ -133,7 +137,9 @@ impl Reason {
             Self::UnreviewedDestruction => ReasonKind::UnreviewedDestruction,
             Self::Dependents(_) => ReasonKind::Dependents,
             Self::DiscardedChange(_) => ReasonKind::Rejected,
-            Self::Commit(Objection::Rollback) => ReasonKind::Rollback,
+            Self::Commit(Objection::Rollback) | Self::AlsoUndoes(_) | Self::CreatesAgain(_) => {
+                ReasonKind::Rollback
+            }
             Self::Commit(Objection::Unreviewed) => ReasonKind::Unreviewed,
             Self::Commit(Objection::Unverified) => ReasonKind::Unverified,
             Self::Commit(Objection::Superseded) => ReasonKind::Superseded,
@@ -153,12 +159,15 @@ impl Reason {
     /// Identifies a warning in a stored confirmation. It is the same for every viewer.
     pub fn key(&self) -> String {
         let subject = match self {
-            Self::Hazard(Hazard::IncompleteApply(run) | Hazard::PartialChange(run), _)
+            Self::Hazard(
+                Hazard::IncompleteApply(run) | Hazard::PartialChange(run) | Hazard::StateEdited(run),
+                _,
+            )
             | Self::UpstreamDoubt(_, Suspicion { run, .. })
             | Self::DiscardedChange(run) => run.to_string(),
             Self::Hazard(Hazard::StateReplaced(version), _) => version.to_string(),
             Self::NewerCommit(sha) => sha.clone(),
-            Self::VariablesChanged(names) => names.join(" "),
+            Self::VariablesChanged(names) | Self::AlsoUndoes(names) => names.join(" "),
             _ => return self.kind().description().code.to_owned(),
         };
         format!("{} {subject}", self.kind().description().code)
@@ -215,6 +224,11 @@ impl fmt::Display for Reason {
                 return write!(f, "the plan has the old value of {}", text::escaped(&text::listed(names, "and")));
             }
             Self::DiscardedChange(run) => return write!(f, "the plan may contain the code of {run}, whose change was discarded"),
+            Self::AlsoUndoes(others) => return write!(f, "this also undoes {}", text::escaped(&text::listed(others, "and"))),
+            Self::CreatesAgain(count) => {
+                let resources = text::count(usize::try_from(*count).unwrap_or(usize::MAX), "resource");
+                return write!(f, "this creates {resources} again, and does not restore any data");
+            }
             Self::DiffersFromReview { number, was_unrefreshed } => {
                 let cause = if *was_unrefreshed { ", possibly because that was not refreshed" } else { "" };
                 return write!(f, "it differs from the plan of pull request #{number}{cause}");

@@ -71,10 +71,12 @@ pub mod rollout;
 pub mod slots;
 mod stage_error;
 mod state;
+pub mod state_edit;
 mod step;
 mod task_stage;
 pub mod turns;
 pub mod unapplied_plan;
+pub mod undo;
 pub mod wire;
 
 pub use access::{AccessLevel, OrganizationPermissionSet, WorkspacePermissionSet};

@@ -35,7 +35,10 @@ impl Obstacle {
     /// The obstacle that a blocker belongs to, if it can be overridden.
     pub fn of(blocker: &Blocker) -> Option<Self> {
         match blocker {
-            Blocker::Unmatched(_) | Blocker::Upstream(..) | Blocker::Downstream(..) => Some(Self::Order),
+            Blocker::Unmatched(_)
+            | Blocker::Upstream(..)
+            | Blocker::Downstream(..)
+            | Blocker::DownstreamUndo(..) => Some(Self::Order),
             Blocker::Run { .. } | Blocker::FrozenRun(_) | Blocker::HeldRun(_) => Some(Self::Queue),
             Blocker::Freeze(_) => Some(Self::Freezes),
             Blocker::Fetch => Some(Self::Fetch),

@@ -1,4 +1,4 @@
-//! Whether a run waits for an upstream workspace, or a destroy run for a downstream one.
+//! Whether a run waits for an upstream workspace, or a destroy run or an undo for a downstream one.
 //!
 //! The runs of one push are recorded in dependency order. So an upstream run is for the same push or an earlier one exactly if
 //! its sequence number is lower. [`Rollout`] is stored as JSON.
@@ -26,6 +26,8 @@ pub enum Initiator {
     Command(ChangeId),
     /// A schedule.
     Schedule,
+    /// An undo.
+    Undo(ChangeId),
     /// A user.
     Other,
 }
@@ -56,7 +58,7 @@ impl OrderedRun {
             && match self.initiator {
                 Initiator::Command(_) => true,
                 Initiator::Schedule => waiting.since.duration_since(self.since) <= QUEUEING_TIME,
-                Initiator::Push | Initiator::Trigger | Initiator::Other => false,
+                Initiator::Push | Initiator::Trigger | Initiator::Undo(_) | Initiator::Other => false,
             }
     }
 
@@ -65,9 +67,14 @@ impl OrderedRun {
         self.is_unpinned || seq < self.seq
     }
 
-    /// Whether it is a destroy that waits for downstream workspaces.
-    fn is_teardown(&self) -> bool {
-        self.is_destroy && self.initiator != Initiator::Other
+    /// Whether it is an undo that waits for downstream workspaces.
+    pub const fn is_undo(&self) -> bool {
+        matches!(self.initiator, Initiator::Undo(_))
+    }
+
+    /// Whether it is a destroy or an undo that waits for downstream workspaces.
+    fn follows_downstream(&self) -> bool {
+        self.is_undo() || self.is_destroy && self.initiator != Initiator::Other
     }
 }
 
@@ -133,14 +140,17 @@ pub struct Progress {
 }
 
 /// Returns the first of the workspaces that blocks a pending run, and then those with a failure that holds it. They are its
-/// upstream workspaces, or for a destroy run, its downstream ones.
+/// upstream workspaces, or for a destroy run, its downstream ones. For an undo, they are downstream too, and block its apply.
 pub fn blockers<K: Copy>(
     workspaces: &[(K, &Progress)],
     waiting: OrderedRun,
 ) -> impl Iterator<Item = (K, Blocker)> {
-    // A teardown waits for earlier runs downstream. If those also waited for later runs upstream, none could start.
+    // A teardown or an undo waits for earlier runs downstream. If those also waited for later runs upstream, none could start.
     let waits_for_later_runs = !waiting.is_destroy
-        && !workspaces.iter().flat_map(|(_, workspace)| &workspace.unfinished).any(OrderedRun::is_teardown);
+        && !workspaces
+            .iter()
+            .flat_map(|(_, workspace)| &workspace.unfinished)
+            .any(OrderedRun::follows_downstream);
     let mut all = workspaces
         .iter()
         .filter_map(move |(key, workspace)| Some((*key, workspace.blocker(waiting, waits_for_later_runs)?)));
@@ -150,7 +160,19 @@ pub fn blockers<K: Copy>(
 }
 
 impl Progress {
+    /// What the apply of an undo waits for in this downstream workspace.
+    fn blocker_of_undo(&self, waiting: OrderedRun) -> Option<Blocker> {
+        let is_same = |run: &&OrderedRun| run.initiator == waiting.initiator;
+        // A later run may be waiting for the undo upstream, which must then not wait for a retry behind that run.
+        let mut ahead = self.unfinished.iter().take_while(|run| run.seq < waiting.seq || is_same(run));
+        let failed = || self.rollout.failures.iter().find(is_same).map(|run| Blocker::Failed(run.id));
+        ahead.find(is_same).map(|run| Blocker::Unfinished(run.id)).or_else(failed)
+    }
+
     fn blocker(&self, waiting: OrderedRun, waits_for_later_runs: bool) -> Option<Blocker> {
+        if waiting.is_undo() {
+            return self.blocker_of_undo(waiting);
+        }
         let rollout = &self.rollout;
         if let Some(run) = rollout.abandoned.iter().find(|run| run.was_due_with(waiting)) {
             return Some(Blocker::Abandoned(run.id));
@@ -173,7 +195,10 @@ impl Progress {
         }
         if let Some(failure) = rollout.failure_for(waiting) {
             // The next run may resolve the failure, unless it goes the other way.
-            let next = self.unfinished.first().filter(|next| next.is_destroy == waiting.is_destroy);
+            let next = self
+                .unfinished
+                .first()
+                .filter(|next| next.is_destroy == waiting.is_destroy && !next.is_undo());
             return Some(next.map_or(failure, |next| Blocker::Unfinished(next.id)));
         }
         if let Some(appeared_at) = appeared_at {
@@ -204,8 +229,10 @@ impl Rollout {
         self.failures.insert(self.failures.partition_point(|old| old.seq < run.seq), run);
         // The oldest blocks the most runs, and the newest is resolved last.
         if self.failures.len() > MAX_FAILURES {
-            let of_command =
-                self.failures.iter().position(|old| matches!(old.initiator, Initiator::Command(_)));
+            let of_command = self
+                .failures
+                .iter()
+                .position(|old| matches!(old.initiator, Initiator::Command(_) | Initiator::Undo(_)));
             self.failures.remove(of_command.unwrap_or(MAX_FAILURES / 2));
         }
     }
@@ -227,7 +254,8 @@ impl Rollout {
 
     /// Records that a run of this change, such as a retry, was applied or had no changes.
     pub fn record_success_of(&mut self, change: ChangeId) {
-        self.failures.retain(|failure| failure.initiator != Initiator::Command(change));
+        let of_change = [Initiator::Command(change), Initiator::Undo(change)];
+        self.failures.retain(|failure| !of_change.contains(&failure.initiator));
     }
 
     /// Records whether the `after_apply` hooks of a successful apply passed.
@@ -255,6 +283,7 @@ impl Rollout {
             // A triggered run has no new code, so its failure blocks only the runs that were waiting for it.
             Initiator::Trigger => !waiting.is_destroy && run.since >= waiting.since,
             Initiator::Command(_) | Initiator::Schedule | Initiator::Other => run.was_due_with(waiting),
+            Initiator::Undo(_) => false,
         };
         let hook = self.failed_hook.filter(|hook| !waiting.is_destroy && waiting.has_code_after(hook.after));
         let failure = || self.failures.iter().rfind(holds).map(|run| Blocker::Failed(run.id));

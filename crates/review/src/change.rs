@@ -126,7 +126,9 @@ impl Action {
             ["create", "delete"] => Self::CreateThenDestroy,
             ["create", "forget"] => Self::CreateThenForget,
             ["forget"] => Self::Forget,
-            ["update"] => Self::Update,
+            // A repair of the state has these two actions of its own.
+            ["update" | "untaint"] => Self::Update,
+            ["move"] => Self::Move,
             ["create"] => Self::Create,
             ["read"] => Self::Read,
             _ => Self::Other(actions.join(", ")),

@@ -31,7 +31,7 @@ impl Counts {
         for action in actions {
             match action.as_str() {
                 "create" => self.additions += 1,
-                "update" => self.changes += 1,
+                "update" | "untaint" => self.changes += 1,
                 "delete" => self.destructions += 1,
                 "forget" => self.forgets += 1,
                 _ => {}

@@ -9,6 +9,7 @@ use std::time::Duration;
 use cli_config::{normalize_host, token_variable_host};
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::state_edit::StateEdit;
 use lifecycle::{CommandOptions, StageError};
 pub use module_cache::LoginScope;
 use serde::{Deserialize, Serialize};
@@ -211,6 +212,9 @@ pub struct Plan {
     pub arguments: Vec<String>,
     /// The ID of a backend lock to release first.
     pub force_unlock: Option<String>,
+    /// The command to try on a copy of the state, instead of `terraform plan`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state_edit: Option<StateEdit>,
     /// Whether to generate configuration for imports.
     pub generate_configuration: bool,
     /// Whether to record provider schemas, which clients need to show a saved plan.
@@ -259,6 +263,9 @@ pub struct Apply {
     pub plan_digest: String,
     /// The engine version that created the plan.
     pub engine_version: String,
+    /// The command to run instead of `terraform apply`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state_edit: Option<StateEdit>,
     /// `None` if the plan's working directory is still on this machine.
     pub restore: Option<Box<Restore>>,
 }

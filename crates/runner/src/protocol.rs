@@ -16,9 +16,9 @@ use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
 /// The version of this release's agents.
-pub const VERSION: &str = "7";
+pub const VERSION: &str = "8";
 /// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
-pub const SUPPORTED_VERSIONS: [&str; 7] = ["1", "2", "3", "4", "5", "6", VERSION];
+pub const SUPPORTED_VERSIONS: [&str; 8] = ["1", "2", "3", "4", "5", "6", "7", VERSION];
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
@@ -33,6 +33,8 @@ pub const FIRST_WITH_PROTECTED_VARIABLES: u32 = 5;
 pub const FIRST_WITH_REVISIONS: u32 = 6;
 /// Older agents would take a tagged account of a cloud for its default, so they get no job that has one.
 pub const FIRST_WITH_TAGGED_ACCOUNTS: u32 = 7;
+/// Older agents would plan and apply the configuration instead, so they get no job that edits the state.
+pub const FIRST_WITH_STATE_EDITS: u32 = 8;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

@@ -7,19 +7,18 @@ use std::collections::{BTreeMap, HashSet};
 
 use askama::Template;
 use axum::extract::{Form, Path, Query};
-use axum::http::StatusCode;
 use axum::response::Html;
-use client::{Decision, Tone};
-use review::Filter;
+use client::Tone;
 use review::edits::{Edits, Section, SharedWarning};
-use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep, Offer, SelectedRun};
+use wire::{ChangeReview, ChangeRun, ChangeSummary, NextStep, Offer, Remedies};
 
+use crate::change_actions::{self, Notice};
 use crate::change_stages::{self, RolloutStep};
 use crate::frame::{Layout, page};
 use crate::graph::{Graph, Step};
 use crate::parts::{PageLinks, PageQuery};
 use crate::plan::{Blocks, PlanQuery, Plans};
-use crate::problem::{Problem, Result};
+use crate::problem::Result;
 use crate::session::CurrentUser;
 
 const PAGE_SIZE: u32 = 25;
@@ -63,6 +62,7 @@ struct ChangePage<'a> {
     with_plans: bool,
     /// The results of the submitted decision.
     notices: Vec<Notice>,
+    remedies: Remedies,
 }
 
 struct SectionView<'a> {
@@ -80,11 +80,6 @@ impl SectionView<'_> {
         self.runs.len() > MAX_UNFOLDED_RUNS
             && self.runs.iter().all(|run| !run.destructive && run.remarks().is_empty())
     }
-}
-
-struct Notice {
-    is_error: bool,
-    text: String,
 }
 
 impl<'a> ChangePage<'a> {
@@ -129,6 +124,7 @@ impl<'a> ChangePage<'a> {
             names,
             with_plans: true,
             notices: Vec::new(),
+            remedies: Remedies::default(),
         }
     }
 
@@ -209,6 +205,18 @@ impl<'a> ChangePage<'a> {
         self.can_decide() && self.change.runs.iter().any(|run| run.can_discard)
     }
 
+    fn failures(&self) -> usize {
+        self.change.runs.iter().filter(|run| run.has_failed()).count()
+    }
+
+    /// Whether a run is in progress, which a discard would not stop.
+    fn is_working(&self) -> bool {
+        self.change
+            .runs
+            .iter()
+            .any(|run| run.state.known().is_some_and(|state| !state.is_final() && !state.waits_for_person()))
+    }
+
     /// The IDs and tokens of the planned runs, separated by spaces. The script offers a reload when a new one appears.
     fn plan_marks(&self) -> String {
         let planned = self.change.runs.iter().filter(|run| run.counts.is_some() || run.error.is_some());
@@ -228,25 +236,12 @@ fn link(organization: &str, run: &ChangeRun) -> String {
     format!("/app/{organization}/workspaces/{}/runs/{}", run.workspace, run.id)
 }
 
-/// The value of a run's checkbox.
-fn field(run: &ChangeRun) -> String {
-    let SelectedRun { id, token, explicit } = run.select();
-    format!("{id} {token} {explicit}")
-}
-
-fn parse_field(field: &str) -> Option<SelectedRun> {
-    let [id, token, explicit] = field.split(' ').collect::<Vec<_>>()[..] else { return None };
-    Some(SelectedRun { id: id.to_owned(), token: token.to_owned(), explicit: explicit.parse().ok()? })
-}
-
 pub(crate) async fn show(
     visitor: CurrentUser,
     Path((organization, id)): Path<(String, String)>,
     Query(query): Query<PlanQuery>,
 ) -> Result<Html<String>> {
-    let filter = query.filter()?;
-    let change = visitor.client.in_organization(&organization).change_with_edits(&id, &filter, false).await?;
-    page(&ChangePage { query, ..ChangePage::new(&visitor, &organization, &change) })
+    render(&visitor, &organization, &id, query, Vec::new()).await
 }
 
 pub(crate) async fn progress(
@@ -262,37 +257,20 @@ pub(crate) async fn decide(
     Path((organization, id)): Path<(String, String)>,
     Form(fields): Form<Vec<(String, String)>>,
 ) -> Result<Html<String>> {
-    let all = |wanted: &'static str| {
-        fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value.as_str())
-    };
-    let decision =
-        [Decision::Confirm, Decision::Discard].into_iter().find(|one| all("decision").eq([one.as_str()]));
-    let (Some(decision), Some(selected)) =
-        (decision, all("run").map(parse_field).collect::<Option<Vec<_>>>())
-    else {
-        return Err(Problem::new(StatusCode::BAD_REQUEST, "The form is invalid. Reload the page."));
-    };
-    let comment = all(decision.as_str()).map(str::trim).find(|comment| !comment.is_empty());
-    let client = visitor.client.in_organization(&organization);
-    let results = client.decide_change(&id, decision, &selected, comment).await?;
-    let change = client.change_with_edits(&id, &Filter::default(), false).await?;
+    let notices =
+        change_actions::perform(&visitor.client.in_organization(&organization), &id, &fields).await?;
+    render(&visitor, &organization, &id, PlanQuery::default(), notices).await
+}
 
-    let (mut notices, mut done, verb) = (Vec::new(), Vec::new(), decision.as_str());
-    for result in &results {
-        let name =
-            change.runs.iter().find(|run| run.id == result.id).map_or(&result.id, |run| &run.workspace);
-        match &result.error {
-            Some(error) => {
-                notices.push(Notice { is_error: true, text: format!("{name} was not {verb}ed: {error}.") })
-            }
-            None => done.push(name.as_str()),
-        }
-    }
-    if results.is_empty() {
-        notices.push(Notice { is_error: true, text: "No run was selected.".to_owned() });
-    } else if !done.is_empty() {
-        let text = format!("You {verb}ed {}: {}.", text::count(done.len(), "run"), done.join(", "));
-        notices.push(Notice { is_error: false, text });
-    }
-    page(&ChangePage { notices, ..ChangePage::new(&visitor, &organization, &change) })
+async fn render(
+    visitor: &CurrentUser,
+    organization: &str,
+    id: &str,
+    query: PlanQuery,
+    notices: Vec<Notice>,
+) -> Result<Html<String>> {
+    let (client, filter) = (visitor.client.in_organization(organization), query.filter()?);
+    let (change, remedies) =
+        futures::try_join!(client.change_with_edits(id, &filter, false), client.remedies(id))?;
+    page(&ChangePage { query, notices, remedies, ..ChangePage::new(visitor, organization, &change) })
 }

@@ -33,6 +33,7 @@ mod approvals;
 mod assets;
 mod audit;
 mod bidi;
+mod change_actions;
 mod change_stages;
 mod changes;
 #[cfg(feature = "oidc")]
@@ -77,6 +78,7 @@ mod stages;
 mod start_form;
 mod state;
 mod tokens;
+mod undo;
 mod user;
 mod values;
 mod workspace;
@@ -116,6 +118,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/changes", get(changes::list))
         .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
         .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
+        .route("/app/{organization}/changes/{change}/undo", get(undo::preview_undo).post(undo::undo))
         .route("/app/{organization}/approvals", get(approvals::show))
         .route("/app/{organization}/runs", get(run_list::show))
         .route("/app/{organization}/runs/{run}", get(run_list::find))

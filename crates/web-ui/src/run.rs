@@ -90,6 +90,7 @@ struct RunPage {
     origin: wire::RunOrigin,
     next: NextStep,
     can_retry: bool,
+    can_undo: bool,
     review: Option<Review>,
     /// Whether the plan's log stands in for its review.
     is_unreviewable: bool,
@@ -169,7 +170,10 @@ async fn render(
     let decision = AvailableActions::of(&run, review.as_ref(), has_confirmed, Timestamp::now());
     let is_automatic = run.created_by.as_deref() == Some(lifecycle::access::DAEMON);
     let moments = moments(&events, is_automatic.then_some(&origin.cause));
+    let can_undo = run.progress(Stage::Apply) == client::Progress::Begun
+        && client.in_organization(&place.organization).remedies(id).await?.can_undo;
     let page_of = RunPage {
+        can_undo,
         next,
         advisories,
         overrides,

@@ -1,6 +1,6 @@
 //! Changes: the runs of one push, pull request or command.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use jiff::Timestamp;
 
@@ -50,10 +50,16 @@ pub struct ChangeSummary {
 }
 
 impl ChangeSummary {
+    /// Whether the runs are those of one change, and not a selection such as `waiting`.
+    pub fn is_change(&self) -> bool {
+        self.id.parse::<lifecycle::id::ChangeId>().is_ok()
+    }
+
     /// Describes the trigger, such as `push 1a2b3c4d5e`.
     pub fn origin(&self) -> String {
         let commit = self.commit.as_deref().unwrap_or_default();
         match (self.cause, &self.pull_request) {
+            _ if !self.is_change() => "across changes".to_owned(),
             (_, Some(link)) => format!("pull request #{} at {commit:.10}", link.number),
             (ChangeCause::Push, _) => format!("push {commit:.10}").trim_end().to_owned(),
             (ChangeCause::Command, _) => format!("command by {}", self.created_by),
@@ -123,6 +129,17 @@ impl ChangeReview {
             .then(|| "sensitive values are not compared".to_owned());
         let only = value.plans.as_ref().map(|plans| format!("in {}", self.names(plans)));
         only.into_iter().chain(hidden).reduce(|only, hidden| format!("{only}; {hidden}"))
+    }
+
+    /// Each distinct error, with the runs that have it. The most common comes first.
+    pub fn errors(&self) -> Vec<(&str, Vec<&ChangeRun>)> {
+        let mut by_text = BTreeMap::<_, Vec<_>>::new();
+        for run in &self.runs {
+            run.error.iter().for_each(|error| by_text.entry(error.as_str()).or_default().push(run));
+        }
+        let mut all = Vec::from_iter(by_text);
+        all.sort_by_key(|(_, runs)| std::cmp::Reverse(runs.len()));
+        all
     }
 
     /// The runs that are in no group or section, because they have no plan, no changes, or a plan that cannot be shown.

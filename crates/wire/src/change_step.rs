@@ -10,6 +10,11 @@ impl ChangeRun {
         self.next_step()?.offer.filter(|offer| self.can_confirm && offer.confirms())
     }
 
+    /// Whether the run is unfinished, or a later run could still apply its code unattended.
+    pub fn is_stoppable(&self) -> bool {
+        self.can_discard || self.state.known().is_none_or(|state| !state.is_final())
+    }
+
     /// Whether a stage of the run failed.
     pub const fn has_failed(&self) -> bool {
         matches!(

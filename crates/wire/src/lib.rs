@@ -54,6 +54,7 @@ mod policy;
 mod policy_check;
 mod policy_evaluation;
 mod project;
+mod recovery;
 mod reserved_tag_key;
 mod resource;
 mod run;
@@ -119,6 +120,7 @@ pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use governance::{ApprovalRule, Governance, PermittedUsers};
 pub use identity::{IdentityKey, KeyRotation};
 pub use lifecycle::next_step::{NextStep, Offer, Turn};
+pub use lifecycle::state_edit::StateEdit;
 pub use limits::WorkspaceLimits;
 pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
 pub use new_run::{CreateRun, NewRun, RunExtras};
@@ -156,6 +158,7 @@ pub use project::{
     ProjectAttributes, ProjectOverwritePatch, ProjectRelationships, ProjectSettingOverwrites,
     ProjectSettings, Tag, TagAttributes, TagBinding, TagBindingAttributes, TagRelationships,
 };
+pub use recovery::{Remedies, RetryResult, Undo, UndoRequest, UndoStep};
 pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTagKeySettings};
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};
 pub use run::{

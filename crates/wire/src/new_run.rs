@@ -68,6 +68,9 @@ pub struct RunExtras {
     /// The runs that one user queues with the same key form a change, and wait for their upstream workspaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub change_key: Option<String>,
+    /// The ID of the run that this one repeats. It joins that run's change, and is an undo or a repair of the state if that was.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_of: Option<String>,
 }
 
 /// A request to create a run.

@@ -122,6 +122,8 @@ pub(crate) fn planned_run() -> Run {
             commit: None,
             exclude_addrs: Vec::new(),
             force_unlock: None,
+            state_edit: None,
+            undoes: None,
             variable_names: vec!["region".into()],
             command_line_variables: Vec::new(),
             allow_new_state: false,

@@ -1,6 +1,7 @@
 //! Runs.
 
 use jiff::Timestamp;
+use lifecycle::PlanOptions;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::confirmation::Reason;
 use lifecycle::id::RunEventId;
@@ -149,7 +150,12 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         policy_paths: vec![],
         invoke_action_addrs: vec![],
         position_in_queue: view.position,
-        options: NullIfEmpty(run.options.plan.clone()),
+        // A repair of the state refreshes nothing.
+        options: NullIfEmpty(if run.options.state_edit.is_some() {
+            PlanOptions::default()
+        } else {
+            run.options.plan.clone()
+        }),
         save_plan: run.facts.save_plan,
         source: super::source::of_run(&run.source).to_owned(),
         terraform_version: run.plan.as_ref().map(|plan| plan.terraform_version.clone()),

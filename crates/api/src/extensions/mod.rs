@@ -31,6 +31,7 @@ mod review;
 mod run;
 mod search;
 mod sse;
+mod state_edit;
 mod tfrun;
 mod tokens;
 mod users;
@@ -194,6 +195,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Replaces a run with one of the current code and settings. The caller must also be able to queue runs.")
             .conflicts()
             .to(controls::replan),
+        post("/api/signalbox/v1/workspaces/{workspace}/actions/edit-state", Action::WriteState)
+            .summary("Queues a run that shows the effect of `untaint`, `state rm` or `state mv`, and makes it once confirmed.")
+            .conflicts()
+            .to(state_edit::queue),
         post("/api/signalbox/v1/runs/{run}/actions/withdraw", Action::Read)
             .summary("Withdraws the caller's confirmation of a plan that still waits.")
             .conflicts()

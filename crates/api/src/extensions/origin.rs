@@ -63,6 +63,10 @@ fn cause(run: &Run, upstream: Option<&str>) -> String {
         return format!("Its root was deleted in {commit:.10}");
     }
     match run.facts.cause {
+        RunCause::Undo if run.created_by == DAEMON => {
+            format!("Undo, planned again after the apply in {}", upstream.unwrap_or("another workspace"))
+        }
+        RunCause::Undo => format!("Undo by {}", run.created_by),
         _ if run.options.triggered_by.is_some_and(|by| by.workspace == run.workspace) => {
             "An outdated plan was repeated".to_owned()
         }

@@ -269,6 +269,8 @@ trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
 
 impl PlainBody for wire::PullRequestPlanRequest {}
 impl PlainBody for wire::ChangeDecision {}
+impl PlainBody for wire::UndoRequest {}
+impl PlainBody for wire::StateEdit {}
 impl PlainBody for wire::NewFreeze {}
 impl PlainBody for wire::NewOverride {}
 impl PlainBody for wire::EndedFreeze {}

@@ -94,7 +94,8 @@ impl ValidatedRun {
     pub(super) fn request(self, version: Option<&ConfigurationVersion>, source: &str) -> Result<RunRequest> {
         let run = self.run;
         let invalid = |pointer: &str, detail: &str| Err(ApiError::invalid(vec![Fault::at(pointer, detail)]));
-        if let Some(version) = version {
+        // The engine decides what the retry of a failed fetch plans.
+        if let Some(version) = version.filter(|_| self.extras.retry_of.is_none()) {
             match &version.status {
                 ConfigurationStatus::Uploaded { .. } if version.is_archived() => {
                     return invalid(
@@ -149,6 +150,8 @@ impl ValidatedRun {
                 change: None,
                 exclude_addrs: self.extras.exclude_addrs,
                 force_unlock: self.extras.force_unlock,
+                state_edit: None,
+                undoes: None,
             },
             source: source.to_owned(),
             relies_on_auto_apply: source == REMOTE_BACKEND && run.auto_apply.is_none(),
@@ -159,6 +162,7 @@ impl ValidatedRun {
             allow_empty_apply: run.allow_empty_apply,
             configuration_version: self.configuration_version,
             terraform_version,
+            retries: self.extras.retry_of.as_deref().map(identity).transpose()?,
         })
     }
 }

@@ -49,11 +49,50 @@ pub(crate) enum ChangeCommand {
         #[command(flatten)]
         decision: DecisionArgs,
     },
+    /// Stop the runs of a change, including those in progress
+    ///
+    /// Like `change discard`, but plans and applies in progress are then canceled too. An apply that is canceled midway leaves
+    /// what it has changed so far. The exit status is 1 if a run could not be stopped.
+    Cancel {
+        #[command(flatten)]
+        decision: DecisionArgs,
+    },
+    /// Repeat the failed runs of a change
+    ///
+    /// Each retry has the code and options of the failed run, and the workspace's current variables and credentials. It joins the
+    /// same change, and waits for confirmation. The exit status is 1 if a run could not be repeated.
+    Retry {
+        #[command(flatten)]
+        part: PartArgs,
+        #[command(flatten)]
+        follow: FollowArgs,
+    },
+    /// Plan the code that each workspace had before a change
+    ///
+    /// Stops what the change has not applied yet, and queues the plans as a new change. Nothing is applied until you confirm that
+    /// change; downstream workspaces then go first. This restores code, not data or state. Auto-apply stays paused until a revert
+    /// or a fix is applied.
+    Undo {
+        #[command(flatten)]
+        part: PartArgs,
+        #[command(flatten)]
+        follow: FollowArgs,
+    },
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct PartArgs {
+    #[command(flatten)]
+    pub(crate) change: ChangeArg,
+    /// Only workspaces with this name or pattern; repeatable
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) only: Vec<String>,
 }
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ChangeArg {
-    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes
+    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes. `waiting` and `failed` select each
+    /// workspace's current such run, across changes
     #[arg(value_name = "CHANGE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub(crate) change: String,
 }

@@ -230,6 +230,15 @@ pub(crate) enum AgentPoolCommand {
     List,
 }
 
+#[derive(Debug, Clone, Args)]
+pub(crate) struct RepairArgs {
+    #[command(flatten)]
+    pub(crate) workspace: WorkspaceArg,
+    /// Skip the prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum StateCommand {
     /// List the resources in the current state
@@ -286,6 +295,39 @@ pub(crate) enum StateCommand {
         workspace: WorkspaceArg,
         /// The ID shown in "Error acquiring the state lock"
         lock_id: String,
+    },
+    /// Mark a tainted resource as healthy, so that the next plan does not replace it
+    ///
+    /// Like `state rm` and `state mv`, this is a run that takes its turn in the queue, with the workspace's credentials. It shows
+    /// its effect and prompts before it changes the state. Approval rules, policies and freezes apply. Needs the permissions to
+    /// push a state and to apply.
+    Untaint {
+        #[command(flatten)]
+        repair: RepairArgs,
+        /// The resource instance, from `signalbox state list`
+        #[arg(value_name = "ADDRESS")]
+        resource: String,
+    },
+    /// Remove resources from the state, without destroying them
+    ///
+    /// Shows the effect and prompts first. The next plan is not auto-applied, because it may create them a second time.
+    Rm {
+        #[command(flatten)]
+        repair: RepairArgs,
+        /// An instance, a resource or a module
+        #[arg(value_name = "ADDRESS", required = true)]
+        resources: Vec<String>,
+    },
+    /// Give a resource or a module another address in the state
+    ///
+    /// Shows the effect and prompts first. The next plan is not auto-applied. A `moved` block does the same as part of a change.
+    Mv {
+        #[command(flatten)]
+        repair: RepairArgs,
+        /// The current address
+        from: String,
+        /// The new address
+        to: String,
     },
     /// Roll back to an earlier state version
     ///

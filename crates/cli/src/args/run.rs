@@ -26,6 +26,17 @@ pub(crate) enum RunCommand {
     /// The new run uses the workspace's current settings and variables, and your permissions. It always waits for
     /// confirmation, even in a workspace with auto-apply. To plan newer code, use `run start`.
     Retry(RetryArgs),
+    /// Plan the code that the workspace had before a run
+    ///
+    /// The plan always waits for confirmation. This restores code, not data or state. Auto-apply stays paused until a revert or a
+    /// fix is applied. `change undo` does this in every workspace of a change.
+    Undo {
+        #[command(flatten)]
+        run: RunArg,
+        /// Stream the new run's log until it finishes; the exit status reports the result
+        #[arg(long, short)]
+        follow: bool,
+    },
     /// Plan again: replace a run with one of the current code and settings
     ///
     /// The new run has the same options and belongs to the same change. Unlike a discard, this does not pause auto-apply.

@@ -78,12 +78,8 @@ pub(super) fn runs_to_discard<'c>(
     only: &[String],
 ) -> Result<Vec<&'c ChangeRun>, Failure> {
     check_patterns(change, only)?;
-    let runs: Vec<_> = change
-        .runs
-        .iter()
-        .rev()
-        .filter(|run| (is_unfinished(run) || run.can_discard) && matches(run, only))
-        .collect();
+    let runs: Vec<_> =
+        change.runs.iter().rev().filter(|run| run.is_stoppable() && matches(run, only)).collect();
     if runs.iter().all(|run| !run.can_discard) {
         let named =
             runs.iter().map(|run| format!("; {} of {} is {}", run.id, run.workspace, run.state_label()));
@@ -103,7 +99,10 @@ fn is_unfinished(run: &ChangeRun) -> bool {
 pub(super) fn remedy_for_undiscarded(change: &ChangeReview, runs: &[&ChangeRun]) -> String {
     let is_cancelable = |state| lifecycle::wire::actions(state, false).is_cancelable;
     match runs.iter().any(|run| run.state.known().is_none_or(is_cancelable)) {
-        true => "stop a run in progress with `signalbox run cancel RUN`".to_owned(),
+        true => format!(
+            "stop the runs in progress with: signalbox change cancel {}",
+            terminal::line(&change.summary.id)
+        ),
         false => format!("see its runs with: signalbox change show {}", terminal::line(&change.summary.id)),
     }
 }
@@ -112,7 +111,7 @@ pub(super) fn matches(run: &ChangeRun, patterns: &[String]) -> bool {
     patterns.is_empty() || patterns.iter().any(|pattern| text::matches_wildcard(pattern, &run.workspace))
 }
 
-fn check_patterns(change: &ChangeReview, patterns: &[String]) -> Result<(), Failure> {
+pub(super) fn check_patterns(change: &ChangeReview, patterns: &[String]) -> Result<(), Failure> {
     match patterns.chunks(1).find(|pattern| !change.runs.iter().any(|run| matches(run, pattern))) {
         Some(pattern) => Err(Failure::usage(
             format!("--only {} matches no workspace of the change", pattern[0]),
@@ -125,7 +124,7 @@ fn check_patterns(change: &ChangeReview, patterns: &[String]) -> Result<(), Fail
 /// Shows the change, and prompts unless `yes` is set.
 pub(super) fn is_approved(
     change: &ChangeReview,
-    decision: Decision,
+    verb: &str,
     selected: &[&ChangeRun],
     yes: bool,
     output: Output,
@@ -140,7 +139,6 @@ pub(super) fn is_approved(
         output.note(&show::text(change, &View::default(), output.notes));
     }
     let names: Vec<_> = selected.iter().map(|run| run.workspace.as_str()).collect();
-    let verb = if decision == Decision::Confirm { "Apply" } else { "Discard" };
     let question =
         format!("{verb} {} ({})?", text::count(names.len(), "run"), terminal::line(&names.join(", ")));
     Ok(yes || output.confirm(&question)?)

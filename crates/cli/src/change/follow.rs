@@ -21,6 +21,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// How long the daemon may be unreachable.
 const MAX_OUTAGE: Duration = Duration::from_secs(300);
 const MAX_CONCURRENT_LOGS: usize = 32;
+/// Their IDs are part of the URL.
+const RUNS_PER_REQUEST: usize = 150;
 
 pub(super) async fn and_show(
     id: &str,
@@ -42,6 +44,40 @@ pub async fn until_settled(
     with_logs: bool,
     context: &Context,
 ) -> Result<Exit, Failure> {
+    follow(&[id.to_owned()], confirmed, with_logs, context).await
+}
+
+/// Follows runs of any changes. A selection such as `waiting` would lose them as they move on.
+pub(super) async fn until_runs_settle(
+    runs: &HashSet<String>,
+    with_logs: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
+    follow(&selections(runs), None, with_logs, context).await
+}
+
+/// Like [`until_runs_settle`], for the applies of confirmed runs.
+pub(super) async fn until_applied(
+    runs: &HashSet<String>,
+    with_logs: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
+    follow(&selections(runs), Some(runs), with_logs, context).await
+}
+
+fn selections(runs: &HashSet<String>) -> Vec<String> {
+    Vec::from_iter(runs.iter().map(String::as_str))
+        .chunks(RUNS_PER_REQUEST)
+        .map(|ids| ids.join(","))
+        .collect()
+}
+
+async fn follow(
+    selections: &[String],
+    confirmed: Option<&HashSet<String>>,
+    with_logs: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
     let (begun, to_tail) = futures::channel::mpsc::unbounded();
     let tailing = to_tail
         .map(Ok)
@@ -52,7 +88,12 @@ pub async fn until_settled(
         loop {
             events.subscribe(&context.client).await;
             let started = Instant::now();
-            let ChangeReview { runs: all, is_settled, .. } = read(id, context).await?;
+            let (mut all, mut is_settled) = (Vec::new(), true);
+            for id in selections {
+                let part = read(id, context).await?;
+                all.extend(part.runs);
+                is_settled &= part.is_settled;
+            }
             let took = started.elapsed();
             let runs: Vec<_> = all
                 .iter()

@@ -2,6 +2,7 @@
 
 pub mod decide;
 pub mod follow;
+mod recover;
 pub mod show;
 pub mod start;
 mod wake;
@@ -13,7 +14,7 @@ use crate::args::change::{ChangeArg, ChangeCommand};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::review::View;
-use crate::terminal;
+use crate::{names, terminal};
 
 const LATEST: &str = "latest";
 
@@ -37,7 +38,7 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             let selected =
                 decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
             if shown.is_none()
-                && !decide::is_approved(&change, Decision::Confirm, &selected, decision.yes, context.output)?
+                && !decide::is_approved(&change, "Apply", &selected, decision.yes, context.output)?
             {
                 return Ok(Exit::Declined);
             }
@@ -51,6 +52,9 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             )
             .await?;
             let exit = match follow.follow {
+                true if !change.summary.is_change() => {
+                    follow::until_applied(&confirmed, follow.logs, context).await?
+                }
                 true => {
                     follow::until_settled(&change.summary.id, Some(&confirmed), follow.logs, context).await?
                 }
@@ -64,7 +68,7 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
         ChangeCommand::Discard { decision } => {
             let change = context.client.change(&resolve(&decision.change, context).await?, false).await?;
             let selected = decide::runs_to_discard(&change, &decision.only)?;
-            if !decide::is_approved(&change, Decision::Discard, &selected, decision.yes, context.output)? {
+            if !decide::is_approved(&change, "Discard", &selected, decision.yes, context.output)? {
                 return Ok(Exit::Declined);
             }
             let discarded = decide::send(
@@ -88,6 +92,16 @@ pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exi
             }
             Ok(Exit::Errored)
         }
+        ChangeCommand::Cancel { decision } => {
+            recover::cancel(&resolve(&decision.change, context).await?, &decision, context).await
+        }
+        ChangeCommand::Retry { part, follow } => {
+            Box::pin(recover::retry(&resolve(&part.change, context).await?, &part.only, follow, context))
+                .await
+        }
+        ChangeCommand::Undo { part, follow } => {
+            Box::pin(recover::undo(&resolve(&part.change, context).await?, &part.only, follow, context)).await
+        }
     }
 }
 
@@ -102,7 +116,10 @@ async fn nothing_waits(latest: &str, context: &Context) -> Result<Failure, Failu
         Vec::from_iter(waiting.map(|change| terminal::line(&format!("{} ({})", change.id, change.title))));
     let help = match named.is_empty() {
         true => format!("see its runs with: signalbox change show {latest}"),
-        false => format!("plans wait in {}; review one with: signalbox change show ID", named.join(", ")),
+        false => format!(
+            "plans wait in {}; review one with: signalbox change show ID, or all with: signalbox change show waiting",
+            named.join(", ")
+        ),
     };
     Ok(Failure::refused(
         format!("no plan is selected, because none waits for a confirmation in the latest change, {latest}"),
@@ -111,7 +128,7 @@ async fn nothing_waits(latest: &str, context: &Context) -> Result<Failure, Failu
 }
 
 async fn resolve(ChangeArg { change: name }: &ChangeArg, context: &Context) -> Result<String, Failure> {
-    if name.parse::<ChangeId>().is_ok() {
+    if name.parse::<ChangeId>().is_ok() || names::SELECTORS.contains(&name.as_str()) {
         return Ok(name.clone());
     }
     let is_latest = name == LATEST;

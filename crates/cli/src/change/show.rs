@@ -57,6 +57,10 @@ pub(super) fn print(
         document["shown"] = shown.into();
         return output.document(&document, is_followed);
     }
+    if change.runs.is_empty() {
+        output.note(&format!("no workspace has a {} run", line(&change.summary.id)));
+        return Ok(());
+    }
     output.print(&text(change, view, output.paint))?;
     let Some(shown) = shown else {
         output.note("\nthis is a part of the change; show it without --resource and --action to confirm it");
@@ -69,12 +73,12 @@ pub(super) fn print(
         |run: &&ChangeRun| run.has_failed() || run.next_step().is_some_and(|step| step.turn == Turn::Problem);
     if let Some(run) = change.runs.iter().find(is_stopped) {
         output.note(&line(&format!("look at {} with: signalbox run show {}", run.workspace, run.id)));
-        if run.has_failed() {
-            output.note(&line(&format!(
-                "push a fix, or try it again with: signalbox run retry {}",
-                run.workspace
-            )));
-        }
+    }
+    if change.runs.iter().any(ChangeRun::has_failed) {
+        output.note(&format!(
+            "push a fix, or try again with: signalbox change retry {}",
+            line(&change.summary.id)
+        ));
     }
     if change.runs.iter().any(|run| run.can_confirm) {
         output.note(&format!(
@@ -106,11 +110,19 @@ pub fn text(change: &ChangeReview, view: &View, paint: Paint) -> String {
             group.summary
         )));
     }
+    let mut shared = change.errors();
+    shared.retain(|(_, runs)| runs.len() > 1);
+    for (error, runs) in &shared {
+        let names = Vec::from_iter(runs.iter().map(|run| run.workspace.as_str()));
+        lines.push(paint.with(paint::HEADING, &format!("{} workspaces have the same error", runs.len())));
+        lines.extend([format!("  {}", line(&names.join(", "))), format!("  {}", line(error)), String::new()]);
+    }
     let mut table = Table::new(["WORKSPACE", "STATE", "PLAN", "RUN", "NOTES"]);
     for run in &change.runs {
         let after = (!run.depends_on.is_empty()).then(|| format!("after {}", run.depends_on.join(", ")));
         let wait = run.wait_sentence();
-        let notes: Vec<_> = run.remarks().into_iter().chain(wait.as_deref().or(after.as_deref())).collect();
+        let own = run.remarks().into_iter().filter(|remark| shared.iter().all(|(error, _)| error != remark));
+        let notes: Vec<_> = own.chain(wait.as_deref().or(after.as_deref())).collect();
         table.row([
             line(&run.workspace).into(),
             Cell::styled(

@@ -4,11 +4,13 @@ mod act;
 mod list;
 mod obstacles;
 mod overrides;
+mod repair;
 mod show;
 mod show_fields;
 mod start;
 mod waiting;
 
+pub(crate) use self::repair::repair;
 use super::args::RunCommand;
 use super::context::Context;
 use super::failure::{Exit, Failure};
@@ -19,6 +21,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Start(args) => Box::pin(start::run(&args, context)).await,
         RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
         RunCommand::Replan { action, follow } => Box::pin(start::replan(action, follow, context)).await,
+        RunCommand::Undo { run, follow } => Box::pin(start::undo(run, follow, context)).await,
         RunCommand::List(args) => list::run(&args, context).await,
         RunCommand::Show { mut run, view, verbose } => {
             names::resolve_run(&mut run, context).await?;

@@ -1,8 +1,8 @@
-//! `signalbox run start`, `signalbox run retry` and `signalbox run replan`.
+//! `signalbox run start`, `retry`, `replan` and `undo`.
 
 use client::{LockedBy, NewRun, Run, RunExtras, Workspace};
 
-use super::super::args::{ActionArgs, RetryArgs, StartArgs};
+use super::super::args::{ActionArgs, RetryArgs, RunArg, StartArgs};
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
@@ -66,6 +66,22 @@ pub(super) async fn replan(mut args: ActionArgs, follows: bool, context: &Contex
     let run = context.client.replan_run(&args.run.run, args.comment.as_deref()).await?;
     let workspace = names::workspace(run.workspace_name.as_deref().unwrap_or_default(), context).await?;
     report(&run, &workspace, remarks(None, &workspace, &run), follows, context).await
+}
+
+pub(super) async fn undo(mut run: RunArg, follows: bool, context: &Context) -> Result<Exit, Failure> {
+    names::resolve_run(&mut run, context).await?;
+    let step = context.client.undo(&run.run, None).await?.steps.pop().unwrap_or_default();
+    let Some(queued) = &step.queued else {
+        let why = step.error.or(step.left_out).unwrap_or_default();
+        return Err(Failure::refused(
+            format!("{} cannot be undone in {}, because {why}", run.run, step.workspace),
+            format!("`signalbox run list {}` shows what was applied", terminal::line(&step.workspace)),
+        ));
+    };
+    let (run, workspace) =
+        (context.client.run(queued).await?, names::workspace(&step.workspace, context).await?);
+    let remarks = [vec![step.describe()], remarks(None, &workspace, &run)].concat();
+    report(&run, &workspace, remarks, follows, context).await
 }
 
 /// Reports a queued run, and optionally follows it.

@@ -8,7 +8,7 @@ use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Execution, Stage, StageError};
 use runner::protocol::{
     FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_REVISIONS,
-    FIRST_WITH_TAGGED_ACCOUNTS, FIRST_WITH_TERRAGRUNT, Grant, Ticket,
+    FIRST_WITH_STATE_EDITS, FIRST_WITH_TAGGED_ACCOUNTS, FIRST_WITH_TERRAGRUNT, Grant, Ticket,
 };
 use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
@@ -203,6 +203,7 @@ async fn build(
             tokens.iter().any(|one| one.tag.is_some()),
             FIRST_WITH_TAGGED_ACCOUNTS,
         ),
+        ("a repair of the state", run.options.state_edit.is_some(), FIRST_WITH_STATE_EDITS),
         ("hooks", !settings.hooks.is_empty(), FIRST_WITH_HOOKS),
         ("Terragrunt", settings.command_options.terragrunt, FIRST_WITH_TERRAGRUNT),
         (

@@ -93,6 +93,11 @@ async fn add_causes(context: &Context, run: &Run, found: &mut Contributions) -> 
 }
 
 async fn add_own(context: &Context, run: &Run, code: Code<'_>, all: &mut Vec<Authors>) -> Result<(), Error> {
+    // An undo has code that the workspace has succeeded with, and a state edit applies none.
+    if run.options.undoes.is_some() || run.options.state_edit.is_some() {
+        all.extend((run.created_by != DAEMON).then(|| Authors::user(&run.created_by)));
+        return Ok(());
+    }
     let configuration =
         context.store.configuration_versions_with(code.configuration.as_slice()).await?.into_values().next();
     let uploader = configuration.as_ref().and_then(|version| version.created_by.as_ref());

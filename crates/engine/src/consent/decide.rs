@@ -106,7 +106,7 @@ impl Engine {
         let mut writes = Vec::new();
         for obstacle in lifted {
             match obstacle {
-                Obstacle::Order if run.facts.destroy => {
+                Obstacle::Order if run.facts.destroy || run.options.undoes.is_some() => {
                     writes
                         .push(noted("Released the run from its downstream workspaces", Some(Waiver::Order)));
                 }

@@ -140,12 +140,15 @@ impl Engine {
         if request.options.force_unlock.is_some() {
             self.workspace_for(caller, workspace.id, Action::ForceUnlock).await?;
         }
+        if let Some(original) = request.retries {
+            return Box::pin(self.retry_with(caller, &workspace, original, request)).await;
+        }
         let cause = if request.options.change.is_some() { RunCause::Command } else { RunCause::User };
         self.queue_for_user(caller, &workspace, RunId::generate(), cause, request).await
     }
 
     /// Queues a run with this ID for a user who may queue runs in the workspace.
-    pub(super) async fn queue_for_user(
+    pub(crate) async fn queue_for_user(
         &self,
         caller: Principal<'_>,
         workspace: &Workspace,
@@ -153,6 +156,9 @@ impl Engine {
         cause: RunCause,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
+        if request.options.state_edit.is_some() {
+            self.workspace_for(caller, workspace.id, Action::WriteState).await?;
+        }
         let mut submission =
             Submission { cause, ..Submission::by_user(id, caller, self.access(caller, workspace)) };
         // Like the runs of a push, those that roll out in order yield to single runs.

@@ -34,4 +34,34 @@ impl Engine {
             .await?;
         if run.state.is_final() { Ok(()) } else { Err(refusal) }
     }
+
+    /// Like [`Self::discard_in_change`], but a stage in progress is canceled. An apply is, too, if `interrupts_apply` is set.
+    ///
+    /// # Errors
+    /// As [`Engine::act`].
+    pub async fn stop_in_change(
+        &self,
+        caller: Principal<'_>,
+        run: RunId,
+        interrupts_apply: bool,
+        comment: Option<String>,
+    ) -> Result<(), Refusal> {
+        loop {
+            let (before, _) = self.run_for(caller, run, Action::Read).await?;
+            let is_applying = lifecycle::queue::is_applying(before.state);
+            if !before.state.is_final() && (before.cancel.is_some() || is_applying && !interrupts_apply) {
+                return Ok(());
+            }
+            let stopped =
+                if before.state.is_final() || lifecycle::wire::actions(before.state, false).is_discardable {
+                    self.discard_in_change(caller, run, comment.clone()).await
+                } else {
+                    self.act(caller, run, RunAction::Cancel, comment.clone()).await.map(drop)
+                };
+            // The run may have moved on to a state that needs the other action.
+            if stopped.is_ok() || self.context.store.run(run).await?.state == before.state {
+                return stopped;
+            }
+        }
+    }
 }

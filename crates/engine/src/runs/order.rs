@@ -34,9 +34,9 @@ impl Names {
     }
 }
 
-/// The workspaces that come first: those upstream, or for a destroy run, those downstream.
+/// The workspaces that come first: those upstream, or for a destroy run or an undo, those downstream.
 fn preceding(dependencies: &Dependencies, run: &Run) -> Vec<WorkspaceId> {
-    if run.facts.destroy {
+    if run.facts.destroy || run.ordered().is_undo() {
         dependencies.descendants(run.workspace)
     } else {
         dependencies.ancestors(run.workspace)
@@ -44,7 +44,7 @@ fn preceding(dependencies: &Dependencies, run: &Run) -> Vec<WorkspaceId> {
 }
 
 impl Context {
-    /// How other workspaces affect these pending, ordered runs and these plans. The names of workspaces that `viewer` may not
+    /// How other workspaces affect these runs that wait for their turn, and these plans. The names of workspaces that `viewer` may not
     /// read are hidden.
     pub(super) async fn relations(
         &self,
@@ -62,7 +62,7 @@ impl Context {
         let mut around: Vec<_> = planned
             .iter()
             .map(|one| {
-                if one.code.is_some() || one.run.facts.destroy {
+                if one.code.is_some() && one.run.options.undoes.is_none() || one.run.facts.destroy {
                     preceding(dependencies, one.run)
                 } else {
                     Vec::new()

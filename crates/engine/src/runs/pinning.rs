@@ -59,7 +59,6 @@ pub(crate) async fn queue_current(
             _guard = repository.live.cursors.lock().await;
         }
         draft.inherit(version).await?;
-        draft.join_change(version.sibling()).await?;
     } else if let Some((repository, watch)) = watched {
         let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
         let fetched = repository.live.fetch_for(command, FETCH_TIME_LIMIT).await;
@@ -67,6 +66,10 @@ pub(crate) async fn queue_current(
             _guard = repository.live.cursors.lock().await;
             draft.pin(repository, watch, fetched.err()).await?;
         }
+    }
+    let original = request.retries.or(request.configuration_version.map(ConfigurationVersionId::sibling));
+    if let Some(original) = original {
+        draft.join_change(original).await?;
     }
     let report = Box::pin(causing_push::report(context, workspace, draft.asked.id, &draft.request.options));
     draft.asked.progress.extend(report.await?);

@@ -312,6 +312,7 @@ fn facts(
         | RunCause::Push
         | RunCause::PullRequest
         | RunCause::Schedule
+        | RunCause::Undo
         | RunCause::DriftCheck => Requester::User { auto_apply: request.auto_apply },
     };
     let is_push = origin == RunCause::Push;

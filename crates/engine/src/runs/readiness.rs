@@ -301,7 +301,10 @@ impl Context {
         let is_ordered = |entry: &Entry| entry.state == State::Pending && entry.is_ordered;
         let mut pending: HashMap<_, _> = subjects
             .iter()
-            .filter(|one| is_ordered(&one.entry))
+            .filter(|one| {
+                is_ordered(&one.entry)
+                    || one.entry.state.is_apply_queued() && one.run.is_some_and(|run| run.ordered().is_undo())
+            })
             .filter_map(|one| Some((one.entry.run, one.run?)))
             .collect();
         // The pairs of a pending run and the first run of its queue, which may be held.
@@ -426,6 +429,7 @@ impl Context {
         let unrecorded = run.confirmed_by.clone().filter(|by| !plan.approvals.is_confirmed_by(by));
         PlanSnapshot {
             basis: plan.basis.as_deref().cloned(),
+            creates: plan.additions,
             destroys_any: plan.destructions > 0,
             destroys_all: plan.destroys_all,
             review: plan.reviewed.as_ref().map(|one| Review {

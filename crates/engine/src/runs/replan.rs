@@ -5,15 +5,13 @@ use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Consent, Event, RunCause, State};
-use runner::RunDir;
 use store::{Digest, Operation, Repeated, Run, RunOptions, TriggeredBy, Workspace};
 
 use super::pinning::queue_current;
 use super::queue::Submission;
 use super::request::check_text;
-use super::run_variables;
+use super::retry::cause_of_repeat;
 use crate::state::terraform_workspace::{is_from_source, reused_source};
-use crate::workspaces::settings;
 use crate::{Engine, Refusal, RunRequest};
 
 /// A plan that is outdated sooner than this had no chance of being applied.
@@ -178,51 +176,15 @@ impl Engine {
             )
             .await;
         }
-        let cause = if run.facts.cause.is_ordered() && run.options.change.is_some() {
-            RunCause::Command
-        } else {
-            RunCause::User
-        };
-        self.queue_for_user(caller, workspace, id, cause, &self.same_request(run).await?).await
-    }
-
-    /// A request with the run's options. An upload is planned again, and any other code is read anew. Like a retry, it is never
-    /// auto-applied: the run may be that of a user who may not apply.
-    async fn same_request(&self, run: &Run) -> Result<RunRequest, Refusal> {
-        let store = &self.context.store;
-        let snapshot = settings::of_run(store.blobs(), &RunDir::new(&self.context.data_dir, run.id));
-        let variables = match snapshot.ok().flatten() {
-            Some(settings) => settings.run_variables,
-            None => run_variables::plain(&self.context, run).await?,
-        };
-        if variables.len() < run.options.variable_names.len() {
-            return Err(Refusal::Conflict(format!(
-                "the secret variables of {} are no longer stored; pass them to `signalbox run start`",
-                run.id
-            )));
-        }
-        let is_upload =
-            !is_from_source(run) && !run.facts.reuses_upload && reused_source(store, run).await?.is_none();
-        let subject =
-            String::from_iter(run.options.message.lines().next().unwrap_or_default().chars().take(200));
-        let following = RunRequest::following(run, format!("Replaces {}: {subject}", run.id));
-        Ok(RunRequest {
-            options: RunOptions {
-                plan: run.options.plan.clone(),
-                exclude_addrs: run.options.exclude_addrs.clone(),
-                command_line_variables: run.options.command_line_variables.clone(),
-                generate_configuration: run.options.generate_configuration,
-                variables,
-                ..following.options
-            },
-            source: "tfe-api".to_owned(),
-            save_plan: run.facts.save_plan,
-            destroy: run.facts.destroy,
-            auto_apply: Some(false),
-            allow_empty_apply: run.facts.allow_empty_apply,
-            configuration_version: run.configuration_version.filter(|_| is_upload),
-            ..RunRequest::default()
-        })
+        let mut request = self.same_request(run, "Replaces").await?;
+        // An upload and an undo are planned again, and any other code is read anew.
+        let is_upload = !is_from_source(run)
+            && !run.facts.reuses_upload
+            && reused_source(&self.context.store, run).await?.is_none();
+        request.configuration_version =
+            run.configuration_version.filter(|_| is_upload || run.options.undoes.is_some());
+        request.options.triggered_by = Some(TriggeredBy { run: run.id, workspace: run.workspace });
+        self.queue_for_user(caller, workspace, id, cause_of_repeat(run), &request).await
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use lifecycle::id::ConfigurationVersionId;
+use lifecycle::id::{ConfigurationVersionId, RunId};
 use store::RunOptions;
 use versions::Constraint;
 
@@ -32,6 +32,8 @@ pub struct RunRequest {
     pub configuration_version: Option<ConfigurationVersionId>,
     /// Overrides the workspace's Terraform version. Only for plan-only runs.
     pub terraform_version: Option<Constraint>,
+    /// The run that this one repeats. It joins that run's change, unless their options differ.
+    pub retries: Option<RunId>,
 }
 
 pub(crate) const EXCLUDE: &str = "/data/attributes/exclude-addrs";

@@ -52,6 +52,8 @@ pub(super) struct Diagnostic {
     location: Option<String>,
     /// The first paragraph of the detail, or the end of a script's output.
     detail: Option<String>,
+    /// Whether it describes a lock that is held.
+    names_lock: bool,
     /// The number of further errors.
     others: usize,
 }
@@ -94,7 +96,8 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
 impl Diagnostic {
     /// How to fix an error whose own advice does not apply to runs.
     fn hint(&self) -> Option<String> {
-        if self.summary == LOCKED {
+        // Any failure to lock has this summary, such as a refused password. Only a lock that is held has an ID.
+        if self.summary == LOCKED && self.names_lock {
             return Some(UNLOCK_HINT.to_owned());
         }
         if self.summary.contains(OLD_STATE) {
@@ -110,7 +113,7 @@ impl Diagnostic {
 
     /// Appends the summary and location to `why`, with the detail on the next line.
     fn append_to(&self, why: &str) -> String {
-        let Self { summary, location: place, detail, others } = self;
+        let Self { summary, location: place, detail, others, .. } = self;
         let mut text = format!("{why}: {summary}");
         // Writing into a string can't fail.
         if let Some(place) = place {
@@ -135,7 +138,7 @@ fn first(log: &str) -> Option<Diagnostic> {
     };
     let Some(others) = lines.iter().filter(|line| is_error(line)).count().checked_sub(1) else {
         let summary = lines.into_iter().find(|line| line.starts_with(NO_JSON))?;
-        return Some(Diagnostic { summary, location: None, detail: None, others: 0 });
+        return Some(Diagnostic { summary, location: None, detail: None, names_lock: false, others: 0 });
     };
     let mut lines = lines.iter().skip_while(|line| !is_error(line)).peekable();
     let mut summary = lines.next()?.strip_prefix(ERROR)?.to_owned();
@@ -146,6 +149,7 @@ fn first(log: &str) -> Option<Diagnostic> {
     let marker = OF_SCRIPTS.iter().find(|(known, _)| summary == *known).map(|(_, marker)| *marker);
     let of_script =
         marker.and_then(|marker| script_detail(&Vec::from_iter(lines.clone().map(String::as_str)), marker));
+    let names_lock = has_lock_id(lines.clone().take_while(|line| !line.starts_with(ERROR)));
     let mut place = Vec::new();
     let mut detail = String::new();
     for line in lines.take_while(|line| !line.starts_with('╵') && !line.starts_with(ERROR)) {
@@ -167,7 +171,21 @@ fn first(log: &str) -> Option<Diagnostic> {
         let _ = write!(detail, "{space}{words}");
     }
     let place = (!place.is_empty()).then(|| place.join(", "));
-    Some(Diagnostic { summary, location: place, detail: of_script.or_else(|| shortened(&detail)), others })
+    Some(Diagnostic {
+        summary,
+        location: place,
+        detail: of_script.or_else(|| shortened(&detail)),
+        names_lock,
+        others,
+    })
+}
+
+/// Whether a line has a lock's ID, below `Lock Info:` or in the HTTP backend's message.
+fn has_lock_id<'l>(lines: impl Iterator<Item = &'l String>) -> bool {
+    let id = |line: &'l String| {
+        line.trim().strip_prefix("ID:").or_else(|| Some(line.split_once("locked: ID=")?.1))
+    };
+    lines.filter_map(id).any(|id| !id.trim().is_empty())
 }
 
 /// What precedes a script's output, and its last lines. `None` if the output has just one line, which needs no cutting.

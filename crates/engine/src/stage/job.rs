@@ -91,6 +91,7 @@ pub(crate) async fn plan(
         configuration,
         arguments: plan_arguments(run),
         force_unlock: run.options.force_unlock.clone(),
+        state_edit: run.options.state_edit.as_deref().cloned(),
         generate_configuration: run.options.generate_configuration,
         provider_schemas: run.facts.save_plan,
         may_create_workspace,
@@ -138,6 +139,7 @@ pub(crate) async fn apply(
     let apply = Apply {
         plan_digest: plan.plan_digest.to_string(),
         engine_version: plan.terraform_version.clone(),
+        state_edit: run.options.state_edit.as_deref().cloned(),
         restore,
     };
     Ok(spec(context, run, identity, Work::Apply(apply)))

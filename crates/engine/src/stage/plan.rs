@@ -64,6 +64,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let (configuration_version, plan) =
         try_join(store_configuration(context, run, workspace, &run_dir, ended.result()), keep_plan).await?;
     let (mut outcome, mut why) = match (created, &plan) {
+        // Its preview fails if it has no effect.
+        (Some(_), Some(_)) if run.options.state_edit.is_some() => (PlanOutcome::Changes, None),
         (Some(result), Some(plan)) => outcome(result, &plan.file),
         _ => match setup_error(ended, &run_dir) {
             Some(refusal) => (PlanOutcome::Failed, Some(refusal)),
@@ -97,6 +99,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
                 basis.provenance = Box::pin(provenance::of(context, run, workspace)).await?;
                 basis.is_new_upload = Box::pin(provenance::is_new_upload(context, run, workspace)).await?;
                 basis.inputs = Box::pin(context.inputs_of(run, workspace)).await?;
+                basis.also_undoes = Box::pin(context.also_undone_by(run)).await?;
                 basis.policy_sets = Some(PolicySets::default());
             }
             plan.basis = Some(Box::new(basis));

@@ -175,7 +175,8 @@ impl World {
 
     /// `newer` is the commit that the run names as newer than its own.
     fn check_outdated(&self, run: &RunFacts, newer: Option<&str>) -> Verdict {
-        let Some((index, commit)) = run.revision.zip(run.commit).filter(|_| run.is_full()) else {
+        let Some((index, commit)) = run.revision.zip(run.commit).filter(|_| run.is_full() && !run.is_undo)
+        else {
             return Ok(());
         };
         let outside = self.outside.lock();

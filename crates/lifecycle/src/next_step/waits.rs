@@ -10,7 +10,11 @@ pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
     let problem = |sentence: &str| NextStep::new(Turn::Problem, sentence);
     let automatic = |sentence: &str| NextStep::new(Turn::Daemon, sentence);
     match blocker {
-        Blocker::Upstream(other, earlier) | Blocker::Downstream(other, earlier) if other == HIDDEN => {
+        Blocker::Upstream(other, earlier)
+        | Blocker::Downstream(other, earlier)
+        | Blocker::DownstreamUndo(other, earlier)
+            if other == HIDDEN =>
+        {
             match earlier {
                 Earlier::Unfinished(_) => {
                     automatic("Waiting for a workspace that runs first, and that you may not read.")
@@ -31,6 +35,16 @@ pub(super) fn step(blocker: &Blocker, audience: Audience<'_>) -> NextStep {
         }
         Blocker::Downstream(other, Earlier::Unfinished(run)) => {
             automatic(&format!("Waiting for {other}, which is destroyed first.")).behind(*run)
+        }
+        Blocker::DownstreamUndo(other, Earlier::Failed(run)) => {
+            problem(&format!("Held, because the undo in {other} was not applied."))
+                .noting("retry that run, or override the hold")
+                .behind(*run)
+                .offering(Offer::OpenRun)
+        }
+        Blocker::DownstreamUndo(other, earlier) => {
+            let step = automatic(&format!("Waiting for {other}, which is undone first."));
+            if let Earlier::Unfinished(run) = earlier { step.behind(*run) } else { step }
         }
         Blocker::Upstream(other, Earlier::NeverRun) | Blocker::Downstream(other, Earlier::NeverRun) => {
             problem(&format!("Waiting for someone to start the first run of {other}."))

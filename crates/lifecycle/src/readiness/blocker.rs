@@ -50,6 +50,8 @@ pub enum Blocker {
     Upstream(String, rollout::Blocker),
     /// The destroy run of the downstream workspace with this name comes first.
     Downstream(String, rollout::Blocker),
+    /// The undo of the downstream workspace with this name is applied first.
+    DownstreamUndo(String, rollout::Blocker),
     /// This run is first in the queue, and a failure in another workspace holds it.
     HeldRun(RunId),
     /// This run comes first, and its plan waits during a freeze.
@@ -108,7 +110,7 @@ impl Blocker {
                 "Use `signalbox run start {other}`. To go ahead without it, use `signalbox run override {run} {} --reason TEXT`.",
                 description.code
             ),
-            Self::Upstream(other, _) | Self::Downstream(other, _) => {
+            Self::Upstream(other, _) | Self::Downstream(other, _) | Self::DownstreamUndo(other, _) => {
                 description.remedy_with(run, workspace, other)
             }
             Self::Unmatched(_) => format!(
@@ -126,8 +128,9 @@ impl Blocker {
             Self::Upstream(_, rollout::Blocker::Unfinished(_)) => BlockerKind::UpstreamUnfinished,
             Self::Upstream(_, rollout::Blocker::FailedHook(_)) => BlockerKind::UpstreamHook,
             Self::Upstream(..) => BlockerKind::UpstreamFailed,
-            Self::Downstream(_, rollout::Blocker::Unfinished(_)) => BlockerKind::DownstreamUnfinished,
-            Self::Downstream(..) => BlockerKind::DownstreamFailed,
+            Self::Downstream(_, rollout::Blocker::Unfinished(_))
+            | Self::DownstreamUndo(_, rollout::Blocker::Unfinished(_)) => BlockerKind::DownstreamUnfinished,
+            Self::Downstream(..) | Self::DownstreamUndo(..) => BlockerKind::DownstreamFailed,
             Self::HeldRun(_) => BlockerKind::EarlierHeld,
             Self::Recovery(_) => BlockerKind::Recovery,
             Self::Run { state, .. } if state.waits_for_person() => BlockerKind::EarlierDecision,
@@ -152,6 +155,7 @@ impl Blocker {
             | Self::Unmatched(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
+            | Self::DownstreamUndo(..)
             | Self::HeldRun(_)
             | Self::Run { .. }
             | Self::FrozenRun(_)
@@ -170,6 +174,7 @@ impl Blocker {
             | Self::Unmatched(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
+            | Self::DownstreamUndo(..)
             | Self::Lock(_)
             | Self::Freeze(_)
             | Self::Space(_) => true,
@@ -190,6 +195,7 @@ impl Blocker {
         match self {
             Self::Upstream(_, rollout::Blocker::Unfinished(run))
             | Self::Downstream(_, rollout::Blocker::Unfinished(run))
+            | Self::DownstreamUndo(_, rollout::Blocker::Unfinished(run))
             | Self::FrozenRun(run)
             | Self::Run { run, .. } => Outlook::Behind(*run),
             Self::Conflict(_)
@@ -197,6 +203,7 @@ impl Blocker {
             | Self::Lock(_)
             | Self::Upstream(..)
             | Self::Downstream(..)
+            | Self::DownstreamUndo(..)
             | Self::Freeze(_)
             | Self::HeldRun(_) => Outlook::Stopped,
             Self::Launcher(_)
@@ -239,6 +246,10 @@ impl fmt::Display for Blocker {
                 | rollout::Blocker::FailedHook(run)
                 | rollout::Blocker::Abandoned(run),
             ) => write!(f, "downstream workspace {workspace} to be destroyed, because {run} was not applied"),
+            Self::DownstreamUndo(workspace, rollout::Blocker::Failed(run)) => {
+                write!(f, "the undo in downstream workspace {workspace}, because {run} was not applied")
+            }
+            Self::DownstreamUndo(workspace, _) => write!(f, "the undo in downstream workspace {workspace}"),
             Self::HeldRun(run) => write!(f, "{run}, which is held by a failure in another workspace"),
             Self::Unmatched(entries) => {
                 write!(

@@ -25,6 +25,10 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Vec<Blocke
         let blocker = if run.facts.destroy { Blocker::Downstream } else { Blocker::Upstream };
         all.extend(run.relations.blockers.iter().cloned().map(|(name, cause)| blocker(name, cause)));
     }
+    if state.is_apply_queued() {
+        let downstream = run.relations.blockers.iter().cloned();
+        all.extend(downstream.map(|(name, cause)| Blocker::DownstreamUndo(name, cause)));
+    }
     if entry.awaits_agent().is_some() || state.execution().is_some() {
         all.extend(run.agent.as_ref().and_then(|agent| agent.note.clone()).map(Blocker::Launcher));
     }

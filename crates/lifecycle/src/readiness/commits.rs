@@ -1,12 +1,14 @@
 //! Checks a run's commit against its workspace's verdicts and newer pushes.
 
 use super::snapshot::{RunSnapshot, WorkspaceSnapshot};
-use crate::Consent;
 use crate::revision::{Candidate, Objection};
+use crate::{Consent, RunCause};
 
 /// The commit that changed the workspace's code after the run's commit, if one has.
 pub(super) fn newer(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<String> {
-    let commit = run.commit.as_ref().filter(|commit| commit.pinned.is_some() || run.facts.fetches)?;
+    // Older code is what an undo is for.
+    let commit = run.commit.as_ref().filter(|_| run.facts.cause != RunCause::Undo);
+    let commit = commit.filter(|commit| commit.pinned.is_some() || run.facts.fetches)?;
     let current = workspace
         .tracking
         .revision

@@ -70,7 +70,11 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, standing: &St
             (is_pending || state.waits_for_person() && tracking.supersedes_plans)
                 && is_covered_by_newer_push(workspace, run)
         }
-        RunCause::User | RunCause::Command | RunCause::PullRequest | RunCause::DriftCheck => false,
+        RunCause::User
+        | RunCause::Command
+        | RunCause::PullRequest
+        | RunCause::DriftCheck
+        | RunCause::Undo => false,
     };
     if let Some(newest) = tracking.newest_run.filter(|newest| can_be_superseded && *newest != run.entry.run) {
         return Some(Ending::Superseded(newest));

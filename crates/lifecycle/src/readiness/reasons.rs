@@ -17,8 +17,12 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     let after_authorization = all.len();
     all.extend(gate::stored_reasons(workspace.is_restored, &workspace.baseline, plan.basis.as_ref()));
     all.extend(first_plan(workspace, run, plan));
-    all.extend(upstream_doubt(workspace, run));
-    all.extend(of_code(workspace, run, plan));
+    if run.facts.cause == RunCause::Undo {
+        all.extend(of_undo(plan));
+    } else {
+        all.extend(upstream_doubt(workspace, run));
+        all.extend(of_code(workspace, run, plan));
+    }
     all.extend(commits::replacement(workspace, run).map(Reason::NewerCommit));
     all.extend((!run.stamp.names.is_empty()).then(|| Reason::VariablesChanged(run.stamp.names.clone())));
     all.extend(plan.review.filter(|review| !review.matches).map(|review| Reason::DiffersFromReview {
@@ -111,6 +115,16 @@ fn upstream_doubt(workspace: &WorkspaceSnapshot, run: &RunSnapshot) -> Option<Re
     let (name, suspicion) =
         suspicions.find(|(_, suspicion)| !(is_current && suspicion.spares_current_code))?;
     Some(Reason::UpstreamDoubt(name.clone(), *suspicion))
+}
+
+/// The workspace has succeeded with an undo's code, and its user knows that it is old. So only its side effects are warnings.
+fn of_undo(plan: &PlanSnapshot) -> impl Iterator<Item = Reason> {
+    let others =
+        plan.basis.as_ref().map(|basis| basis.also_undoes.clone()).filter(|others| !others.is_empty());
+    others
+        .map(Reason::AlsoUndoes)
+        .into_iter()
+        .chain((plan.creates > 0).then_some(Reason::CreatesAgain(plan.creates)))
 }
 
 /// The reasons that only a user who chose this plan can overrule.

@@ -210,6 +210,8 @@ pub struct CommitSnapshot {
 pub struct PlanSnapshot {
     /// `None` for a plan of an earlier release.
     pub basis: Option<Basis>,
+    /// How many resources it creates or replaces.
+    pub creates: u64,
     /// Whether it destroys or replaces a resource.
     pub destroys_any: bool,
     /// Whether it destroys every resource.

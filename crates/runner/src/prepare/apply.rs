@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, passed, schemas, unit};
+use super::{confinement, install, passed, schemas, state_edit, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -52,10 +52,16 @@ pub(super) async fn apply(
     let report: Option<FetchReport> = read_json(&run_dir.fetch_report())?;
     let terraform = settings.terraform();
     let commands = Commands { run_dir: &run_dir, stages: &settings };
-    let mut step = Step { confinement: confinement.clone(), ..commands.apply(&apply.engine_version) };
-    step.limit_time(job.limits.apply, "apply_time_limit in the server block");
-    step.time_limit_grace = job.limits.cancel_grace;
-    step.require = vec![FileDigest { path: run_dir.plan(), sha256: apply.plan_digest.clone() }];
+    let mut own = match &apply.state_edit {
+        Some(edit) => state_edit::apply(runner, &commands, edit)?,
+        None => vec![commands.apply(&apply.engine_version)],
+    };
+    for step in &mut own {
+        step.confinement.clone_from(&confinement);
+        step.limit_time(job.limits.apply, "apply_time_limit in the server block");
+        step.time_limit_grace = job.limits.cancel_grace;
+        step.require = vec![FileDigest { path: run_dir.plan(), sha256: apply.plan_digest.clone() }];
+    }
 
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Apply), &settings.root);
     let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &settings };
@@ -65,7 +71,7 @@ pub(super) async fn apply(
     spec.steps = steps;
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &settings };
     spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply).chain(extras.role(Stage::Apply)));
-    spec.steps.push(step);
+    spec.steps.extend(own);
     // OpenTofu may encrypt the state.
     if report.as_ref().is_none_or(|report| report.state != DetectedStorage::ByDaemon)
         || terraform.engine == Engine::Tofu
@@ -78,7 +84,7 @@ pub(super) async fn apply(
     for step in spec.steps.iter_mut().filter(|step| step.time_limit.is_none()) {
         step.limit_time(job.limits.apply, "apply_time_limit in the server block");
     }
-    spec.steps.extend(hooks.at(HookPoint::AfterApply));
+    spec.steps.extend(hooks.at(HookPoint::AfterApply).filter(|_| apply.state_edit.is_none()));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
     if job.schema_cache
         && (apply.restore.is_some() || provider_cache::schemas_file(&run_dir.providers()).exists())

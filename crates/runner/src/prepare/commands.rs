@@ -6,6 +6,7 @@ use executor::{Stdout, Step};
 use lifecycle::StageError;
 use lifecycle::cli_args::{self, Command};
 use lifecycle::option_kinds::duration_text;
+use lifecycle::state_edit::StateEdit;
 use versions::Engine;
 
 use crate::job::{Plan, Setup};
@@ -153,6 +154,14 @@ impl Commands<'_> {
         let mut step = self.command(APPLY, &["-input=false"], variables);
         step.arguments.extend_from_slice(&self.stages.options.apply);
         step.arguments.push(self.run_dir.plan().display().to_string());
+        step
+    }
+
+    pub(super) fn edit_state(&self, edit: &StateEdit) -> Step {
+        let mut step = self.command(&format!("terraform {}", edit.subcommand()), &[], self.early_variables());
+        let timeout = self.stages.options.apply.iter().rfind(|option| option.starts_with("-lock-timeout="));
+        step.arguments
+            .extend(timeout.map(String::as_str).into_iter().chain(edit.addresses()).map(str::to_owned));
         step
     }
 

@@ -14,6 +14,7 @@ mod provider_cache;
 mod restore;
 mod schemas;
 mod setup;
+mod state_edit;
 mod unit;
 
 pub use passed::withheld_credentials;

@@ -12,8 +12,7 @@ use super::environment::{self, Environment};
 use super::hooks::{Hooks, connect_exports};
 use super::install::{self, ResolvedEngine, warning_about_state};
 use super::setup::{self, Ready};
-use super::{checkout, confinement, module_cache, provider_cache, schemas, unit};
-use crate::checkouts;
+use super::{checkout, confinement, module_cache, provider_cache, schemas, state_edit, unit};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -23,6 +22,7 @@ use crate::stage_settings::StageSettings;
 use crate::steps::{CHECK_ENCRYPTION, SHOW};
 use crate::terraform::preamble;
 use crate::workdir::Workdir;
+use crate::{checkouts, replacements};
 
 /// Builds the spec that fetches the configuration ahead of the plan.
 pub(super) async fn fetch(
@@ -91,7 +91,7 @@ pub(super) async fn plan(
         spec.steps.extend(variables.into_iter().chain(before_init));
     }
     spec.steps.extend(module_cache::step(runner, job, plan, &place, &stages)?);
-    let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
+    let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers)?;
     let extras = unit::Extras { runner, run_dir: &run_dir, place: &place, stages: &stages };
     steps.splice(..0, extras.role(Stage::Plan));
     extras.add_hooks(&mut steps, crate::steps::INIT, "init");
@@ -119,7 +119,7 @@ fn terraform_steps(
     place: &Workdir,
     stages: &StageSettings,
     providers: Option<Step>,
-) -> Vec<Step> {
+) -> Result<Vec<Step>, StageError> {
     let confined = |step: Step, environment: &Environment| Step {
         confinement: confinement::for_terraform(runner, run_dir, place, environment, stages.relocated),
         environment: Some(environment.clone()),
@@ -148,6 +148,11 @@ fn terraform_steps(
     // These hooks may install other providers.
     let plans_with_cached = is_cached && between.is_empty();
     steps.extend(between);
+    // There is no plan of Terraform's for the later hooks to read.
+    if let Some(edit) = &plan.state_edit {
+        steps.push(confined(state_edit::preview(runner, &commands, edit)?, &stages.environment));
+        return Ok(steps);
+    }
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {
             step = without_hashing(step, ::provider_cache::show_environment_file(&run_dir.providers()));
@@ -159,8 +164,23 @@ fn terraform_steps(
         let check = Step { working_dir: Some(stages.root.clone()), optional: true, ..check };
         steps.push(confined(check, &stages.environment));
     }
+    steps.extend(check_replacements(runner, plan, run_dir));
     steps.extend(hooks.at(HookPoint::AfterPlan));
-    steps
+    Ok(steps)
+}
+
+fn check_replacements(runner: &Runner, plan: &Plan, run_dir: &RunDir) -> Option<Step> {
+    let addresses =
+        Vec::from_iter(plan.arguments.iter().filter_map(|argument| argument.strip_prefix("-replace=")));
+    let json = run_dir.plan_json().display().to_string();
+    (!addresses.is_empty()).then(|| Step {
+        working_dir: Some(run_dir.root().to_owned()),
+        confinement: confinement::for_internal_step(runner, run_dir, None, Vec::new()),
+        environment: Some(Environment::new()),
+        optional: true,
+        ..Step::new(replacements::CHECK, runner.program())
+            .arguments([replacements::CHECK, &json].into_iter().chain(addresses))
+    })
 }
 
 /// A spec without steps.

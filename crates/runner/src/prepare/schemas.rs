@@ -42,16 +42,11 @@ pub(super) fn wrap(
 ) -> Result<(), StageError> {
     for step in steps.iter_mut().filter(|_| is_tested(&stages.terraform())) {
         let purpose = match step.name.as_str() {
-            PLAN => {
-                let mut pull = [Commands { run_dir, stages }.pull()];
-                unit::wrap(runner, stages, Stage::Plan, &mut pull);
-                let [Step { program, arguments, .. }] = pull;
-                Purpose::Plan {
-                    pull: [program.display().to_string()].into_iter().chain(arguments).collect(),
-                    pull_environment: provider_cache::init_environment_file(&run_dir.providers()),
-                    generated: run_dir.generated(),
-                }
-            }
+            PLAN => Purpose::Plan {
+                pull: unit::command_line(runner, stages, Stage::Plan, Commands { run_dir, stages }.pull()),
+                pull_environment: provider_cache::init_environment_file(&run_dir.providers()),
+                generated: run_dir.generated(),
+            },
             SHOW => Purpose::Show,
             APPLY => Purpose::Apply,
             _ => continue,

@@ -170,6 +170,14 @@ pub(super) fn wrap(runner: &Runner, stages: &StageSettings, stage: Stage, steps:
     }
 }
 
+/// The program and arguments of a step, for a helper that runs it itself.
+pub(super) fn command_line(runner: &Runner, stages: &StageSettings, stage: Stage, step: Step) -> Vec<String> {
+    let mut steps = [step];
+    wrap(runner, stages, stage, &mut steps);
+    let [Step { program, arguments, .. }] = steps;
+    [program.display().to_string()].into_iter().chain(arguments).collect()
+}
+
 /// Replaces the link to the root module with the directory that the plan used.
 pub(super) fn resolve_root(stages: &mut StageSettings, run_dir: &RunDir) -> Result<(), StageError> {
     let report = read_json::<FetchReport>(&run_dir.fetch_report())?.filter(FetchReport::is_complete);

@@ -13,7 +13,9 @@ use lifecycle::pause::Provenance;
 use lifecycle::readiness::Stall;
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
+use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
+use lifecycle::undo::Undone;
 use lifecycle::{Facts, PlanOptions, Priority, RunCause, RunVariable, Stage, State, queue};
 use serde::{Deserialize, Serialize};
 
@@ -186,7 +188,13 @@ impl Run {
             RunCause::Trigger => Initiator::Trigger,
             RunCause::Command => self.options.change.map_or(Initiator::Other, Initiator::Command),
             RunCause::Schedule => Initiator::Schedule,
-            RunCause::User | RunCause::PullRequest | RunCause::DriftCheck => Initiator::Other,
+            // A triggered undo follows the apply of an upstream one.
+            RunCause::Undo if self.options.triggered_by.is_none_or(|by| by.workspace == self.workspace) => {
+                self.options.change.map_or(Initiator::Other, Initiator::Undo)
+            }
+            RunCause::User | RunCause::PullRequest | RunCause::DriftCheck | RunCause::Undo => {
+                Initiator::Other
+            }
         };
         let (since, is_destroy) = (self.state_changed_at, self.facts.destroy);
         OrderedRun { id: self.id, seq: self.seq, initiator, since, is_destroy, is_unpinned: false }
@@ -247,6 +255,11 @@ impl Run {
         self.timestamps.contains_key("applying-at")
     }
 
+    /// Whether its plan, policy check or apply has failed.
+    pub const fn has_failed(&self) -> bool {
+        matches!(self.state, State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed)
+    }
+
     /// Whether the run was discarded or canceled before its apply.
     pub fn was_dropped(&self) -> bool {
         matches!(self.state, State::Discarded(_) | State::Canceled(_)) && !self.has_launched_apply()
@@ -286,6 +299,12 @@ pub struct RunOptions {
     /// The ID of a backend lock that this plan-only run releases before it plans.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub force_unlock: Option<String>,
+    /// The command that takes the place of `plan` and `apply`. Such a run applies no code, so it is also refresh-only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub state_edit: Option<Box<StateEdit>>,
+    /// What the run takes back, if it is an undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undoes: Option<Box<Undone>>,
     /// The upstream run, if a run trigger queued this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered_by: Option<TriggeredBy>,

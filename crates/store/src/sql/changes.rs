@@ -28,6 +28,10 @@ pub(crate) async fn current_runs(db: &mut Db, id: ChangeId, visible: &Visibility
     Ok(readable(&select_current("r.*", id, visible).fetch_all(db).await?, runs::read))
 }
 
+pub(crate) async fn all_runs(db: &mut Db, id: ChangeId, visible: &Visibility) -> Result<Vec<Run>, Error> {
+    Ok(readable(&select("r.*", id, visible).fetch_all(db).await?, runs::read))
+}
+
 pub(crate) async fn outline(
     db: &mut Db,
     id: ChangeId,

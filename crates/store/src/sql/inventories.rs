@@ -23,7 +23,7 @@ pub(crate) async fn outdated(db: &mut Db, visible: &Visibility) -> Result<Vec<In
     const LAST_RUN: &str = "SELECT r.id FROM runs r WHERE r.workspace = w.id AND r.plan_only = 0 AND r.final = 1 AND r.plan IS NOT NULL";
     let mut select = Statement::new(format!(
         "SELECT w.id, i.stamp, (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) AS state, \
-         ({LAST_RUN} ORDER BY r.seq DESC LIMIT 1) AS planned, ({LAST_RUN} AND r.state"
+         ({LAST_RUN} ORDER BY r.seq DESC LIMIT 1) AS planned, ({LAST_RUN} AND r.operation <> 'refresh_only' AND r.state"
     ));
     push_in(&mut select, [State::Applied, State::NoChanges].map(|state| state.as_str()));
     select.push(" ORDER BY r.seq DESC LIMIT 1) AS succeeded FROM workspaces w LEFT JOIN inventories i ON i.workspace = w.id");

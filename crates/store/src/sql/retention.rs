@@ -58,8 +58,8 @@ pub(crate) async fn expired_runs(
     Ok(expired)
 }
 
-/// The runs that describe the infrastructure and its pending changes: the last complete success, the last apply, and the
-/// newest runs since that success that could have applied. Drift checks, destroys and the authors of later plans read them.
+/// The runs that describe the infrastructure and its pending changes: the last complete success, the last apply, the success
+/// before it, and the newest runs since the last success that could have applied. Drift checks, destroys, undo and the authors of later plans read them.
 async fn since_last_success(db: &mut Db, workspace: WorkspaceId) -> Result<HashSet<RunId>, Error> {
     let newest = async |db: &mut Db, states: &[State]| {
         let mut select =
@@ -81,7 +81,11 @@ async fn since_last_success(db: &mut Db, workspace: WorkspaceId) -> Result<HashS
         .filter(|run| is_later(run) && (run.plan.is_some() || run.options.triggered_by.is_some()));
     let applies = newest(db, &[State::Applied, State::ApplyErrored, State::Canceled(Stage::Apply)]).await?;
     let launched = applies.iter().find(|run| run.has_launched_apply());
-    Ok(later.map(|run| run.id).chain(complete.into_iter().chain(launched).map(|run| run.id)).collect())
+    let of_code = applies.iter().find(|run| run.has_launched_apply() && !run.options.plan.refresh_only);
+    let restorable =
+        successes.iter().find(|run| !run.is_partial() && of_code.is_some_and(|last| run.seq < last.seq));
+    let kept = [complete, launched, restorable].into_iter().flatten().map(|run| run.id);
+    Ok(later.map(|run| run.id).chain(kept).collect())
 }
 
 /// Returns the workspace's expired state versions, newest first.

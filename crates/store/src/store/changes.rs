@@ -31,6 +31,11 @@ impl Records {
         sql::states(&mut self.reader().await?, id, visible).await
     }
 
+    /// The runs of a change, including those that others have replaced.
+    pub async fn all_runs_of_change(&self, id: ChangeId, visible: &Visibility) -> Result<Vec<Run>, Error> {
+        sql::all_runs(&mut self.reader().await?, id, visible).await
+    }
+
     /// A change and its current runs.
     pub async fn change_with_runs(
         &self,

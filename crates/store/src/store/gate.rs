@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use lifecycle::baseline::{ApplyEffect, Baseline, Basis};
+use lifecycle::baseline::{ApplyEffect, Baseline, Basis, Hazard};
 use lifecycle::consent::Decision;
 use lifecycle::controls::Controls;
 use lifecycle::gate::{self, Approval, Denied, Permit};
@@ -185,6 +185,10 @@ pub(super) async fn update_baseline(
     baseline.has_accepted_plan |= is_empty_preview(run);
     if let Some(effect) = effect {
         baseline.rollout.last_apply = Some(run.id);
+        let loses_addresses = |plan: &PlanSummary| plan.counts().forgets + plan.counts().moves > 0;
+        if run.options.state_edit.is_some() && run.plan.as_ref().is_some_and(loses_addresses) {
+            baseline.open_hazard.get_or_insert(Hazard::StateEdited(run.id));
+        }
         // A failed apply may have written some of them.
         if run.plan.as_ref().is_none_or(PlanSummary::may_change_outputs) {
             baseline.rollout.outputs_changed_at = Some(happened.at);

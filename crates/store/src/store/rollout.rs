@@ -103,6 +103,14 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
     }
     let rollout = &mut baseline.rollout;
     match run.state {
+        // It holds the same undo upstream, and says nothing about the current code.
+        state
+            if run.ordered().is_undo()
+                && state.is_final()
+                && !matches!(state, State::Applied | State::NoChanges) =>
+        {
+            rollout.record_failure(run.ordered())
+        }
         // A removed workspace is destroyed with the configuration that it applied last.
         _ if !run.facts.destroy && run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
         State::Applied | State::NoChanges if run.is_partial() => {}

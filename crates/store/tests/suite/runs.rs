@@ -33,6 +33,8 @@ pub(crate) async fn run_round_trips_with_options(store: Store) {
             commit: None,
             exclude_addrs: Vec::new(),
             force_unlock: None,
+            state_edit: None,
+            undoes: None,
             variable_names: vec!["password".into()],
             command_line_variables: Vec::new(),
             allow_new_state: false,

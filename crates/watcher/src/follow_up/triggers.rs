@@ -5,7 +5,7 @@ use lifecycle::rollout::Initiator;
 use lifecycle::{RunCause, State, inputs};
 use store::{
     Actor, JournalEntry, Object, ObjectFilter, Operation, Origin, PageRequest, Run, RunFilter, RunTrigger,
-    Workspace,
+    Visibility, Workspace,
 };
 
 use engine::Submission;
@@ -21,7 +21,7 @@ pub(super) async fn fire(
 ) -> Result<(), store::Error> {
     let (targets, request) = match entry.to {
         // Triggered runs would create again what a teardown has just destroyed.
-        State::Applied if !run.facts.destroy => {
+        State::Applied if !run.facts.destroy && run.options.state_edit.is_none() => {
             let message = format!("Triggered by the apply of {} in {}", run.id, workspace.name);
             let mut targets = targets(context, workspace).await?;
             if run.plan.as_ref().is_some_and(|plan| plan.may_change_outputs()) {
@@ -39,10 +39,34 @@ pub(super) async fn fire(
         }
         _ => return Ok(()),
     };
+    let undos = match run.options.change.filter(|_| run.options.undoes.is_some() && !targets.is_empty()) {
+        Some(change) => {
+            context.store().change_with_runs(change, &Visibility::All).await?.map(|(_, runs)| runs)
+        }
+        None => None,
+    };
     for target in targets {
-        queue_or_warn(context, run, &target, &request).await?;
+        let adapted = undos.as_ref().map(|runs| after_undo(request.clone(), &target, runs));
+        queue_or_warn(context, run, &target, adapted.as_ref().unwrap_or(&request)).await?;
     }
     Ok(())
+}
+
+/// Adapts a run that an undo triggers, so that the undo's review never has the code that it takes back. `runs` are the undo's.
+fn after_undo(mut request: RunRequest, target: &Workspace, runs: &[Run]) -> RunRequest {
+    let own = runs.iter().filter(|run| run.workspace == target.id && run.options.undoes.is_some());
+    match (own.max_by_key(|run| run.seq), &target.pause) {
+        (Some(undo), Some(pause))
+            if pause.run == Some(undo.id) && matches!(undo.state, State::Applied | State::NoChanges) =>
+        {
+            request.with_code_of_undo(undo)
+        }
+        (None, None) => request,
+        _ => {
+            request.options.change = None;
+            request
+        }
+    }
 }
 
 /// Queues the run that follows from `by`. A workspace that refuses it is skipped, with a warning.
@@ -139,7 +163,8 @@ async fn queue(
         return Ok(());
     }
     // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
-    context.queue_current(target, Submission::by_daemon(id, RunCause::Trigger), request).await.map(drop)
+    let cause = if request.options.undoes.is_some() { RunCause::Undo } else { RunCause::Trigger };
+    context.queue_current(target, Submission::by_daemon(id, cause), request).await.map(drop)
 }
 
 /// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.

@@ -1,74 +1,165 @@
-//! Confirms or discards a selection. Each run has its own transaction and audit entry.
+//! Confirms, discards, cancels or retries a selection. Each run has its own transaction and audit entry.
 
 use engine::{DECIDED_AT_ONCE, Refusal, Selected};
 use futures::{FutureExt as _, StreamExt as _};
 use lifecycle::id::RunId;
-use store::{AuditEvent, AuditResource};
-use wire::{ChangeDecision, DecisionResult, SelectedRun};
+use store::{AuditEvent, AuditResource, Run};
+use wire::{ChangeDecision, DecisionResult, RetryResult, SelectedRun};
 
 use crate::jsonapi::{ApiError, Fault, Result};
 use crate::operation::{Action, AuthorizedRequest, InChange, Plain};
+use crate::selection::Selection;
 
-pub(super) async fn selected<const CONFIRMS: bool>(
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verb {
+    Confirm,
+    Discard,
+    Cancel,
+    /// Like `Cancel`, but an apply that has started is left to finish.
+    Stop,
+}
+
+pub(super) async fn selected(
     on: InChange,
     request: AuthorizedRequest<ChangeDecision>,
+    verb: Verb,
 ) -> Result<Plain<Vec<DecisionResult>>> {
-    let ChangeDecision { runs, comment } = request.body;
-    if runs.len() > ChangeDecision::MAX_RUNS {
+    check_size(&request.body)?;
+    Ok(Plain(all(&on, &request.body.runs, verb, &request.body.comment).await?))
+}
+
+/// Returns the results in the order of `runs`.
+pub(super) async fn all(
+    on: &InChange,
+    runs: &[SelectedRun],
+    verb: Verb,
+    comment: &Option<String>,
+) -> Result<Vec<DecisionResult>> {
+    let ids =
+        Vec::from_iter(runs.iter().filter(|_| verb != Verb::Confirm).filter_map(|run| run.id.parse().ok()));
+    let _withheld = on.reader.api.engine().withhold(on.reader.user.principal(), &ids).await?;
+    // An apply that ends before the runs that wait for it are stopped would release them.
+    let mut executing = on.reader.api.store().runs_with(&ids).await?;
+    executing.retain(|_, run| run.state.execution().is_some());
+    let (later, first): (Vec<_>, Vec<_>) = runs
+        .iter()
+        .enumerate()
+        .partition(|(_, run)| run.id.parse().is_ok_and(|id| executing.contains_key(&id)));
+    let mut results = Vec::new();
+    for part in [first, later] {
+        let decided =
+            |(place, run)| result(on, run, verb, comment).map(move |result| (place, result)).boxed();
+        let part = Vec::from_iter(part.into_iter().map(decided));
+        results
+            .extend(futures::stream::iter(part).buffered(DECIDED_AT_ONCE).collect::<Vec<(usize, _)>>().await);
+    }
+    results.sort_by_key(|(place, _)| *place);
+    Ok(results.into_iter().map(|(_, result)| result).collect())
+}
+
+/// Queues the retries one after the other, because a run waits for those that were queued before it upstream.
+pub(super) async fn retry(
+    on: InChange,
+    request: AuthorizedRequest<ChangeDecision>,
+) -> Result<Plain<Vec<RetryResult>>> {
+    check_size(&request.body)?;
+    if request.body.comment.is_some() {
+        return Err(ApiError::invalid(vec![Fault::at("/comment", "a retry takes no comment")]));
+    }
+    let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
+    let mut results = Vec::new();
+    for selected in request.body.runs {
+        let retried = async {
+            let run = member(&on, &selected).await?;
+            let event = audit_event(&on, "/api/v2/runs", "/api/v2/runs".to_owned(), None);
+            store::audited(event, Box::pin(engine.retry_in_change(user, run.id))).await.0
+        };
+        let mut result = RetryResult::default();
+        match Box::pin(retried).await {
+            Ok(run) => result.queued = Some(run.id.to_string()),
+            Err(refusal) => result.error = Some(message(&on, refusal)),
+        }
+        result.id = selected.id;
+        results.push(result);
+    }
+    Ok(Plain(results))
+}
+
+fn check_size(decision: &ChangeDecision) -> Result<()> {
+    if decision.runs.len() > ChangeDecision::MAX_RUNS {
         let detail = format!("a request can select at most {} runs", ChangeDecision::MAX_RUNS);
         return Err(ApiError::invalid(vec![Fault::at("/runs", detail)]));
     }
-    let ids = Vec::from_iter(runs.iter().filter(|_| !CONFIRMS).filter_map(|run| run.id.parse().ok()));
-    let _withheld = on.reader.api.engine().withhold(on.reader.user.principal(), &ids).await?;
-    let results = Vec::from_iter(runs.iter().map(|run| result(&on, run, CONFIRMS, &comment).boxed()));
-    Ok(Plain(futures::stream::iter(results).buffered(DECIDED_AT_ONCE).collect().await))
+    Ok(())
 }
 
 async fn result(
     on: &InChange,
     selected: &SelectedRun,
-    confirms: bool,
+    verb: Verb,
     comment: &Option<String>,
 ) -> DecisionResult {
-    let error = match Box::pin(decide(on, selected, confirms, comment.clone())).await {
-        Ok(()) => None,
-        Err(Refusal::Failed(error)) => {
+    let decided = Box::pin(decide(on, selected, verb, comment.clone())).await;
+    DecisionResult { id: selected.id.clone(), error: decided.err().map(|refusal| message(on, refusal)) }
+}
+
+/// The error of one run, without the details of a failure in the storage.
+pub(super) fn message(on: &InChange, refusal: Refusal) -> String {
+    match refusal {
+        Refusal::Failed(error) => {
             tracing::error!(%error, change = %on.id, "cannot record a decision");
-            Some("the storage failed; check the run's state and the daemon's log".to_owned())
+            "the storage failed; check the run's state and the daemon's log".to_owned()
         }
-        Err(refusal) => Some(refusal.to_string()),
-    };
-    DecisionResult { id: selected.id.clone(), error }
+        refusal => refusal.to_string(),
+    }
+}
+
+async fn member(on: &InChange, selected: &SelectedRun) -> Result<Run, Refusal> {
+    let id = selected.id.parse::<RunId>().map_err(|error| Refusal::Conflict(error.to_string()))?;
+    let (run, workspace) =
+        on.reader.api.engine().run_for(on.reader.user.principal(), id, Action::Read).await?;
+    if !on.id.admits(&run) || workspace.organization != on.organization {
+        return Err(Refusal::Conflict(format!("the run is not part of {}", on.id)));
+    }
+    Ok(run)
+}
+
+/// The entry for one run. Where a single run has a route for the action, it names that, so that a search finds both.
+pub(super) fn audit_event(on: &InChange, route: &str, target: String, run: Option<RunId>) -> AuditEvent {
+    let change = if let Selection::Change(id) = on.id { Some(AuditResource::new(id)) } else { None };
+    AuditEvent {
+        actor: on.reader.user.name.clone(),
+        token: on.reader.user.token_id(),
+        action: format!("POST {route}"),
+        target,
+        resources: run.map(AuditResource::new).into_iter().chain(change).collect(),
+        ..AuditEvent::default()
+    }
 }
 
 async fn decide(
     on: &InChange,
     selected: &SelectedRun,
-    confirms: bool,
+    verb: Verb,
     comment: Option<String>,
 ) -> Result<(), Refusal> {
-    let (engine, user) = (on.reader.api.engine(), &on.reader.user);
-    let id = selected.id.parse::<RunId>().map_err(|error| Refusal::Conflict(error.to_string()))?;
-    let (run, workspace) = engine.run_for(user.principal(), id, Action::Read).await?;
-    if run.options.change != Some(on.id) || workspace.organization != on.organization {
-        return Err(Refusal::Conflict(format!("the run is not part of {}", on.id)));
-    }
-    // As for a single run, so that a search of the audit log finds both.
-    let verb = if confirms { "apply" } else { "discard" };
-    let event = AuditEvent {
-        actor: user.name.clone(),
-        token: user.token_id(),
-        action: format!("POST /api/v2/runs/{{run}}/actions/{verb}"),
-        target: format!("/api/v2/runs/{id}/actions/{verb}"),
-        resources: vec![AuditResource::new(id), AuditResource::new(on.id)],
-        ..AuditEvent::default()
+    let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
+    let Run { id, state, .. } = member(on, selected).await?;
+    let action = match verb {
+        Verb::Confirm => "apply",
+        Verb::Cancel | Verb::Stop if state.execution().is_some() => "cancel",
+        Verb::Discard | Verb::Cancel | Verb::Stop => "discard",
     };
+    let route = format!("/api/v2/runs/{{run}}/actions/{action}");
+    let event = audit_event(on, &route, format!("/api/v2/runs/{id}/actions/{action}"), Some(id));
     let decision = async {
-        if confirms {
-            let selected = Selected { run: id, token: &selected.token, is_explicit: selected.explicit };
-            engine.confirm_selected(user.principal(), selected, comment).await.map(drop)
-        } else {
-            engine.discard_in_change(user.principal(), id, comment).await
+        match verb {
+            Verb::Confirm => {
+                let selected = Selected { run: id, token: &selected.token, is_explicit: selected.explicit };
+                engine.confirm_selected(user, selected, comment).await.map(drop)
+            }
+            Verb::Discard => engine.discard_in_change(user, id, comment).await,
+            Verb::Cancel | Verb::Stop => engine.stop_in_change(user, id, verb == Verb::Cancel, comment).await,
         }
     };
     store::audited(event, Box::pin(decision)).await.0

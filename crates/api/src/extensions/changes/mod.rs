@@ -2,8 +2,11 @@
 
 mod decide;
 mod groups;
+mod members;
 mod read;
+mod undo;
 
+use self::decide::Verb;
 use crate::operation::{Operation, Visible, get, post};
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -20,11 +23,31 @@ pub(super) fn operations() -> Vec<Operation> {
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/confirm", Visible)
             .summary("Confirms the selected plans, with a permission check and a result for each.")
             .unaudited(EACH)
-            .to(decide::selected::<true>),
+            .to(|on, request| decide::selected(on, request, Verb::Confirm)),
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/discard", Visible)
             .summary("Discards the selected runs, with a permission check and a result for each.")
             .unaudited(EACH)
-            .to(decide::selected::<false>),
+            .to(|on, request| decide::selected(on, request, Verb::Discard)),
+        post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/cancel", Visible)
+            .summary("Discards the selected runs, and then cancels those in progress, with a result for each.")
+            .unaudited(EACH)
+            .to(|on, request| decide::selected(on, request, Verb::Cancel)),
+        post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/retry", Visible)
+            .summary("Repeats the selected failed runs within their changes, with a result for each. List upstream ones first.")
+            .unaudited(EACH)
+            .to(decide::retry),
+        get("/api/signalbox/v1/organizations/{organization}/changes/{change}/remedies", Visible)
+            .summary("Says whether the caller can retry, cancel or undo runs of a change.")
+            .to(undo::remedies),
+        get("/api/signalbox/v1/organizations/{organization}/changes/{change}/undo", Visible)
+            .summary("Says what an undo of the change would do in each workspace.")
+            .conflicts()
+            .to(undo::preview),
+        post(undo::ROUTE, Visible)
+            .summary("Stops the change, and queues runs of the earlier code as a new change. Does neither if no workspace has any.")
+            .unaudited(EACH)
+            .conflicts()
+            .to(undo::queue),
         get("/api/signalbox/v1/organizations/{organization}/dependencies", Visible)
             .summary("Lists the workspaces in dependency order.")
             .parameters(&read::DEPENDENCY_PARAMETERS)

@@ -13,12 +13,14 @@ use wire::{
 };
 
 use super::groups::{Wanted, group};
+use super::members::{self, Members};
 use crate::document::commit::pull_request;
 use crate::document::run::{first_line, plan_counts, title, wait_reasons};
 use crate::jsonapi::{ApiError, Parameter, Result, User};
 use crate::operation::{Action, AuthorizedRequest, InChange, InOrganization, Plain};
 use crate::plan_diffs;
 use crate::reader::Reader;
+use crate::selection::Selection;
 
 pub(super) const LIST_PARAMETERS: [Parameter; 2] = [
     Parameter::new("page[number]", "The page number, starting at 1."),
@@ -70,10 +72,7 @@ async fn summary_of_runs(
     Ok(summary(&outline, &runs, plans.iter().map(|(run, _)| run.state).zip(&readiness)))
 }
 
-pub(super) async fn review(
-    InChange { reader, organization, id, .. }: InChange,
-    ask: AuthorizedRequest,
-) -> Result<Plain<ChangeReview>> {
+pub(super) async fn review(on: InChange, ask: AuthorizedRequest) -> Result<Plain<ChangeReview>> {
     let (filter, with_edits) = (plan_diffs::filter(&ask)?, flag(&ask, "edits", false)?);
     if !with_edits && !filter.is_empty() {
         return Err(ApiError::bad_parameter(
@@ -82,33 +81,31 @@ pub(super) async fn review(
         ));
     }
     let wanted = Wanted { groups: flag(&ask, "groups", true)?, edits: with_edits.then_some(filter) };
-    let (engine, not_found) = (reader.api.engine(), || ApiError::not_found(id.described()));
+    let (reader, engine) = (&on.reader, on.reader.api.engine());
     let followed_up = reader.api.store().follow_up_cursor().await?;
-    let found = reader.api.store().change_with_runs(id, &reader.user.visible(organization)).await?;
-    let (outline, runs) = found.ok_or_else(not_found)?;
-    let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
-    workspaces.get(&outline.first.workspace).ok_or_else(not_found)?;
+    let Members { outline, runs, workspaces } = members::of(&on).await?;
 
-    // A push that deletes a root has both kinds of run. Destroys go in reverse order, and are listed last.
+    // A push that deletes a root has both kinds of run. Destroys and undos go in reverse order, and are listed last.
     let mut graph = HashMap::<_, (usize, Vec<String>)>::new();
-    for destroy in [false, true] {
-        let members = runs.iter().filter(|run| run.facts.destroy == destroy).map(|run| run.workspace);
-        let members = members.filter(|id| workspaces.contains_key(id)).collect();
-        let ordered = match destroy {
+    let goes_back = |run: &Run| run.facts.destroy || run.options.undoes.is_some();
+    for is_reversed in [false, true] {
+        let members =
+            runs.iter().filter(|run| goes_back(run) == is_reversed).map(|run| run.workspace).collect();
+        let ordered = match is_reversed {
             true => engine.dependents_among(&members).await?,
             false => engine.dependencies_among(&members).await?,
         };
         for (id, parents) in ordered {
-            let levels = parents.iter().filter_map(|parent| graph.get(&(*parent, destroy)));
+            let levels = parents.iter().filter_map(|parent| graph.get(&(*parent, is_reversed)));
             let level = levels.map(|(level, _)| level + 1).max().unwrap_or(0);
             let names = parents.iter().map(|parent| workspaces[parent].name.clone()).collect();
-            graph.insert((id, destroy), (level, names));
+            graph.insert((id, is_reversed), (level, names));
         }
     }
-    let place = |run: &Run| &graph[&(run.workspace, run.facts.destroy)];
+    let place = |run: &Run| &graph[&(run.workspace, goes_back(run))];
     let mut runs: Vec<_> =
         runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
-    runs.sort_by_key(|(run, workspace)| (run.facts.destroy, place(run).0, &workspace.name, run.seq));
+    runs.sort_by_key(|(run, workspace)| (goes_back(run), place(run).0, &workspace.name, run.seq));
     let readiness = engine.readiness(reader.user.principal(), &runs).await?;
     let mut rows: Vec<_> = runs
         .iter()
@@ -127,7 +124,11 @@ pub(super) async fn review(
     }
     let is_settled = Box::pin(engine.are_settled(&runs, &readiness, followed_up)).await?;
     let (groups, edits) = group(&reader.api, &runs, &mut rows, &wanted).await;
-    let summary = summary(&outline, &runs, runs.iter().map(|(run, _)| run.state).zip(&readiness));
+    let examined = runs.iter().map(|(run, _)| run.state).zip(&readiness);
+    let summary = match &outline {
+        Some(outline) => summary(outline, &runs, examined),
+        None => summary_of_selection(&on, &runs, examined),
+    };
     Ok(Plain(ChangeReview { summary, runs: rows, groups, edits, is_settled }))
 }
 
@@ -218,6 +219,33 @@ fn summary<'a>(
         commit: commit.map(|commit| commit.sha.clone()).or_else(|| first.options.deleted_in.clone()),
         pull_request: link.map(pull_request),
         states: counts(states, examined),
+    }
+}
+
+fn summary_of_selection<'a>(
+    on: &InChange,
+    runs: &[(&Run, &Workspace)],
+    examined: impl IntoIterator<Item = (State, &'a Readiness)>,
+) -> ChangeSummary {
+    let count = |state| (state, runs.iter().filter(|(run, _)| run.state == state).count() as u64);
+    let title = match on.id {
+        Selection::Waiting => "Waiting plans",
+        Selection::Failed => "Failed runs",
+        Selection::Change(_) | Selection::Runs(_) => "Selected runs",
+    };
+    ChangeSummary {
+        id: on.id.to_string(),
+        cause: ChangeCause::Command,
+        title: title.to_owned(),
+        created_by: on.reader.user.name.clone(),
+        created_at: runs
+            .iter()
+            .map(|(run, _)| run.created_at)
+            .min()
+            .unwrap_or_else(|| on.reader.api.engine().now()),
+        commit: None,
+        pull_request: None,
+        states: counts(&Vec::from_iter(State::all().into_iter().map(count)), examined),
     }
 }
 

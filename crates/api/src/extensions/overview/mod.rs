@@ -10,7 +10,7 @@ use lifecycle::State;
 use lifecycle::id::{OrganizationId, WorkspaceId};
 use lifecycle::next_step::Turn;
 use lifecycle::readiness::Readiness;
-use store::{PageRequest, Run, RunFilter, Workspace, WorkspaceFilter, WorkspaceOrder};
+use store::{PageRequest, Run, RunFilter, Workspace};
 use wire::{Overview, OverviewList};
 
 use self::groups::{Member, Parts};
@@ -27,8 +27,6 @@ const MAX_LIMIT: usize = 500;
 /// How many of the newest applies are grouped, and how many of the groups are shown.
 const RECENT_APPLIES: u32 = 100;
 const RECENT_CHANGES: usize = 5;
-/// The most workspaces whose failures are grouped.
-const MAX_FAILED: u32 = 5000;
 
 pub(super) async fn show(
     InOrganization { reader, id, .. }: InOrganization,
@@ -38,7 +36,7 @@ pub(super) async fn show(
     let store = reader.api.store();
     let visible = reader.user.visible(id);
     let mut runs = store.non_final_runs().await?;
-    runs.extend(failed_plans(&reader, id).await?);
+    runs.extend(reader.current_runs_in(id, |state| matches!(state, State::PlanErrored(_))).await?);
     let within = RunFilter { visible: visible.clone(), ..RunFilter::default() };
     runs.extend(reader.unrepaired_applies(within.clone()).await?);
     runs.extend(recent_applies(&reader, within).await?);
@@ -77,20 +75,6 @@ async fn recent_applies(reader: &Reader, within: RunFilter) -> Result<Vec<Run>> 
     let mut seen = HashSet::new();
     runs.retain(|run| seen.insert(run.workspace) || !run.has_failed_hook());
     Ok(runs)
-}
-
-/// The failed plans after which their workspaces have not run again.
-async fn failed_plans(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
-    let has_failed = |state: &State| matches!(state, State::PlanErrored(_));
-    let states = Some(State::all().into_iter().filter(has_failed).collect());
-    let filter =
-        WorkspaceFilter { visible: reader.user.visible(organization), states, ..WorkspaceFilter::default() };
-    let store = reader.api.store();
-    let failed =
-        store.list_workspaces(&filter, WorkspaceOrder::Name, false, PageRequest::first(MAX_FAILED)).await?;
-    let current =
-        store.current_runs(&Vec::from_iter(failed.items.iter().map(|workspace| workspace.id))).await?;
-    Ok(current.into_values().filter(|run| has_failed(&run.state)).collect())
 }
 
 /// Finds the caller's next step for each run in one of the workspaces.

@@ -2,13 +2,14 @@
 
 use lifecycle::OrganizationPermissionSet;
 use lifecycle::access::ProjectPermissionSet;
-use lifecycle::id::{ChangeId, OrganizationId, ProjectId};
+use lifecycle::id::{OrganizationId, ProjectId};
 use store::{Object, Project};
 
 use super::super::permission::Visible;
 use super::{PathValues, Scope, Variable, id_variable, path_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::Reader;
+use crate::selection::Selection;
 
 /// An organization in which the caller has the declared permission.
 pub(crate) struct OnOrganization {
@@ -132,7 +133,7 @@ impl Scope for InOrganization {
 pub(crate) struct InChange {
     pub(crate) reader: Reader,
     pub(crate) organization: OrganizationId,
-    pub(crate) id: ChangeId,
+    pub(crate) id: Selection,
     _checked: (),
 }
 
@@ -141,12 +142,17 @@ impl Scope for InChange {
     const NAME: &'static str = "runs of change";
 
     fn variables() -> Vec<Variable> {
-        vec![organization_variable(), id_variable::<ChangeId>()]
+        let about = "The ID of a change; `waiting` or `failed` for each workspace's current such run; or up to 200 run IDs, \
+            separated by commas.";
+        vec![organization_variable(), path_variable("change", about)]
     }
 
     async fn resolve(reader: Reader, mut names: PathValues, _: Visible) -> Result<Self> {
         let organization = reader.user.organization(&names.name()?)?;
-        Ok(Self { reader, organization, id: names.id()?, _checked: () })
+        let name = names.name()?;
+        let id =
+            Selection::parse(&name).ok_or_else(|| ApiError::not_found(format_args!("change {name:.40}")))?;
+        Ok(Self { reader, organization, id, _checked: () })
     }
 }
 

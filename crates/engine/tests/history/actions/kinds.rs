@@ -93,6 +93,12 @@ pub enum Action {
     },
     /// Discards what `change discard` would, in the newest change that has unfinished runs.
     DiscardChange,
+    /// Like `DiscardChange`, but also cancels the runs in progress.
+    CancelChange,
+    /// Repeats the failed runs of the newest change that has any.
+    RetryChange,
+    /// Undoes a change that was applied somewhere, counted from the newest.
+    UndoChange(usize),
     Review,
     ConfirmReviewed,
 

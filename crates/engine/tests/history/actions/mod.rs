@@ -6,6 +6,7 @@ mod faults;
 mod git;
 mod kinds;
 mod perform;
+mod remedies;
 mod users;
 
 pub use git::{Change, Edits, Layout};

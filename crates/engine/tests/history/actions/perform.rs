@@ -27,6 +27,9 @@ impl Action {
                 | StartChange
                 | Teardown { .. }
                 | DiscardChange
+                | CancelChange
+                | RetryChange
+                | UndoChange(_)
                 | Review
                 | ConfirmReviewed
                 | Configure(..)
@@ -91,6 +94,9 @@ impl World {
                 self.start_change(Request { kind: Kind::Destroy, confirms_destroy, ..Request::default() });
             }
             Action::DiscardChange => self.discard_change()?,
+            Action::CancelChange => self.cancel_change()?,
+            Action::RetryChange => self.retry_change()?,
+            Action::UndoChange(skip) => self.undo_change(skip)?,
             Action::Review => self.review(),
             Action::ConfirmReviewed if self.oracle.reviewed.is_empty() => return None,
             Action::ConfirmReviewed => self.confirm_reviewed(),

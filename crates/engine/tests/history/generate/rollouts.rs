@@ -26,10 +26,11 @@ impl Rounds {
             self.confirm_each(1.0, false);
         }
         self.maybe(0.3, Self::disturbance);
-        match self.dice.between(1, 10) {
+        match self.dice.between(1, 13) {
             1..=4 => self.failed_change(),
             5..=7 => self.changed_outputs(),
-            _ => self.teardown(),
+            8..=10 => self.teardown(),
+            _ => self.bad_release(),
         }
     }
 
@@ -53,7 +54,14 @@ impl Rounds {
         self.one_of(0.2, &[User(downstream, Release), User(downstream, ForceExecute)]);
         self.maybe(0.15, Self::disturbance);
         let fixes = [Revert, Revert, Push(&[(Net, A)]), Push(change)].map(Git);
-        self.one_of(0.9, &[&fixes[..], &[User(Net, Retry(0)), User(Net, RepeatHook)]].concat());
+        self.one_of(
+            0.9,
+            &[
+                &fixes[..],
+                &[User(Net, Retry(0)), User(Net, RepeatHook), RetryChange, RetryChange, UndoChange(0)],
+            ]
+            .concat(),
+        );
         self.confirm_each(0.6, false);
     }
 
@@ -77,6 +85,27 @@ impl Rounds {
         self.one_of(0.3, &[User(reader, Confirm)]);
         self.one_of(0.8, &[Resume]);
         self.confirm_each(0.5, false);
+    }
+
+    /// A change reaches some or all workspaces, and is taken back while other runs arrive.
+    fn bad_release(&mut self) {
+        let (change, workspace) = (self.dice.pick(CHANGES), self.dice.pick(self.workspaces));
+        self.git(1.0, &[Push(change)]);
+        self.one_of(0.15, &[Slow(workspace, Command::Apply), Fail(workspace, Command::Apply)]);
+        self.confirm_each(0.9, false);
+        self.one_of(0.15, &[CancelChange, Git(Push(&[(Net, A)]))]);
+        self.one_of(1.0, &[UndoChange(0), UndoChange(0), UndoChange(0), UndoChange(1)]);
+        self.one_of(
+            0.3,
+            &[Fail(workspace, Command::Apply), User(workspace, Discard), Git(Push(change)), Git(Revert)],
+        );
+        self.one_of(0.6, &[Resume]);
+        self.maybe(0.2, Self::disturbance);
+        let is_reversed = self.dice.chance(0.5);
+        self.confirm_each(0.9, is_reversed);
+        self.one_of(0.3, &[RetryChange]);
+        self.one_of(0.5, &[ScheduleAll(Kind::Normal), User(Net, RUN), Git(Revert)]);
+        self.confirm_each(0.4, false);
     }
 
     fn teardown(&mut self) {

@@ -147,7 +147,10 @@ impl Rounds {
             self.pull_request();
         }
         self.one_of(0.4, &[Heal]);
-        self.one_of(0.2, &[StartChange, StartChange, StartChange, DiscardChange]);
+        self.one_of(
+            0.2,
+            &[StartChange, StartChange, StartChange, DiscardChange, CancelChange, RetryChange, UndoChange(0)],
+        );
         self.one_of(0.5, &[Review]);
         self.one_of(0.3, &[ConfirmReviewed]);
         self.user(0.8, &[Confirm, Confirm, Discard, Discard, Cancel, Cancel, Release]);

@@ -59,6 +59,9 @@ pub struct RunFacts {
     pub is_of_push: bool,
     pub kind: Kind,
     pub batch: Option<Batch>,
+    pub is_undo: bool,
+    /// The undo in whose order it is applied. One that a trigger has queued waits for no other.
+    pub undo: Option<ChangeId>,
     pub triggered_by: Option<RunId>,
     /// The source, when the run was queued.
     pub source: Source,

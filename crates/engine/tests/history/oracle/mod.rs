@@ -16,4 +16,5 @@ mod runs;
 pub mod seen;
 mod settings;
 mod teardown;
+mod undo;
 mod vouching;

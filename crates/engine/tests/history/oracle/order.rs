@@ -70,11 +70,12 @@ impl Oracle {
             other.is_queued() && other.kind != Kind::Saved
                 || self.failed_hooks.get(&other.workspace).is_some_and(|failed| failed.contains(&other.id))
         });
-        // A teardown waits for this run's workspace, so the runs behind it cannot come first.
-        let waits_for_triggers = !self
-            .runs
-            .iter()
-            .any(|one| workspaces.contains(&one.workspace) && one.is_teardown() && one.is_queued());
+        // A teardown or an undo waits for this run's workspace, so the runs behind it cannot come first.
+        let waits_for_triggers = !self.runs.iter().any(|one| {
+            workspaces.contains(&one.workspace)
+                && (one.is_teardown() || one.undo.is_some())
+                && one.is_queued()
+        });
         let push = |run: &RunFacts| run.revision.map(|index| outside.revisions.all[index].push);
         let precedes = |other: &&RunFacts| match other.origin {
             Origin::Push if run.batch.is_some() => other.queued_at < run.queued_at,
@@ -136,7 +137,9 @@ impl Oracle {
     pub fn may_be_abandoned(&self, outside: &Outside, run: &RunFacts) -> bool {
         let workspaces = preceding(outside, run);
         let is_related = |other: &RunFacts| match run.batch {
-            Some(Batch::Command(_)) => other.batch == run.batch,
+            Some(Batch::Command(_)) => {
+                other.batch.is_some() && self.seen(other.id).change == self.seen(run.id).change
+            }
             Some(Batch::Schedule(_)) => other.origin == Origin::Schedule && other.kind == Kind::Destroy,
             None => false,
         };

@@ -46,7 +46,8 @@ impl Oracle {
 
     /// The run of the newest push, if that has other code than this run.
     fn replacement(&self, outside: &Outside, run: &SeenRun) -> Option<&SeenRun> {
-        let checkout = outside.checkouts.get(&run.id).filter(|_| !run.is_destroy)?;
+        let checkout =
+            outside.checkouts.get(&run.id).filter(|_| !run.is_destroy && run.cause != RunCause::Undo)?;
         let push = self.seen_in(run.workspace).rfind(|other| other.cause == RunCause::Push)?;
         let (own, pushed) = (checkout.code.commit()?, push.pinned?);
         // A run that fetches its own commit can get ahead of the pushes.

@@ -3,14 +3,25 @@
 use lifecycle::{State, Work};
 use store::{Actor, JournalEntry, Run};
 
-use super::facts::{Batch, Oracle, Origin, RunFacts, Verdict, require};
+use super::facts::{Batch, Oracle, Origin, Request, RunFacts, Verdict, require};
 use crate::settings::{FULL_CREDENTIALS, Feature, Kind, Link, SECRET, WEAK_CREDENTIALS, Workspace};
 use crate::simulation::outside::{Checkout, Outside};
 use crate::simulation::repository::Commit;
 
 impl Oracle {
     pub fn add_run(&mut self, outside: &mut Outside, workspace: Workspace, run: &Run) -> Verdict {
-        let request = self.requests.get(&run.id).copied();
+        let undone = run.options.undoes.as_deref();
+        undone
+            .filter(|_| {
+                !self.runs.iter().any(|other| {
+                    other.is_undo
+                        && self.seen(other.id).change == run.options.change
+                        && other.workspace == workspace
+                })
+            })
+            .map_or(Ok(()), |undone| self.check_restored(undone))?;
+        let of_undo = undone.map(|undone| Request { retries: Some(undone.restores), ..Request::default() });
+        let request = of_undo.or(self.requests.get(&run.id).copied());
         let original = request.and_then(|request| request.retries).map(|id| self.run(id));
         let (origin, name) = match (request, original) {
             (_, Some(_)) => (Origin::Retry, "runs: retries"),
@@ -60,6 +71,8 @@ impl Oracle {
             is_of_push,
             kind,
             batch,
+            is_undo: undone.is_some(),
+            undo: run.options.change.filter(|_| undone.is_some() && run.options.triggered_by.is_none()),
             triggered_by: run.options.triggered_by.map(|by| by.run),
             source: block.source,
             is_renamed: block.is_renamed,
@@ -147,6 +160,10 @@ impl Oracle {
             // A plan that had started can still queue its apply.
             State::Applying(Work::Executing(_)) if entry.from == Some(State::Applying(Work::Queued)) => {
                 require(!outside.settings.workspaces[&workspace].is_held, "a held run was applied")?;
+                if run.is_undo {
+                    self.count("applies of undos");
+                    self.check_undo(outside, &run)?;
+                }
             }
             State::Pending if self.obstacle(outside, &run).is_some() => {
                 self.count("runs that waited for another workspace")
@@ -204,7 +221,10 @@ impl Oracle {
                 self.count("discarded plans of older outputs")
             }
             State::Discarded(_)
-                if entry.by == Actor::System && (origin == Origin::User || run.kind == Kind::Destroy) =>
+                if entry.by == Actor::System
+                    && (origin == Origin::User
+                        || origin == Origin::Retry && run.batch.is_some()
+                        || run.kind == Kind::Destroy) =>
             {
                 self.count("abandoned runs of commands and teardowns");
                 require(self.may_be_abandoned(outside, &run), "a user's run or a destroy was discarded")?;

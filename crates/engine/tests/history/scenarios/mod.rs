@@ -7,5 +7,6 @@ mod git;
 mod layouts;
 mod machines;
 mod refusals;
+mod remedies;
 mod rollouts;
 mod upkeep;

@@ -1,0 +1,167 @@
+//! Repeats a finished run with the same code and options. A retry is never auto-applied: the run may be that of a user who may
+//! not apply.
+
+use authz::Principal;
+use lifecycle::RunCause;
+use lifecycle::access::Action;
+use lifecycle::id::RunId;
+use runner::RunDir;
+use store::{PageRequest, Run, RunFilter, RunOptions, Workspace};
+
+use super::run_variables;
+use crate::workspaces::settings;
+use crate::{Engine, Refusal, RunRequest};
+
+/// How many of a workspace's newest runs are searched for one that makes a retry pointless.
+const MAX_SEARCHED: u32 = 50;
+
+/// The cause of a user's run that takes the place of this one, and keeps its place in the order of its change.
+pub(super) const fn cause_of_repeat(run: &Run) -> RunCause {
+    match run.facts.cause {
+        RunCause::Undo => RunCause::Undo,
+        cause if cause.is_ordered() && run.options.change.is_some() => RunCause::Command,
+        _ => RunCause::User,
+    }
+}
+
+impl Engine {
+    /// Repeats a failed run within its change, in that change's order.
+    ///
+    /// # Errors
+    /// [`Refusal`] unless the caller may queue a run, this one has failed, and no later run has taken its place.
+    pub async fn retry_in_change(&self, caller: Principal<'_>, run: RunId) -> Result<Run, Refusal> {
+        let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
+        if !run.has_failed() {
+            return Err(Refusal::Conflict(format!("the run has not failed ({})", run.state.name())));
+        }
+        if let Some(later) = self.later_than(&run).await? {
+            return Err(Refusal::Conflict(format!(
+                "the later run {} has taken its place ({})",
+                later.id,
+                later.state.name()
+            )));
+        }
+        let request = self.request_to_retry(&run, &workspace).await?;
+        self.queue_for_user(caller, &workspace, RunId::generate(), cause_of_repeat(&run), &request).await
+    }
+
+    /// Queues a retry that a client has put together. The request cannot express an undo or a state edit, so those are copied.
+    pub(super) async fn retry_with(
+        &self,
+        caller: Principal<'_>,
+        workspace: &Workspace,
+        original: RunId,
+        request: &RunRequest,
+    ) -> Result<Run, Refusal> {
+        let (original, _) = self.run_for(caller, original, Action::Read).await?;
+        let is_other_code =
+            request.configuration_version.is_some_and(|id| original.configuration_version != Some(id));
+        if original.workspace != workspace.id || is_other_code {
+            let detail = "a retry has the workspace and the configuration version of its run".to_owned();
+            return Err(Refusal::Invalid { pointer: "/data/attributes/retry-of", detail });
+        }
+        let id = RunId::generate();
+        if original.options.undoes.is_none() && original.options.state_edit.is_none() {
+            let mut request = request.clone();
+            self.use_code_of(&original, workspace, &mut request).await?;
+            return self.queue_for_user(caller, workspace, id, RunCause::User, &request).await;
+        }
+        if !request.options.variables.is_empty() {
+            let detail = "an undo or a repair of the state takes no variables".to_owned();
+            return Err(Refusal::Invalid { pointer: "/data/attributes/variables", detail });
+        }
+        let request = self.request_to_retry(&original, workspace).await?;
+        self.queue_for_user(caller, workspace, id, cause_of_repeat(&original), &request).await
+    }
+
+    async fn request_to_retry(&self, run: &Run, workspace: &Workspace) -> Result<RunRequest, Refusal> {
+        let mut request = self.same_request(run, "Retry of").await?;
+        self.use_code_of(run, workspace, &mut request).await?;
+        Ok(request)
+    }
+
+    /// A run that failed before it had its code, as with an expired token for git, is repeated with the workspace's current code.
+    async fn use_code_of(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        request: &mut RunRequest,
+    ) -> Result<(), Refusal> {
+        let versions =
+            self.context.store.configuration_versions_with(run.configuration_version.as_slice()).await?;
+        let version = versions.into_values().next();
+        request.plan_only |= version.as_ref().is_some_and(|version| version.purpose.speculative);
+        if version.as_ref().is_some_and(store::ConfigurationVersion::is_archived) {
+            return Err(Refusal::Conflict("its configuration was deleted; start a new run".to_owned()));
+        }
+        request.configuration_version =
+            version.filter(|version| version.digest().is_some()).map(|version| version.id);
+        match run.options.commit.as_ref().and_then(|commit| commit.pull_request()) {
+            Some(link) if request.configuration_version.is_none() => Err(Refusal::Conflict(format!(
+                "the run never fetched its commit; use `signalbox vcs plan {} {}`",
+                workspace.name, link.number
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// A later run that is unfinished, or that had other code. A retry would only wait for it, or roll it back.
+    async fn later_than(&self, run: &Run) -> Result<Option<Run>, store::Error> {
+        let filter = RunFilter { workspace: Some(run.workspace), ..RunFilter::default() };
+        let mut later =
+            self.context.store.newest_runs(&filter, PageRequest::first(MAX_SEARCHED)).await?.items;
+        later.retain(|other| other.seq > run.seq && !other.was_dropped());
+        if run.facts.plan_only {
+            return Ok(later
+                .into_iter()
+                .find(|other| other.options.change.is_some() && other.options.change == run.options.change));
+        }
+        later.retain(|other| !other.facts.plan_only && !other.is_partial());
+        let codes = self.context.codes_of(later.iter().chain([run])).await?;
+        let has_other_code = |other: &Run| {
+            other.facts.destroy != run.facts.destroy
+                || codes.get(&other.id).zip(codes.get(&run.id)).is_some_and(|(other, own)| other != own)
+        };
+        Ok(later.into_iter().find(|other| !other.state.is_final() || has_other_code(other)))
+    }
+
+    /// A request with the run's options and change, without its code. `verb` begins its message.
+    pub(super) async fn same_request(&self, run: &Run, verb: &str) -> Result<RunRequest, Refusal> {
+        let snapshot =
+            settings::of_run(self.context.store.blobs(), &RunDir::new(&self.context.data_dir, run.id));
+        let variables = match snapshot.ok().flatten() {
+            Some(settings) => settings.run_variables,
+            None => run_variables::plain(&self.context, run).await?,
+        };
+        if variables.len() < run.options.variable_names.len() {
+            return Err(Refusal::Conflict(format!(
+                "the variables of {} are no longer stored; pass them to `signalbox run start`",
+                run.id
+            )));
+        }
+        let subject =
+            String::from_iter(run.options.message.lines().next().unwrap_or_default().chars().take(200));
+        let old = run.options.clone();
+        Ok(RunRequest {
+            options: RunOptions {
+                message: format!("{verb} {}: {subject}", run.id),
+                plan: old.plan,
+                exclude_addrs: old.exclude_addrs,
+                command_line_variables: old.command_line_variables,
+                generate_configuration: old.generate_configuration,
+                state_edit: old.state_edit,
+                undoes: old.undoes,
+                change: old.change,
+                variables,
+                ..RunOptions::default()
+            },
+            source: "tfe-api".to_owned(),
+            plan_only: run.facts.plan_only,
+            save_plan: run.facts.save_plan,
+            destroy: run.facts.destroy,
+            auto_apply: Some(false),
+            allow_empty_apply: run.facts.allow_empty_apply,
+            ..RunRequest::default()
+        })
+    }
+}

@@ -1,0 +1,246 @@
+//! Queues runs of the code that workspaces had applied before. See [`lifecycle::undo`].
+
+use std::collections::HashMap;
+
+use authz::Principal;
+use lifecycle::access::Action;
+use lifecycle::id::{ChangeId, ConfigurationVersionId, RunId, WorkspaceId};
+use lifecycle::undo::{self, Effect, LeftOut, PastRun, Undone};
+use lifecycle::{RunCause, Stage, State};
+use store::{Operation, PageRequest, Run, RunFilter, RunOptions, Workspace};
+
+use crate::context::Context;
+use crate::{Engine, Refusal, RunRequest};
+
+const PAGE_SIZE: u32 = 25;
+/// How many pages of a workspace's runs are searched.
+const MAX_PAGES: u32 = 80;
+const MAX_TITLE_CHARS: usize = 60;
+
+/// What the undo of a run would do in its workspace.
+#[derive(Debug)]
+pub struct Restoration {
+    /// The commit whose code it restores, if that comes from git.
+    pub commit: Option<String>,
+    /// The run whose code it restores.
+    pub run: RunId,
+    /// The other changes that it takes back.
+    pub others: Vec<String>,
+    undone: Undone,
+    configuration: ConfigurationVersionId,
+}
+
+/// The runs of a workspace that had an effect, the last to end first.
+struct History {
+    runs: HashMap<RunId, Run>,
+    past: Vec<PastRun>,
+}
+
+impl History {
+    /// Names the other changes that an undo takes back.
+    fn others(&self, undone: &Undone) -> Vec<String> {
+        let name = |past: &PastRun| {
+            let id = past.change.map_or_else(|| past.id.to_string(), |change| change.to_string());
+            Some(format!("{id} ({})", title(self.runs.get(&past.id)?)))
+        };
+        undone.others(&self.past).into_iter().filter_map(name).collect()
+    }
+}
+
+fn title(run: &Run) -> String {
+    let line = run.options.message.lines().next().unwrap_or_default();
+    String::from_iter(lifecycle::wire::title(line, &run.created_by).chars().take(MAX_TITLE_CHARS))
+}
+
+fn past(run: &Run, code: Option<String>) -> PastRun {
+    let effect = match run.state {
+        _ if run.facts.plan_only || run.options.plan.refresh_only => Effect::None,
+        _ if run.facts.destroy && !run.is_partial() && run.has_launched_apply() => Effect::Destroyed,
+        State::Applied if !run.is_partial() => Effect::Applied,
+        _ if run.has_launched_apply() => Effect::PartlyApplied,
+        // A user who may only plan could have uploaded anything.
+        State::NoChanges
+            if !run.facts.destroy && run.facts.queued_with_apply_right && run.stands_for_source() =>
+        {
+            Effect::Matched
+        }
+        _ => Effect::None,
+    };
+    PastRun {
+        id: run.id,
+        seq: run.seq,
+        change: run.options.change,
+        code,
+        has_variables: !run.options.variable_names.is_empty(),
+        is_cumulative: run.is_push(),
+        effect,
+    }
+}
+
+impl Context {
+    /// Identifies the code of each run that has any: by its revision or commit, or else by the digest of its files.
+    pub(super) async fn codes_of<'r>(
+        &self,
+        runs: impl Iterator<Item = &'r Run> + Clone,
+    ) -> Result<HashMap<RunId, String>, store::Error> {
+        let unpinned = runs.clone().filter(|run| run.options.commit.is_none());
+        let ids = Vec::from_iter(unpinned.filter_map(|run| run.configuration_version));
+        let versions = self.store.configuration_versions_with(&ids).await?;
+        let code = |run: &Run| match run.pinned_key() {
+            Some(key) => Some(key.to_owned()),
+            None => {
+                let version = versions.get(&run.configuration_version?)?;
+                version
+                    .commit
+                    .as_ref()
+                    .map(|commit| commit.sha.clone())
+                    .or(version.digest().map(|digest| digest.to_string()))
+            }
+        };
+        Ok(runs.filter_map(|run| Some((run.id, code(run)?))).collect())
+    }
+
+    /// Reads back to a conclusive run with a lower sequence number than `before`.
+    async fn history(&self, workspace: WorkspaceId, before: i64) -> Result<History, store::Error> {
+        let has_effect = |state: &State| {
+            matches!(
+                state,
+                State::Applied | State::NoChanges | State::ApplyErrored | State::Canceled(Stage::Apply)
+            ) || lifecycle::queue::is_applying(*state)
+        };
+        let filter = RunFilter {
+            workspace: Some(workspace),
+            states: Some(State::all().into_iter().filter(has_effect).collect()),
+            operations: Some(vec![
+                Operation::PlanAndApply,
+                Operation::SavePlan,
+                Operation::EmptyApply,
+                Operation::Destroy,
+            ]),
+            ..RunFilter::default()
+        };
+        let mut runs = Vec::new();
+        let mut all = Vec::new();
+        for number in 1..=MAX_PAGES {
+            let page = self.store.newest_runs(&filter, PageRequest { number, size: PAGE_SIZE }).await?;
+            let mut codes = self.codes_of(page.items.iter()).await?;
+            all.extend(page.items.iter().map(|run| (run.state_changed_at, past(run, codes.remove(&run.id)))));
+            runs.extend(page.items);
+            if !page.more || all.iter().any(|(_, run)| run.seq < before && run.is_conclusive()) {
+                break;
+            }
+        }
+        // A saved plan can be applied after runs that were queued later.
+        all.sort_by_key(|(ended_at, run)| std::cmp::Reverse((*ended_at, run.seq)));
+        let past = all.into_iter().map(|(_, run)| run).filter(|run| run.effect != Effect::None).collect();
+        Ok(History { runs: runs.into_iter().map(|run| (run.id, run)).collect(), past })
+    }
+
+    /// Names the other changes that the run's plan takes back, if it is an undo.
+    pub(crate) async fn also_undone_by(&self, run: &Run) -> Result<Vec<String>, store::Error> {
+        let Some(undone) = &run.options.undoes else { return Ok(Vec::new()) };
+        Ok(self.history(run.workspace, undone.restored_seq + 1).await?.others(undone))
+    }
+}
+
+impl Engine {
+    /// Finds what an undo of a run that the caller may read would restore. The inner error says why it cannot be undone, phrased
+    /// to follow "because".
+    pub async fn restoration(
+        &self,
+        caller: Principal<'_>,
+        run: &Run,
+        workspace: &Workspace,
+    ) -> Result<Result<Restoration, String>, store::Error> {
+        if run.options.plan.refresh_only {
+            let why =
+                "this changed only its state, and an undo restores only code; see `signalbox state rollback`";
+            return Ok(Err(if run.has_launched_apply() {
+                why.to_owned()
+            } else {
+                LeftOut::NotApplied.to_string()
+            }));
+        }
+        let context = &self.context;
+        let history = context.history(run.workspace, run.seq).await?;
+        let own = past(run, context.codes_of([run].into_iter()).await?.remove(&run.id));
+        let first_apply =
+            history.runs.values().filter(|other| other.seq >= run.seq).min_by_key(|other| other.seq);
+        let began_empty = first_apply.and_then(Run::basis).is_some_and(|basis| !basis.state.has_resources);
+        let undone = match undo::of(&own, &history.past, began_empty) {
+            Ok(_) if workspace.removed_at.is_some() => {
+                return Ok(Err("it was removed; restore its block or its directory".to_owned()));
+            }
+            Ok(undone) => undone,
+            Err(why) => return Ok(Err(why.to_string())),
+        };
+        if let Err(refusal) = self.authorize_on(caller, run, workspace, Action::QueueRun) {
+            return Ok(Err(refusal.to_string()));
+        }
+        let id = history.runs.get(&undone.restores).and_then(|earlier| earlier.configuration_version);
+        let version = context.store.configuration_versions_with(id.as_slice()).await?.into_values().next();
+        let Some(version) = version.filter(|version| version.digest().is_some()) else {
+            return Ok(Err(LeftOut::Gone.to_string()));
+        };
+        Ok(Ok(Restoration {
+            commit: version.commit.map(|commit| commit.sha),
+            run: undone.restores,
+            others: history.others(&undone),
+            configuration: version.id,
+            undone,
+        }))
+    }
+
+    /// The unfinished undo of this run, so that asking twice queues it once.
+    pub async fn unfinished_undo(&self, run: &Run) -> Result<Option<Run>, store::Error> {
+        let store = &self.context.store;
+        let ids = Vec::from_iter(store.queue(run.workspace).await?.iter().map(|entry| entry.run));
+        let undoes_it =
+            |other: &Run| other.options.undoes.as_ref().is_some_and(|undone| undone.run == run.id);
+        Ok(store.runs_with(&ids).await?.into_values().find(undoes_it))
+    }
+
+    /// Queues the undo of a run as a part of `change`. It is never auto-applied. The undos of downstream workspaces must be
+    /// queued first.
+    ///
+    /// # Errors
+    /// [`Refusal`] if the caller may not queue a run, or there is nothing to restore.
+    pub async fn undo(&self, caller: Principal<'_>, run: RunId, change: ChangeId) -> Result<Run, Refusal> {
+        let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
+        let restoration = self.restoration(caller, &run, &workspace).await?;
+        let Restoration { undone, configuration, .. } = restoration.map_err(|why| {
+            Refusal::Conflict(format!("{} cannot be undone, because {why}", workspace.name))
+        })?;
+        let request = RunRequest::undoing(format!("Undo: {}", title(&run)), undone, configuration, change);
+        self.queue_for_user(caller, &workspace, RunId::generate(), RunCause::Undo, &request).await
+    }
+}
+
+impl RunRequest {
+    fn undoing(
+        message: String,
+        undone: Undone,
+        configuration: ConfigurationVersionId,
+        change: ChangeId,
+    ) -> Self {
+        Self {
+            options: RunOptions {
+                message,
+                undoes: Some(Box::new(undone)),
+                change: Some(change),
+                ..RunOptions::default()
+            },
+            source: "tfe-api".to_owned(),
+            auto_apply: Some(false),
+            configuration_version: Some(configuration),
+            ..Self::default()
+        }
+    }
+
+    /// Has a triggered run plan the code that `undo` restored, instead of the code that it took back.
+    #[must_use]
+    pub fn with_code_of_undo(mut self, undo: &Run) -> Self {
+        self.options.undoes.clone_from(&undo.options.undoes);
+        Self { auto_apply: Some(false), configuration_version: undo.configuration_version, ..self }
+    }
+}

@@ -1,0 +1,110 @@
+//! What users do about a change that went wrong: they stop it, retry it or undo it.
+
+use lifecycle::State;
+use lifecycle::id::{ChangeId, RunId};
+
+use crate::OWNER;
+use crate::oracle::facts::{Request, RunFacts};
+use crate::settings::Kind;
+use crate::world::World;
+
+impl World {
+    pub fn cancel_change(&mut self) -> Option<()> {
+        let change = self
+            .unfinished_runs()
+            .iter()
+            .rev()
+            .find_map(|run| run.options.change.filter(|_| !run.facts.plan_only))?;
+        self.stop_change(change, true);
+        self.oracle.count("canceled changes");
+        Some(())
+    }
+
+    /// Pending runs come first.
+    fn stop_change(&mut self, change: ChangeId, interrupts_apply: bool) {
+        let mut runs = Vec::from_iter(
+            self.oracle.seen.iter().filter(|run| run.change == Some(change) && !run.has_succeeded()).cloned(),
+        );
+        runs.sort_by_key(|run| run.state.execution().is_some());
+        for run in runs.iter().filter(|run| interrupts_apply || run.state != State::ApplyErrored) {
+            let stopped = self.call_engine(async |engine| {
+                engine.stop_in_change(OWNER, run.id, interrupts_apply, None).await
+            });
+            match (stopped, self.find_run(run.id)) {
+                (Ok(()), _) if run.state.is_final() => self.oracle.refuse(run.id),
+                (Ok(()), Some(now)) if !now.has_launched_apply() => {
+                    self.outside.lock().ledger.run(run.id).is_rejected = true
+                }
+                (Ok(()), Some(now)) if interrupts_apply && !now.state.is_final() && now.cancel.is_none() => {
+                    self.fail(&format!("{} was reported as stopped, and goes on", run.id));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub fn retry_change(&mut self) -> Option<()> {
+        let has_failed = |run: &RunFacts| {
+            matches!(run.state, State::PlanErrored(_) | State::ApplyErrored)
+                && run.kind == Kind::Normal
+                && run.commit.is_some()
+        };
+        let failed = Vec::from_iter(self.oracle.runs.iter().copied().filter(has_failed));
+        let change = failed.iter().rev().find_map(|run| self.oracle.seen(run.id).change)?;
+        let batch = ChangeId::generate();
+        for original in self.in_order(failed, change, false) {
+            // Without its files, a retry has the current code like any new run.
+            let has_files = self.outside.lock().checkouts.contains_key(&original);
+            let Some(stored) = self.find_run(original).filter(|_| has_files) else { continue };
+            let Ok(run) = self.request(|engine| async move { engine.retry_in_change(OWNER, original).await })
+            else {
+                continue;
+            };
+            if run.options.change != Some(change) {
+                self.fail(&format!("the retry of {original} is not in its change"));
+            }
+            let command = run.facts.cause.is_ordered().then_some(batch);
+            let asked = Request {
+                retries: Some(original),
+                command,
+                allows_empty_apply: stored.facts.allow_empty_apply,
+                ..Request::default()
+            };
+            self.oracle.requests.insert(run.id, asked);
+            self.oracle.count("retries of changes");
+        }
+        Some(())
+    }
+
+    pub fn undo_change(&mut self, skip: usize) -> Option<()> {
+        let of_git = Vec::from_iter(
+            self.oracle.runs.iter().copied().filter(|run| run.is_full() && run.commit.is_some()),
+        );
+        let applied =
+            of_git.iter().rev().filter(|run| matches!(run.state, State::Applied | State::ApplyErrored));
+        let mut changes = Vec::from_iter(applied.filter_map(|run| self.oracle.seen(run.id).change));
+        changes.dedup();
+        let (change, undo) = (*changes.get(skip)?, ChangeId::generate());
+        self.stop_change(change, false);
+        for undone in self.in_order(of_git, change, true) {
+            let queued = self.request(|engine| async move { engine.undo(OWNER, undone, undo).await });
+            self.oracle.count(if queued.is_ok() { "undos" } else { "workspaces left out of an undo" });
+        }
+        Some(())
+    }
+
+    /// For each workspace, its first run of the change if the order `is_reversed`, and otherwise its last.
+    fn in_order(&self, mut runs: Vec<RunFacts>, change: ChangeId, is_reversed: bool) -> Vec<RunId> {
+        runs.retain(|run| self.oracle.seen(run.id).change == Some(change));
+        let all = self.ids.values().copied().collect();
+        let order = self.call_engine(async |engine| match is_reversed {
+            true => engine.dependents_among(&all).await,
+            false => engine.dependencies_among(&all).await,
+        });
+        let of = |id| {
+            let mut own = runs.iter().filter(|run| self.ids.get(&run.workspace) == Some(&id));
+            if is_reversed { own.next() } else { own.next_back() }
+        };
+        order.unwrap().into_iter().filter_map(|(id, _)| Some(of(id)?.id)).collect()
+    }
+}

@@ -1,0 +1,70 @@
+//! Retries, cancels and undos of changes.
+
+use lifecycle::Stage;
+use lifecycle::State::{self, Applied, Applying, Canceled, Discarded, NeedsConfirmation, PlanErrored};
+use lifecycle::Work::Queued;
+
+use super::expect::world;
+use crate::actions::Action::{self, *};
+use crate::actions::Change::*;
+use crate::actions::Operation::*;
+use crate::settings::Kind;
+use crate::settings::Link::*;
+use crate::settings::Mode::*;
+use crate::settings::Workspace::*;
+use crate::simulation::outside::Command;
+use crate::simulation::repository::File::*;
+
+const GOOD: Action = Git(Push(&[(Net, A), (Net, B), (App, A), (App, B)]));
+const BAD: Action = Git(Push(&[(Net, B), (App, B)]));
+const FAILED: State = PlanErrored(Stage::Plan);
+
+#[test]
+fn undo_goes_downstream_first_and_holds_until_the_revert() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[BAD])
+        .after(&[UndoChange(0)])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(Net, &[Applied, Applied, Applying(Queued)])
+        .after(&[Fail(App, Command::Apply), User(App, Confirm)])
+        .expect_runs(Net, &[Applied, Applied, Applying(Queued)])
+        .after(&[RetryChange])
+        .after(&[User(App, Confirm)])
+        .expect_runs(Net, &[Applied, Applied, Applied])
+        .after(&[Schedule(Net, Kind::Normal)])
+        .expect_runs(Net, &[Applied, Applied, Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn retry_of_an_undo_behind_a_later_push_holds_instead_of_deadlocking() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[BAD])
+        .after(&[Fail(App, Command::Plan), UndoChange(0)])
+        .after(&[User(Net, Confirm), Git(Revert)])
+        .after(&[RetryChange])
+        .after(&[User(Net, Discard)])
+        .expect_runs(App, &[Applied, Applied, FAILED, Applied]);
+}
+
+#[test]
+fn retry_continues_the_change_where_it_failed() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .after(&[Fail(Net, Command::Plan), BAD])
+        .after(&[RetryChange])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(Net, &[Applied, FAILED, Applied])
+        .expect_runs(App, &[Applied, Applied]);
+}
+
+#[test]
+fn cancel_stops_the_pending_runs_before_the_apply() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[GOOD])
+        .perform(&[Slow(Net, Command::Apply), BAD, Ticks(20), CancelChange, Resume])
+        .converge()
+        .expect_runs(Net, &[Applied, Canceled(Stage::Apply)])
+        .expect_runs(App, &[Applied, Discarded(Stage::Pending)]);
+}
