@@ -68,9 +68,11 @@ impl World {
 
     pub fn finish_runs(&mut self) {
         for _ in 0..100 {
-            // A teardown is released only if nothing else can continue.
-            let is_last =
-                |run: &SeenRun| run.is_destroy && run.cause.is_ordered() && run.state == State::Pending;
+            // A teardown or an undo is released only if nothing else can continue.
+            let is_last = |run: &SeenRun| {
+                run.is_destroy && run.cause.is_ordered() && run.state == State::Pending
+                    || run.is_queued_undo()
+            };
             let next = self.oracle.unfinished().map(|run| (is_last(run), run.workspace, run.id));
             let Some((_, workspace, id)) = next.min() else { return };
             let id = self.find_run(id).unwrap().workspace;

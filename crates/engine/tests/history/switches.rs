@@ -32,11 +32,13 @@ pub enum Switch {
     Crashes,
     /// Faults of disks and networks, lost machines and restores.
     MachineFaults,
+    /// Changes are undone. Every run that is queued after an undo in its workspace counts for it.
+    Undo,
 }
 
 impl Switch {
     /// Each switch, with the probability that it is on.
-    pub const ODDS: [(Self, f64); 20] = [
+    pub const ODDS: [(Self, f64); 21] = [
         (Self::Agents, 0.25),
         (Self::Pushes, 0.9),
         (Self::PullRequests, 0.7),
@@ -57,6 +59,7 @@ impl Switch {
         (Self::ForgeFaults, 0.6),
         (Self::Crashes, 0.6),
         (Self::MachineFaults, 0.5),
+        (Self::Undo, 0.3),
     ];
 
     /// Every pair that can act on the same run, each in ascending order.
@@ -67,7 +70,8 @@ impl Switch {
         let is_apart = |pair| {
             matches!(
                 pair,
-                (AutoApplyReviewed | Order | Triggers | Schedules | Drift, Discovery) | (Discovery, Policies)
+                (AutoApplyReviewed | Order | Triggers | Schedules | Drift, Discovery)
+                    | (Discovery, Policies | Undo)
             )
         };
         all()
@@ -92,6 +96,7 @@ impl Action {
             Config(_, Edit::Pool) => Switch::Agents,
             Configure(..) | Config(..) | RotateSecret | EditPolicy => Switch::ConfigEdits,
             Fail(..) | Slow(..) | ProviderError => Switch::CommandFaults,
+            UndoChange(_) => Switch::Undo,
             Forge(_) => Switch::ForgeFaults,
             Stop(_) | Restart(_) | CrashAfter(..) => Switch::Crashes,
             Inject(..) | Reboot(_) | LoseAgent | CopyAgent | RewindBackend(_) | Restore => {

@@ -207,6 +207,10 @@ impl World {
         require(is_frozen || !names_freeze, "waits for a freeze that has ended")?;
         let needs_user = run.state == State::PolicyOverride
             || run.state.waits_for_person() && !readiness.confirmations.is_empty();
+        let names_undo =
+            readiness.blockers.iter().any(|blocker| matches!(blocker, Blocker::DownstreamUndo(..)));
+        let may_wait = self.oracle.may_wait_for_undo(&self.outside.lock().settings, self.oracle.seen(run.id));
+        require(may_wait || !names_undo, "waits for an undo that has succeeded")?;
         require(needs_user || !readiness.blockers.is_empty(), "has no blocker, but does not start")
     }
 

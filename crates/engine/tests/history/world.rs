@@ -147,7 +147,8 @@ impl World {
         let is_frozen = !settings.controls.freezes(now()).is_empty();
         self.oracle.unfinished().any(|run| {
             let is_held = settings.workspaces.get(&run.workspace).is_some_and(|block| block.is_held)
-                || is_frozen && run.has_waiting_plan();
+                || is_frozen && run.has_waiting_plan()
+                || self.oracle.may_wait_for_undo(settings, run);
             let may_work = !run.state.waits_for_person() && run.state != State::Pending;
             run.state.execution().is_some() || may_work && !is_held
         })

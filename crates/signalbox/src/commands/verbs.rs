@@ -87,7 +87,12 @@ fn suggestion_for(group: &str, verb: &str) -> Option<&'static str> {
         }
         ("", "pull") | ("state", "get") => "signalbox state pull WORKSPACE",
         ("", "push") | ("state", "upload" | "import") => "signalbox state push WORKSPACE FILE",
-        ("state", "mv" | "rm" | "replace-provider") => {
+        ("", "untaint") => "signalbox state untaint WORKSPACE ADDRESS",
+        ("", "undo" | "rollback" | "revert") | ("change", "rollback" | "revert") => {
+            "signalbox change undo CHANGE"
+        }
+        ("run", "rollback" | "revert") => "signalbox run undo RUN",
+        ("state", "replace-provider") => {
             "use terraform for that. If the configuration has its own backend, use it as it is; only if Signalbox stores \
              the state, add a `cloud` block that names this daemon"
         }
@@ -139,14 +144,14 @@ mod tests {
         ] {
             assert_eq!(hint(typed), meant, "{typed}");
         }
-        assert!(hint("state mv").contains("its own backend, use it as it is"));
+        assert!(hint("state replace-provider").contains("its own backend, use it as it is"));
         // Clap handles typos.
         assert!(hint("workspce list").contains("'workspace'"), "{}", hint("workspce list"));
     }
 
     #[test]
     fn suggested_commands_parse() {
-        let groups = ["", "run", "workspace", "state", "config", "token", "user"];
+        let groups = ["", "change", "run", "workspace", "state", "config", "token", "user"];
         let verbs = include_str!("verbs.rs")
             .split('"')
             .filter(|word| word.chars().all(|char| char.is_ascii_lowercase() || char == '-'));

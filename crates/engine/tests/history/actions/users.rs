@@ -62,7 +62,10 @@ impl World {
                 let run = self
                     .oracle
                     .runs_of(workspace)
-                    .find(|run| run.is_queued() && run.state == State::Pending)?
+                    .find(|run| {
+                        run.is_queued() && run.state == State::Pending
+                            || self.oracle.seen(run.id).is_queued_undo()
+                    })?
                     .id;
                 self.call_engine(async |engine| engine.release_run(OWNER, run, None).await).ok()?;
                 self.oracle.released.insert(run);

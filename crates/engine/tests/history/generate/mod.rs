@@ -46,6 +46,7 @@ pub fn history(seed: u64, number: u64, required: &[Switch]) -> History {
         (2, Round::Upkeep),
         (2 + 2 * (is_on(Switch::FewSlots) + is_on(Switch::Drift)), Round::Overlap),
         (5 * usize::from(workspaces.contains(&App)) * is_on(Switch::Order), Round::Rollout),
+        (10 * usize::from(workspaces.contains(&Net)) * is_on(Switch::Undo), Round::Undo),
         (12 * is_on(Switch::Discovery), Round::Layout),
         (
             3 * usize::from(workspaces.contains(&Net)) * (is_on(Switch::Rules) + is_on(Switch::Freezes)),

@@ -26,11 +26,10 @@ impl Rounds {
             self.confirm_each(1.0, false);
         }
         self.maybe(0.3, Self::disturbance);
-        match self.dice.between(1, 13) {
+        match self.dice.between(1, 10) {
             1..=4 => self.failed_change(),
             5..=7 => self.changed_outputs(),
-            8..=10 => self.teardown(),
-            _ => self.bad_release(),
+            _ => self.teardown(),
         }
     }
 
@@ -88,7 +87,11 @@ impl Rounds {
     }
 
     /// A change reaches some or all workspaces, and is taken back while other runs arrive.
-    fn bad_release(&mut self) {
+    pub fn undo_round(&mut self) {
+        if self.actions.is_empty() || self.dice.chance(0.3) {
+            self.git(1.0, &[Push(CHANGES[2])]);
+            self.confirm_each(1.0, false);
+        }
         let (change, workspace) = (self.dice.pick(CHANGES), self.dice.pick(self.workspaces));
         self.git(1.0, &[Push(change)]);
         self.one_of(0.15, &[Slow(workspace, Command::Apply), Fail(workspace, Command::Apply)]);

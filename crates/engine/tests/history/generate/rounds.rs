@@ -44,6 +44,8 @@ pub enum Round {
     Upkeep,
     /// A change that passes through dependent workspaces, its failures and their remedies, and a teardown.
     Rollout,
+    /// A change that is applied, and then undone.
+    Undo,
     /// A directory is added, moved or deleted, by a push or a pull request.
     Layout,
     /// A change of the code, and the approvals and freezes that decide when it is applied.
@@ -67,6 +69,7 @@ impl Rounds {
             Round::Git => self.git_round(),
             Round::Upkeep => self.upkeep_round(workspace),
             Round::Rollout => self.rollout_round(),
+            Round::Undo => self.undo_round(),
             Round::Layout => self.layout_round(),
             Round::Approval => self.approval_round(workspace),
             Round::Overlap => self.overlap_round(workspace),

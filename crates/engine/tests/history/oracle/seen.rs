@@ -49,6 +49,10 @@ impl SeenRun {
         matches!(self.state, State::Applied | State::NoChanges)
     }
 
+    pub fn is_queued_undo(&self) -> bool {
+        self.cause == RunCause::Undo && self.state == State::Applying(Work::Queued)
+    }
+
     /// Whether it has a plan to apply, and Terraform has not started on it.
     pub fn has_waiting_plan(&self) -> bool {
         self.state.waits_for_person() || self.state == State::Applying(Work::Queued)
@@ -92,6 +96,11 @@ impl Oracle {
             (Switch::Triggers, has_parents && settings.link == Link::Triggers),
             (Switch::Schedules, facts.cause == RunCause::Schedule),
             (Switch::Discovery, !is_explicit),
+            (
+                Switch::Undo,
+                facts.cause == RunCause::Undo
+                    || self.seen_in(workspace).any(|other| other.cause == RunCause::Undo),
+            ),
             (Switch::Drift, facts.cause == RunCause::DriftCheck),
         ];
         // A drift check plans what the last successful run has applied.

@@ -4,7 +4,8 @@ use lifecycle::id::RunId;
 use lifecycle::undo::Undone;
 
 use super::facts::{Oracle, RunFacts, Verdict, require};
-use crate::settings::Kind;
+use super::seen::SeenRun;
+use crate::settings::{Kind, Settings};
 use crate::simulation::outside::Outside;
 
 impl Oracle {
@@ -37,6 +38,16 @@ impl Oracle {
         )?;
         let first = self.downstream_undo(outside, run);
         first.map_or(Ok(()), |first| Err(format!("{} did not wait for the downstream undo {first}", run.id)))
+    }
+
+    /// Whether it is a confirmed undo, and the last run of the same undo in a descendant has not succeeded.
+    pub fn may_wait_for_undo(&self, settings: &Settings, run: &SeenRun) -> bool {
+        let is_open = |descendant| {
+            let last =
+                self.runs_of(descendant).rfind(|other| other.undo.is_some() && other.undo == run.change);
+            last.is_some_and(|last| !last.has_succeeded())
+        };
+        run.is_queued_undo() && settings.descendants(run.workspace).into_iter().any(is_open)
     }
 
     /// A run of the same undo in a descendant, unless it or a later run there has succeeded.

@@ -1,7 +1,9 @@
 //! Retries, cancels and undos of changes.
 
 use lifecycle::Stage;
-use lifecycle::State::{self, Applied, Applying, Canceled, Discarded, NeedsConfirmation, PlanErrored};
+use lifecycle::State::{
+    self, Applied, Applying, Canceled, Discarded, NeedsConfirmation, NoChanges, PlanErrored,
+};
 use lifecycle::Work::Queued;
 
 use super::expect::world;
@@ -37,14 +39,16 @@ fn undo_goes_downstream_first_and_holds_until_the_revert() {
 }
 
 #[test]
-fn retry_of_an_undo_behind_a_later_push_holds_instead_of_deadlocking() {
+fn undo_that_failed_downstream_can_be_released_for_the_revert() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[GOOD])
         .after(&[BAD])
         .after(&[Fail(App, Command::Plan), UndoChange(0)])
         .after(&[User(Net, Confirm), Git(Revert)])
         .after(&[RetryChange])
-        .after(&[User(Net, Discard)])
+        .expect_runs(App, &[Applied, Applied, FAILED, State::Pending])
+        .after(&[User(Net, Release)])
+        .expect_runs(Net, &[Applied, Applied, Applied, NoChanges])
         .expect_runs(App, &[Applied, Applied, FAILED, Applied]);
 }
 
