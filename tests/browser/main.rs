@@ -8,6 +8,7 @@ mod first_screen;
 mod forms;
 mod overrides;
 mod real_plans;
+mod recovery;
 #[path = "../blackbox/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "what the black-box tests stand on")]
 mod support;

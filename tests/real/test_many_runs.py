@@ -59,11 +59,11 @@ def test_a_change_recovers_from_an_expired_credential(daemon, signalbox, push, c
     shown = signalbox("change", "show", "latest", "--follow", status=1)
     assert "2 workspaces have the same error\n  a, b\n" in shown
     assert shown.count("Resource precondition failed") == 1
-    assert "Retry 2 failed runs" in page(daemon, "changes/failed")
+    assert "Retry 2 runs" in page(daemon, "changes/failed")
     credential.touch()
 
     signalbox(*suggested(shown, "change retry"), "--follow", status=4)
-    assert "no failed run" in signalbox("change", "retry", "latest", status=1)
+    assert "no failed or stopped run" in signalbox("change", "retry", "latest", status=1)
     signalbox("change", "confirm", "latest", "--yes", "--follow")
 
     held.expect("Needs Confirmation")
@@ -119,7 +119,9 @@ def test_a_run_that_never_got_its_code_can_be_retried(daemon, signalbox):
 def test_cancel_stops_an_apply_and_the_runs_behind_it(daemon, signalbox, scratch):
     slow = f'provisioner "local-exec" {{ command = "touch {scratch}/started; sleep 600" }}'
     daemon.workspace("first", {"main.tf": f'resource "terraform_data" "a" {{\n{slow}\n}}\n'})
-    daemon.workspace("second", {"main.tf": 'resource "terraform_data" "a" {}\n'}, depends_on=["first"])
+    daemon.workspace(
+        "second", {"main.tf": 'resource "terraform_data" "a" {}\n'}, depends_on=["first"], auto_apply=True
+    )
     daemon.start()
     signalbox("run", "start", "*", "--auto-apply")
     nth_run(daemon, "first", 1).wait_until("the apply", (scratch / "started").exists)
@@ -130,6 +132,24 @@ def test_cancel_stops_an_apply_and_the_runs_behind_it(daemon, signalbox, scratch
     assert "first: cancel requested" in shown
     assert "second: stopped" in shown
     nth_run(daemon, "first", 1).ends("Canceled")
-    assert "planning-at" not in nth_run(daemon, "second", 1).ends("Discarded").attributes()["status-timestamps"]
+    assert (
+        "planning-at" not in nth_run(daemon, "second", 1).ends("Discarded").attributes()["status-timestamps"]
+    )
     assert daemon.json("workspace", "show", "second")["auto_apply_pause"]["by"] == "owner"
     assert "there is no run to stop" in signalbox("change", "cancel", "latest", "--yes", status=1)
+
+
+def test_a_stopped_change_is_resumed_with_its_own_commit(daemon, signalbox, push):
+    first, pending = push("large", "a", "c")
+    first.expect("Needs Confirmation")
+    signalbox("change", "cancel", "latest", "--yes")
+    change = pending.ends("Discarded").show()["change"]
+    [later] = push("huge", "c")
+    later.act("discard")
+
+    assert "a and c: retried" in signalbox("change", "retry", change, "--follow", status=4)
+    signalbox("change", "confirm", change, "--yes", "--follow")
+
+    retry = nth_run(daemon, "c", 4).expect("Needs Confirmation")
+    assert '"small" -> "large"' in retry.text()
+    assert "newer-commit" in retry.codes()

@@ -115,7 +115,7 @@ def test_force_cancel_during_a_create_and_the_stale_lock(daemon, moto, scratch):
 
     daemon.cli("workspace", "unlock", "app")
     blocked = daemon.run("app").expect("Plan Errored")
-    assert "signalbox state force-unlock" in blocked.show()["error"]
+    assert "signalbox state force-unlock app " in blocked.show()["error"]
     assert "not released" in daemon.cli("state", "force-unlock", "app", "1234", status=None).stderr
     daemon.cli("state", "force-unlock", "app", re.search(r" ID: +([0-9a-f-]{36})", blocked.log())[1])
     daemon.run("app").expect("Needs Confirmation")

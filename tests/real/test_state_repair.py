@@ -83,7 +83,9 @@ def test_edits_equal_bare_terraform(daemon, signalbox, terraform, moto, tmp_path
         assert not daemon.is_locked("app")
         assert runs(daemon, "next") == []
         assert 'module.app.terraform_data.web["a"]' in signalbox("search", "terraform_data.web")
-        assert "removed or moved resources in the state" in daemon.run("app").waits_for("state-replaced").text()
+        assert (
+            "removed or moved resources in the state" in daemon.run("app").waits_for("state-replaced").text()
+        )
 
 
 def test_an_edit_shows_its_effect_and_obeys_rules_and_freezes(daemon, signalbox):
@@ -128,14 +130,18 @@ def test_an_edit_of_a_state_that_has_changed_edits_nothing(daemon, signalbox, te
     assert (scratch / "terraform.tfstate").read_text() == before
     assert not daemon.is_locked("app")
     signalbox(*suggested(run.text(), "run retry"))
-    assert "3 to forget" in nth_run(daemon, "app", 3).expect("Needs Confirmation").text()
+    retry = nth_run(daemon, "app", 3).expect("Needs Confirmation")
+    assert "3 to forget" in retry.text()
+    assert "state-replaced" not in retry.codes()
 
 
 def test_mistakes_change_nothing_and_pause_nothing(daemon, signalbox):
     start_tainted(daemon)
     before = daemon.cli("state", "pull", "app").stdout
 
-    assert "Invalid target address" in signalbox("state", "rm", "app", "terraform_data.typo", "--yes", status=1)
+    assert "Invalid target address" in signalbox(
+        "state", "rm", "app", "terraform_data.typo", "--yes", status=1
+    )
     assert "not tainted" in signalbox("state", "untaint", "app", 'terraform_data.web["a"]', "--yes", status=1)
     assert "is not an address" in signalbox("state", "rm", "app", "--", "-state=/etc/passwd", status=2)
     waiting_edit(daemon, "rm", "terraform_data.db")[0].act("discard")
@@ -216,6 +222,22 @@ def test_a_mistyped_replacement_is_a_warning(daemon, signalbox):
 
     followed = signalbox("run", "start", "app", "--replace", "terraform_data.sever", "--follow")
 
-    assert "Did you mean terraform_data.server?" in followed
+    assert "did you mean terraform_data.server?" in followed
     assert "terraform_data.sever is not replaced" in signalbox("run", "show", "app")
     assert "is not replaced" not in daemon.apply("app", "--replace", "terraform_data.server").log()
+
+
+def test_a_repair_neither_hides_a_failure_nor_applies_rejected_code(daemon, signalbox):
+    start_tainted(daemon)
+    failed = nth_run(daemon, "app", 1)
+    write_files(daemon.directory / "sources/app", {"broken.tf": 'module "a" { source = "./missing" }\n'})
+
+    signalbox("state", "untaint", "app", "terraform_data.typo", "--yes", status=1)
+    signalbox("state", "untaint", "app", "terraform_data.db", "--yes")
+
+    assert "Apply Errored" in signalbox("status")
+    assert [run["id"] for run in daemon.json("change", "show", "failed")["runs"]] == [failed.id]
+    assert daemon.json("run", "show", "app")["id"] == failed.id
+    daemon.remove_workspace("app")
+    daemon.reload()
+    assert "3 to destroy" in daemon.run("app", "--destroy").expect("Needs Confirmation").text()

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from harness.console import Console, suggested
+from harness.console import Console, suggested, suggested_override
 from harness.daemon import Run
 from harness.git import local_repository
 from harness.pages import page
@@ -97,7 +97,9 @@ def test_one_undo_with_one_approval_restores_three_stages(daemon, gitea, reposit
     def merge(branch, module):
         clone = repository.clone.reset()
         clone.commit({"modules/app/main.tf": module})
-        clone.git("-c", "user.email=maintainer@example.com", "commit", "--amend", "--reset-author", "--no-edit")
+        clone.git(
+            "-c", "user.email=maintainer@example.com", "commit", "--amend", "--reset-author", "--no-edit"
+        )
         clone.git("push", clone.url, f"HEAD:refs/heads/{branch}")
         return repository.merge(repository.open(branch), "squash")
 
@@ -167,7 +169,10 @@ def test_an_upstream_undo_waits_across_a_crash_and_a_failure_downstream(daemon, 
 
     undo["prod"].expect("Needs Confirmation").confirm().ends("Apply Errored")
 
-    assert "Held, because the undo in prod was not applied" in undo["staging"].waits_for("downstream-failed").text()
+    assert (
+        "Held, because the undo in prod was not applied"
+        in undo["staging"].waits_for("downstream-failed").text()
+    )
     (scratch / "shut").unlink()
     retry = Run(daemon, daemon.json("run", "retry", undo["prod"].id)["id"]).expect("Needs Confirmation")
     again = Run(daemon, daemon.json("run", "replan", retry.id)["id"]).expect("Needs Confirmation")
@@ -228,7 +233,9 @@ def test_a_trigger_plans_the_restored_code_with_the_restored_outputs(daemon, sig
 
     sources = {
         net: daemon.workspace("net", {"main.tf": net("v1")}),
-        app: daemon.workspace("app", {"main.tf": app("v1")}, run_triggers=["net"], auto_apply_run_trigger=True),
+        app: daemon.workspace(
+            "app", {"main.tf": app("v1")}, run_triggers=["net"], auto_apply_run_trigger=True
+        ),
     }
     daemon.start()
     signalbox("run", "start", "*", "--auto-apply", "--follow")
@@ -249,7 +256,9 @@ def test_an_undo_needs_permission_and_waits_for_a_freeze(daemon, signalbox):
     daemon.user("rita")
     daemon.extra_config += 'team "readers" { members = ["rita"] }\n'
     for name, access in (("app", {"readers": "read"}), ("hidden", {})):
-        daemon.workspace(name, {"main.tf": 'variable "size" { default = "a" }\n' + server("${var.size}")}, access=access)
+        daemon.workspace(
+            name, {"main.tf": 'variable "size" { default = "a" }\n' + server("${var.size}")}, access=access
+        )
     daemon.start()
     signalbox("run", "start", "*", "--auto-apply", "--follow")
     signalbox("run", "start", "*", "--auto-apply", "--var", "size=b", "--follow")
@@ -267,3 +276,73 @@ def test_an_undo_needs_permission_and_waits_for_a_freeze(daemon, signalbox):
     signalbox("freeze", "end")
     undo.ends("Applied")
     wait_for("the earlier value", lambda: inputs(daemon, "app") == ["a"])
+
+
+def test_an_undo_pauses_the_runs_that_are_already_queued(daemon, signalbox, release):
+    push = release()
+    bad = run_of(daemon, "prod", push(BAD)).ends("Applied").show()["change"]
+    signalbox("workspace", "lock", "dev")
+    later = run_of(daemon, "dev", push(BAD + server("unrelated").replace("server", "other")))
+
+    _, undo = queued(daemon, "change", "undo", bad, "--only", "dev")
+    signalbox("workspace", "unlock", "dev")
+
+    later.waits_for(PAUSED)
+    shown = signalbox("change", "show", "latest")
+    signalbox(*suggested_override(shown, "Incident 42", "earlier-run-needs-user"))
+    undo["dev"].expect("Needs Confirmation").confirm().ends("Applied")
+    assert inputs(daemon, "dev") == ["dev-v1"]
+
+
+def test_an_undo_restores_the_variables_of_the_earlier_run(daemon, signalbox):
+    variables = (
+        'variable "image" { default = "latest" }\nvariable "key" {\ndefault = ""\nsensitive = true\n}\n'
+    )
+    daemon.workspace("app", {"main.tf": variables + server("${var.image}")})
+    daemon.start()
+    daemon.apply("app", "--var", "image=v40", "--var", "key=secret")
+    after_secret = daemon.apply("app", "--var", "image=v41")
+    daemon.apply("app", "--var", "image=v42")
+    daemon.run("app").expect("Needs Confirmation").act("discard")
+
+    signalbox("run", "undo", "app")
+
+    nth_run(daemon, "app", 5).expect("Needs Confirmation").confirm().ends("Applied")
+    assert inputs(daemon, "app") == ["v41"]
+    assert "its earlier run had secret variables" in signalbox("run", "undo", after_secret.id, status=1)
+
+
+def test_an_undo_never_destroys_what_was_only_moved_or_imported(daemon, signalbox):
+    source = daemon.workspace("app", {"main.tf": server("small")})
+    daemon.start()
+    daemon.apply("app")
+    original = daemon.json("state", "list", "app")
+    blocks = "moved {\nfrom = terraform_data.server\nto = terraform_data.web\n}\n"
+    blocks += 'import {\nto = terraform_data.db\nid = "legacy"\n}\nresource "terraform_data" "db" {}\n'
+    (source / "main.tf").write_text(server("large").replace("server", "web") + blocks)
+    daemon.apply("app")
+
+    signalbox("run", "undo", "app", "--follow", status=1)
+
+    refused = nth_run(daemon, "app", 3)
+    _, *commands = refused.show()["error"].splitlines()
+    assert len(commands) == 2
+    for command in commands:
+        signalbox(*command.split()[1:], "--yes")
+    signalbox("change", "retry", "failed", "--follow", status=4)
+    retry = nth_run(daemon, "app", 6)
+    assert "0 to add, 1 to change, 0 to destroy" in retry.text()
+    retry.confirm().ends("Applied")
+    assert daemon.json("state", "list", "app") == original
+
+
+def test_a_root_that_has_moved_is_left_out(daemon, signalbox):
+    source = daemon.workspace("app", {"old/main.tf": server("small")}, working_directory="old")
+    daemon.start()
+    daemon.apply("app")
+    write_files(source, {"new/main.tf": server("large")})
+    daemon.workspace("app", source, working_directory="new")
+    daemon.reload()
+    daemon.run("app").expect("Needs Confirmation").confirm().ends("Applied")
+
+    assert "directory or variable files have changed" in signalbox("run", "undo", "app", status=1)

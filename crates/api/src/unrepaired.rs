@@ -15,13 +15,10 @@ const MAX_EXAMINED: u32 = 2000;
 const MAX_WORKSPACES: u32 = 5000;
 
 impl Reader {
-    /// The current run of each visible workspace, if it is in such a state.
-    pub(crate) async fn current_runs_in(
-        &self,
-        organization: OrganizationId,
-        is_wanted: fn(State) -> bool,
-    ) -> Result<Vec<Run>> {
-        let states = Some(State::all().into_iter().filter(|state| is_wanted(*state)).collect());
+    /// The failed plans after which their workspaces have not run again.
+    pub(crate) async fn failed_plans(&self, organization: OrganizationId) -> Result<Vec<Run>> {
+        let has_failed = |state: &State| matches!(state, State::PlanErrored(_));
+        let states = Some(State::all().into_iter().filter(has_failed).collect());
         let filter = WorkspaceFilter {
             visible: self.user.visible(organization),
             states,
@@ -33,7 +30,7 @@ impl Reader {
             .await?;
         let current =
             store.current_runs(&Vec::from_iter(found.items.iter().map(|workspace| workspace.id))).await?;
-        Ok(current.into_values().filter(|run| is_wanted(run.state)).collect())
+        Ok(current.into_values().filter(|run| has_failed(&run.state)).collect())
     }
 
     /// For each workspace within the filter, the last apply that failed or was canceled midway, unless a run of the whole
@@ -44,7 +41,9 @@ impl Reader {
             RunFilter { states: Some(vec![State::ApplyErrored, State::Canceled(Stage::Apply)]), ..within };
         let mut failed = store.newest_runs(&filter, PageRequest::first(MAX_EXAMINED)).await?.items;
         let mut seen = HashSet::new();
-        failed.retain(|run| run.has_launched_apply() && seen.insert(run.workspace));
+        failed.retain(|run| {
+            run.has_launched_apply() && run.options.state_edit.is_none() && seen.insert(run.workspace)
+        });
         let baselines = store.baselines(&Vec::from_iter(seen)).await?;
         let baseline = |run: &Run| baselines.get(&run.workspace).map(|standing| &standing.baseline);
         failed.retain(|run| {

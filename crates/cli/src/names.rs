@@ -1,6 +1,6 @@
 //! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, `latest`, `waiting` or `failed`.
 
-use client::{ClientError, Run, RunFilter, Workspace};
+use client::{ClientError, Run, RunFilter, RunSearch, Workspace};
 
 use super::args::RunArg;
 use super::context::Context;
@@ -47,6 +47,27 @@ pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Fai
         Some(current) if current.is_final() => unfinished_since(current, &workspace, context).await,
         Some(current) => Ok(current.id.clone()),
         None => newest_of(&workspace, context).await,
+    }
+}
+
+/// Like [`run_id`], but a workspace name selects the last run that applied code there.
+pub(crate) async fn applied_run_id(meant: &str, context: &Context) -> Result<String, Failure> {
+    if meant == LATEST || meant.starts_with("run-") || SELECTORS.contains(&meant) {
+        return run_id(meant, context).await;
+    }
+    let filter =
+        RunFilter { workspace_id: Some(workspace(meant, context).await?.id.clone()), ..RunFilter::default() };
+    let operations = ["plan_and_apply", "save_plan", "empty_apply", "destroy"].map(str::to_owned).into();
+    let newest = context
+        .client
+        .search_runs(&filter, &RunSearch { operations, ..RunSearch::default() }, 1, PAGE_SIZE)
+        .await?;
+    match newest.items.into_iter().find(|run| run.status_timestamps.contains_key("applying-at")) {
+        Some(run) => Ok(run.resource.id),
+        None => Err(Failure::refused(
+            format!("none of the newest {PAGE_SIZE} runs of {meant} has applied code"),
+            "name the run to undo by its ID",
+        )),
     }
 }
 

@@ -102,7 +102,7 @@ pub enum Hazard {
     PartialChange(RunId),
     #[error("{0} rolled the state back or removed resources from it, so resources may exist that it lacks")]
     StateReplaced(StateVersionId),
-    #[error("{0} removed or moved resources in the state, so resources may exist that it lacks")]
+    #[error("the repair {0} removed or moved resources in the state, so resources may exist that it lacks")]
     StateEdited(RunId),
     #[error("the workspace's source, working directory or variable files have changed")]
     SourceChanged,

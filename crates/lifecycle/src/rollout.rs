@@ -98,6 +98,9 @@ pub struct Rollout {
     abandoned: Vec<OrderedRun>,
     /// The last run that executed an apply.
     pub last_apply: Option<RunId>,
+    /// The last repair of the state, if there has been one since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_repair: Option<RunId>,
     /// Set until an apply passes its hooks. A plan without changes runs none.
     #[serde(skip_serializing_if = "Option::is_none")]
     failed_hook: Option<FailedHook>,
@@ -214,6 +217,11 @@ impl Progress {
 }
 
 impl Rollout {
+    /// The last run that may have written the state.
+    pub fn last_write(&self) -> Option<RunId> {
+        self.last_repair.or(self.last_apply)
+    }
+
     /// Records a run that failed, or was discarded or canceled.
     pub fn record_failure(&mut self, run: OrderedRun) {
         // A user's own run is no part of a rollout, so its failure holds nothing.

@@ -15,10 +15,8 @@ pub struct PastRun {
     pub seq: i64,
     /// The change that it belongs to.
     pub change: Option<ChangeId>,
-    /// Identifies its code, if that is known.
+    /// Identifies its code together with the variables that it was given, if that is known.
     pub code: Option<String>,
-    /// Whether it had variables of its own, which an undo leaves out.
-    pub has_variables: bool,
     /// Whether later runs contain its code, as they do that of a push.
     pub is_cumulative: bool,
     /// What it did.
@@ -73,6 +71,12 @@ pub enum LeftOut {
     Created,
     #[error("it was destroyed; `signalbox run start` creates its resources again")]
     Destroyed,
+    #[error("it was removed; to keep it, restore its block or its directory")]
+    Removed,
+    #[error(
+        "its source, directory or variable files have changed since its earlier code; push a revert instead"
+    )]
+    Moved,
     #[error("its earlier code is no longer stored; push a revert instead")]
     Gone,
 }
@@ -87,8 +91,8 @@ impl PastRun {
         matches!(self.effect, Effect::Matched | Effect::Applied | Effect::Destroyed)
     }
 
-    fn has_only(&self, code: &Option<String>) -> bool {
-        self.code.is_some() && self.code == *code && !self.has_variables
+    fn has(&self, code: &Option<String>) -> bool {
+        self.code.is_some() && self.code == *code
     }
 }
 
@@ -114,10 +118,10 @@ pub fn of(run: &PastRun, history: &[PastRun], began_empty: bool) -> Result<Undon
         None if began_empty => return Err(LeftOut::Created),
         None => return Err(LeftOut::Gone),
     };
-    if run.has_only(&earlier.code) {
+    if run.has(&earlier.code) {
         return Err(LeftOut::SameCode);
     }
-    if since().next().is_some_and(|last| last.is_conclusive() && last.has_only(&earlier.code)) {
+    if since().next().is_some_and(|last| last.is_conclusive() && last.has(&earlier.code)) {
         return Err(LeftOut::AlreadyRestored);
     }
     Ok(Undone {
@@ -133,7 +137,7 @@ pub fn of(run: &PastRun, history: &[PastRun], began_empty: bool) -> Result<Undon
 impl Undone {
     /// One run for each other change that is in effect, and that the restored code lacks. Oldest first.
     pub fn others<'h>(&self, history: &'h [PastRun]) -> Vec<&'h PastRun> {
-        let is_restored = |run: &PastRun| run.is_conclusive() && run.has_only(&self.restored_code);
+        let is_restored = |run: &PastRun| run.is_conclusive() && run.has(&self.restored_code);
         let since =
             history.iter().filter(|run| run.seq > self.restored_seq).take_while(|run| !is_restored(run));
         let is_own = |run: &PastRun| run.id == self.run || run.change.is_some() && run.change == self.change;
@@ -142,7 +146,7 @@ impl Undone {
             let mut known =
                 [&self.code, &self.restored_code].into_iter().chain(others.iter().map(|other| &other.code));
             let is_listed = others.iter().any(|other| other.change.is_some() && other.change == run.change);
-            if !is_listed && !known.any(|code| run.has_only(code)) {
+            if !is_listed && !known.any(|code| run.has(code)) {
                 others.push(run);
             }
         }
@@ -162,7 +166,6 @@ mod tests {
             seq,
             change: Some(ChangeId::generate()),
             code: Some((*code).to_owned()),
-            has_variables: false,
             is_cumulative: true,
             effect: *effect,
         };
@@ -211,21 +214,13 @@ mod tests {
     }
 
     #[test]
-    fn variables_of_a_run_count_as_its_code() {
-        let mut all = runs(&[("a", Applied), ("a", Applied)]);
-        assert_eq!(undo(&all, 1), Err(LeftOut::SameCode));
-
-        all[1].has_variables = true;
-        assert_eq!(undo(&all, 1), Ok(("a".to_owned(), Vec::new())));
-    }
-
-    #[test]
     fn workspaces_with_nothing_to_restore_are_left_out() {
         let mut of_command = runs(&[("a", Applied), ("b", Effect::None), ("c", Applied)]);
         of_command[1].is_cumulative = false;
         let first = runs(&[("a", Applied)]);
 
         assert_eq!(undo(&of_command, 1), Err(LeftOut::NotApplied));
+        assert_eq!(undo(&runs(&[("a", Applied), ("a", Applied)]), 1), Err(LeftOut::SameCode));
         assert_eq!(undo(&runs(&[("a", Applied), ("b", Matched)]), 1), Err(LeftOut::NotApplied));
         assert_eq!(
             undo(&runs(&[("a", Applied), ("b", Applied), ("a", Applied)]), 1),

@@ -51,9 +51,9 @@ fn warning(plan: &Plan, address: &str) -> Option<String> {
     }
     let others =
         plan.resource_changes.iter().map(|one| one.address.as_str()).filter(|other| *other != address);
-    let near = text::nearest(address, others).map(|near| format!(" Did you mean {}?", text::escaped(near)));
+    let near = text::nearest(address, others).map(|near| format!("; did you mean {}?", text::escaped(near)));
     Some(format!(
-        "Warning: {} is not replaced\n\nThe plan has no resource instance with this address.{} `signalbox state list` shows the addresses.",
+        "Warning: {} is not replaced{}\n\nThe plan has no resource instance with this address.",
         text::escaped(address),
         near.unwrap_or_default()
     ))

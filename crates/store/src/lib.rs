@@ -94,12 +94,12 @@ pub use record::{
     PlanSummary, PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet,
     PolicySetVersion, Project, PullRequestLink, RecordedOutputs, Relink, Repeated, ReservedTagKey,
     ResourceChange, ResourceEvent, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask,
-    RunTrigger, RunUpdate, RunWrite, SALT, SCHEDULE, Settings, SignIn, SigningKey, Slice, Source, SshKey,
-    StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations, TagKind, TaskResult,
-    TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked,
-    TrackedWrite, TriggeredBy, UnindexedChanges, Variable, VariableCategory, VariableSet, VariableSetScope,
-    VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder,
-    WorkspaceTask, change_id,
+    RunTrigger, RunUpdate, RunWrite, SALT, SCHEDULE, STATE_REPAIR, Settings, SignIn, SigningKey, Slice,
+    Source, SshKey, StampKey, StateBinding, StateStorage, StateUpload, StateVersion, StoredRelations,
+    TagKind, TaskResult, TaskStageRecord, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
+    Tracked, TrackedWrite, TriggeredBy, UnindexedChanges, Variable, VariableCategory, VariableSet,
+    VariableSetScope, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace,
+    WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{
     AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,

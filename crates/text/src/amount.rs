@@ -25,7 +25,13 @@ pub fn some_listed(names: &[String], most: usize, last: &str) -> String {
 /// Turns a clause into a sentence, with a capital and a full stop.
 pub fn sentence(clause: &str) -> String {
     let mut rest = clause.chars();
-    let first = String::from_iter(rest.next().into_iter().flat_map(char::to_uppercase));
+    // An ID must stay as it is, to be copied.
+    let is_id = ["run-", "sv-", "chg-"].iter().any(|prefix| clause.starts_with(prefix));
+    let first = if is_id {
+        String::new()
+    } else {
+        String::from_iter(rest.next().into_iter().flat_map(char::to_uppercase))
+    };
     let stop = if clause.ends_with(['.', '!', '?']) { "" } else { "." };
     format!("{first}{}{stop}", rest.as_str())
 }

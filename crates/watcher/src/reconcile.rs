@@ -164,7 +164,7 @@ impl PullRequests<'_> {
             let id = watch.workspace;
             let states: Vec<_> = with_parents(id)
                 .filter_map(|id| standings.get(&id))
-                .map(|one| (one.state, one.baseline.rollout.last_apply))
+                .map(|one| (one.state, one.baseline.rollout.last_write()))
                 .collect();
             let planning = PlanningWorkspace {
                 name: &watch.name,

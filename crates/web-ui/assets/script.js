@@ -62,7 +62,7 @@ if (selection) {
     const selected = selection.querySelectorAll(":checked").length;
     const left = selection.querySelectorAll("[data-confirmable]:not(:checked)").length;
     for (const label of selection.querySelectorAll("[data-selected]")) label.textContent = selected ? ` ${selected} plan${selected > 1 ? "s" : ""}` : "";
-    for (const button of selection.querySelectorAll("[name=decision]")) button.disabled = !selected;
+    for (const button of selection.querySelectorAll("[value=confirm], [value=discard]")) button.disabled = !selected;
     for (const part of selection.querySelectorAll("[data-of]")) part.hidden = !document.getElementById(part.dataset.of)?.checked;
     for (const note of selection.querySelectorAll("[data-left-out]")) {
       note.hidden = !left;

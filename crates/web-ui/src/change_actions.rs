@@ -32,15 +32,15 @@ pub(crate) async fn perform(client: &Client, id: &str, fields: &[(String, String
     let invalid = || Problem::new(StatusCode::BAD_REQUEST, "The form is invalid. Reload the page.");
     let [action] = all("decision")[..] else { return Err(invalid()) };
     let comment = all(action).into_iter().map(str::trim).find(|comment| !comment.is_empty());
-    let runs = client.change(id, false).await?.runs;
-    let those = |is_wanted: fn(&ChangeRun) -> bool| Vec::from_iter(runs.iter().filter(|run| is_wanted(run)));
+    let change = client.change(id, false).await?;
     let (done, results): (_, Vec<_>) = match action {
         "retry" => {
-            let results = client.retry_change(id, &those(ChangeRun::has_failed)).await?;
+            let results = client.retry_change(id, &change.runs_to_retry()).await?;
             ("retried", results.into_iter().map(|result| (result.id, result.error)).collect())
         }
         "cancel" => {
-            let results = client.cancel_change(id, &those(ChangeRun::is_stoppable), comment).await?;
+            let runs = Vec::from_iter(change.runs.iter().filter(|run| run.is_stoppable()));
+            let results = client.cancel_change(id, &runs, comment).await?;
             ("stopped", results.into_iter().map(|result| (result.id, result.error)).collect())
         }
         "confirm" | "discard" => {
@@ -56,7 +56,7 @@ pub(crate) async fn perform(client: &Client, id: &str, fields: &[(String, String
         }
         _ => return Err(invalid()),
     };
-    Ok(notices(done, results, &runs))
+    Ok(notices(done, results, &change.runs))
 }
 
 /// One notice for each distinct error, and one for the runs without any.

@@ -25,6 +25,15 @@ impl ChangeRun {
 }
 
 impl ChangeReview {
+    /// The runs that a retry repeats: those that failed, or if none has, those that were stopped. In a selection such as `failed`,
+    /// it repeats both.
+    pub fn runs_to_retry(&self) -> Vec<&ChangeRun> {
+        let is_stopped =
+            |run: &ChangeRun| matches!(run.state.known(), Some(State::Discarded(_) | State::Canceled(_)));
+        let resumes = !self.summary.is_change() || !self.runs.iter().any(ChangeRun::has_failed);
+        self.runs.iter().filter(|run| run.has_failed() || resumes && is_stopped(run)).collect()
+    }
+
     /// The most urgent next step among the runs, for the whole change. `None` if all have ended without a failure.
     pub fn next_step(&self) -> Option<NextStep> {
         self.own_step()

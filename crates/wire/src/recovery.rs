@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default, rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Remedies {
-    /// Whether a run has failed that the caller may repeat.
+    /// Whether a run has failed or was stopped that the caller may repeat.
     pub can_retry: bool,
     /// Whether a run is unfinished that the caller may stop.
     pub can_cancel: bool,

@@ -4,7 +4,7 @@
 pub(crate) const COMMAND_LINE: &str = "signalbox-cli";
 const API: &str = "tfe-api";
 /// Signalbox-specific sources, which clients do not recognize.
-const SIGNALBOX_SOURCES: [&str; 3] = [COMMAND_LINE, store::SCHEDULE, store::DRIFT_CHECK];
+const SIGNALBOX_SOURCES: [&str; 4] = [COMMAND_LINE, store::SCHEDULE, store::DRIFT_CHECK, store::STATE_REPAIR];
 
 /// `source` of a run.
 pub(crate) fn of_run(recorded: &str) -> &str {

@@ -42,7 +42,8 @@ fn document(run: &Run, fetched: Option<&Commit>, upstream: Option<&str>) -> RunO
     origin.commit_url = pinned.and_then(|commit| Some(commit.links.as_ref()?.commit_url.clone()));
     let counted = approvals.authors.iter().flat_map(|authors| &authors.all).flat_map(|one| &one.users);
     origin.authors = distinct(counted);
-    if origin.authors.is_empty() {
+    // Neither puts the work of its commit's author into effect.
+    if origin.authors.is_empty() && run.options.undoes.is_none() && run.options.state_edit.is_none() {
         let proposer = pinned.and_then(|commit| Some(&commit.pull_request()?.author));
         origin.authors = distinct(proposer.or_else(|| fetched?.author.as_ref()));
     }

@@ -60,7 +60,7 @@ pub(crate) enum ChangeCommand {
     /// Repeat the failed runs of a change
     ///
     /// Each retry has the code and options of the failed run, and the workspace's current variables and credentials. It joins the
-    /// same change, and waits for confirmation. The exit status is 1 if a run could not be repeated.
+    /// same change, and waits for confirmation. If no run has failed, the stopped ones are repeated. The exit status is 1 if a run could not be repeated.
     Retry {
         #[command(flatten)]
         part: PartArgs,

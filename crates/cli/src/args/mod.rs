@@ -304,7 +304,7 @@ pub(crate) enum StateCommand {
     Untaint {
         #[command(flatten)]
         repair: RepairArgs,
-        /// The resource instance, from `signalbox state list`
+        /// The resource instance, as a plan prints it
         #[arg(value_name = "ADDRESS")]
         resource: String,
     },

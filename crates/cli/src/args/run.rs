@@ -28,7 +28,7 @@ pub(crate) enum RunCommand {
     Retry(RetryArgs),
     /// Plan the code that the workspace had before a run
     ///
-    /// The plan always waits for confirmation. This restores code, not data or state. Auto-apply stays paused until a revert or a
+    /// A workspace's name selects its last apply. The plan always waits for confirmation. This restores code, not data or state. Auto-apply stays paused until a revert or a
     /// fix is applied. `change undo` does this in every workspace of a change.
     Undo {
         #[command(flatten)]

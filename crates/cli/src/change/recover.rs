@@ -27,10 +27,10 @@ pub(super) async fn retry(
     let Context { client, output } = context;
     let change = client.change(id, false).await?;
     check_patterns(&change, only)?;
-    let failed = Vec::from_iter(change.runs.iter().filter(|run| run.has_failed() && matches(run, only)));
+    let failed = Vec::from_iter(change.runs_to_retry().into_iter().filter(|run| matches(run, only)));
     if failed.is_empty() {
         return Err(Failure::refused(
-            "there is no failed run to retry",
+            "there is no failed or stopped run to retry",
             format!("see the runs with: signalbox change show {}", line(id)),
         ));
     }
@@ -61,7 +61,8 @@ pub(super) async fn retry(
         (false, true) => follow::until_runs_settle(&queued, args.logs, context).await?,
         (false, false) => Exit::Success,
     };
-    if !queued.is_empty() && !output.json && !(args.follow && change.summary.is_change()) {
+    let is_shown = args.follow && (change.summary.is_change() || exit == Exit::Errored);
+    if !queued.is_empty() && !output.json && !is_shown {
         let follows = if change.summary.is_change() { " --follow" } else { "" };
         output.note(&format!("review the new plans with: signalbox change show {}{follows}", line(reviewed)));
     }
@@ -75,7 +76,10 @@ pub(super) async fn cancel(id: &str, args: &DecisionArgs, context: &Context) -> 
     let selected =
         Vec::from_iter(change.runs.iter().filter(|run| run.is_stoppable() && matches(run, &args.only)));
     if selected.is_empty() {
-        let help = format!("to take back what it has applied, use: signalbox change undo {}", line(id));
+        let help = match change.summary.is_change() {
+            true => format!("to take back what it has applied, use: signalbox change undo {}", line(id)),
+            false => "`signalbox status` shows what is running".to_owned(),
+        };
         return Err(Failure::refused("there is no run to stop", help));
     }
     if !decide::is_approved(&change, "Stop", &selected, args.yes, *output)? {
@@ -131,8 +135,8 @@ pub(super) async fn undo(
         }
     }
     let Some(change) = &undo.change else {
-        let help = format!("to stop its unfinished runs, use: signalbox change cancel {}", line(id));
-        return Err(Failure::refused("nothing was queued, and nothing was stopped", help));
+        let help = format!("see its runs with: signalbox change show {}", line(id));
+        return Err(Failure::refused("no workspace can go back to earlier code, so no run was queued", help));
     };
     if !output.json {
         let queued = undo.steps.iter().filter(|step| step.queued.is_some()).count();

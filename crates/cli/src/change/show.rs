@@ -74,7 +74,17 @@ pub(super) fn print(
     if let Some(run) = change.runs.iter().find(is_stopped) {
         output.note(&line(&format!("look at {} with: signalbox run show {}", run.workspace, run.id)));
     }
-    if change.runs.iter().any(ChangeRun::has_failed) {
+    let is_behind_plan = |run: &&ChangeRun| {
+        run.next_step().is_some_and(|step| step.turn == Turn::Others && step.other_run.is_some())
+    };
+    if let Some((run, wait)) =
+        change.runs.iter().find(is_behind_plan).and_then(|run| Some((run, run.wait_reasons.first()?)))
+    {
+        output.note(&line(&format!("{} waits for {}. {}", run.workspace, wait.message, wait.remedy)));
+    }
+    if !change.runs_to_retry().is_empty()
+        && (!change.summary.is_change() || change.runs.iter().any(ChangeRun::has_failed))
+    {
         output.note(&format!(
             "push a fix, or try again with: signalbox change retry {}",
             line(&change.summary.id)

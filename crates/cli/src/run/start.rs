@@ -69,7 +69,7 @@ pub(super) async fn replan(mut args: ActionArgs, follows: bool, context: &Contex
 }
 
 pub(super) async fn undo(mut run: RunArg, follows: bool, context: &Context) -> Result<Exit, Failure> {
-    names::resolve_run(&mut run, context).await?;
+    run.run = names::applied_run_id(&run.run, context).await?;
     let step = context.client.undo(&run.run, None).await?.steps.pop().unwrap_or_default();
     let Some(queued) = &step.queued else {
         let why = step.error.or(step.left_out).unwrap_or_default();

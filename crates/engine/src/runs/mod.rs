@@ -21,5 +21,6 @@ pub(crate) mod shared_files;
 pub(crate) mod stored_plan;
 pub(crate) mod tokens;
 pub(crate) mod undo;
+mod undo_losses;
 pub(crate) mod upload;
 pub(crate) mod withheld;

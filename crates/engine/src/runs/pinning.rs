@@ -54,11 +54,14 @@ pub(crate) async fn queue_current(
         request: request.clone(),
     });
     let _guard;
-    if let Some(version) = request.configuration_version {
+    let origin = draft.earlier_commit().await?;
+    if request.configuration_version.is_some() || origin.is_some() {
         if let Some((repository, _)) = watched {
             _guard = repository.live.cursors.lock().await;
         }
-        draft.inherit(version).await?;
+        if let Some((commit, original)) = origin {
+            draft.inherit(commit, original).await?;
+        }
     } else if let Some((repository, watch)) = watched {
         let command = request.options.change.filter(|_| draft.asked.by != Principal::DAEMON);
         let fetched = repository.live.fetch_for(command, FETCH_TIME_LIMIT).await;
@@ -70,6 +73,12 @@ pub(crate) async fn queue_current(
     let original = request.retries.or(request.configuration_version.map(ConfigurationVersionId::sibling));
     if let Some(original) = original {
         draft.join_change(original).await?;
+    }
+    if let Some(undone) = &request.options.undoes {
+        let (variables, command_line) =
+            context.variables_to_restore(undone.restores).await?.map_err(Refusal::Conflict)?;
+        (draft.request.options.variables, draft.request.options.command_line_variables) =
+            (variables, command_line);
     }
     let report = Box::pin(causing_push::report(context, workspace, draft.asked.id, &draft.request.options));
     draft.asked.progress.extend(report.await?);
@@ -139,12 +148,34 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// A run of an existing configuration, such as a retry, has that configuration's origin.
-    async fn inherit(&mut self, id: ConfigurationVersionId) -> Result<(), Refusal> {
-        let version = self.context.store.configuration_version(id).await?;
-        let Some(mut commit) = version.commit.and_then(|commit| commit.pinned) else { return Ok(()) };
+    /// The commit of the run's configuration, or else of the run that it retries, and the run that was pinned to it.
+    async fn earlier_commit(&self) -> Result<Option<(Box<PinnedCommit>, RunId)>, store::Error> {
+        let store = &self.context.store;
+        Ok(match (self.request.configuration_version, self.request.retries) {
+            (Some(id), _) => {
+                let commit = store.configuration_version(id).await?.commit;
+                commit.and_then(|commit| commit.pinned).map(|commit| (commit, id.sibling()))
+            }
+            (None, Some(id)) => {
+                let is_same_repository = |commit: &PinnedCommit| {
+                    self.watched.is_some_and(|(repository, _)| repository.key == commit.repository)
+                };
+                store
+                    .run(id)
+                    .await?
+                    .options
+                    .commit
+                    .filter(|commit| is_same_repository(commit))
+                    .map(|commit| (commit, id))
+            }
+            (None, None) => None,
+        })
+    }
+
+    /// A run of earlier code, such as a retry, has that code's origin.
+    async fn inherit(&mut self, mut commit: Box<PinnedCommit>, original: RunId) -> Result<(), Refusal> {
         if let Some(link) = commit.pull_request() {
-            self.retry_pull_request(&commit, link, id.sibling()).await?;
+            self.retry_pull_request(&commit, link, original).await?;
         } else {
             let current = self.cursor().await?.and_then(|cursor| cursor.revision());
             let own = commit.revision.as_ref().map_or(&commit.sha, |revision| &revision.sha);

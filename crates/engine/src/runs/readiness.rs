@@ -379,6 +379,7 @@ impl Context {
             short_lived: run.options.repeats.as_ref().map_or(0, |repeats| repeats.short_lived),
             created_at: run.created_at,
             is_partial: run.is_partial(),
+            is_repair: run.options.state_edit.is_some(),
             is_of_deleted_root: run.options.deleted_in.is_some(),
             slots: Some(self.slots.borrow().usage_for(run.id)),
             stall: run.stall.as_deref().cloned(),

@@ -6,7 +6,7 @@ use lifecycle::RunCause;
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
 use runner::RunDir;
-use store::{PageRequest, Run, RunFilter, RunOptions, Workspace};
+use store::{PageRequest, Run, RunFilter, RunOptions, STATE_REPAIR, Workspace};
 
 use super::run_variables;
 use crate::workspaces::settings;
@@ -25,13 +25,13 @@ pub(super) const fn cause_of_repeat(run: &Run) -> RunCause {
 }
 
 impl Engine {
-    /// Repeats a failed run within its change, in that change's order.
+    /// Repeats a run that failed or was stopped, within its change, in that change's order.
     ///
     /// # Errors
-    /// [`Refusal`] unless the caller may queue a run, this one has failed, and no later run has taken its place.
+    /// [`Refusal`] unless the caller may queue a run, this one was unsuccessful, and no later run has taken its place.
     pub async fn retry_in_change(&self, caller: Principal<'_>, run: RunId) -> Result<Run, Refusal> {
         let (run, workspace) = self.run_for(caller, run, Action::QueueRun).await?;
-        if !run.has_failed() {
+        if !run.was_unsuccessful() {
             return Err(Refusal::Conflict(format!("the run has not failed ({})", run.state.name())));
         }
         if let Some(later) = self.later_than(&run).await? {
@@ -75,12 +75,13 @@ impl Engine {
     }
 
     async fn request_to_retry(&self, run: &Run, workspace: &Workspace) -> Result<RunRequest, Refusal> {
-        let mut request = self.same_request(run, "Retry of").await?;
+        let mut request = RunRequest { retries: Some(run.id), ..self.same_request(run, "Retry of").await? };
         self.use_code_of(run, workspace, &mut request).await?;
         Ok(request)
     }
 
-    /// A run that failed before it had its code, as with an expired token for git, is repeated with the workspace's current code.
+    /// A run that failed before it had its code, as with an expired token for git, fetches its commit again, or if it
+    /// had none, the workspace's current code.
     async fn use_code_of(
         &self,
         run: &Run,
@@ -133,7 +134,8 @@ impl Engine {
             Some(settings) => settings.run_variables,
             None => run_variables::plain(&self.context, run).await?,
         };
-        if variables.len() < run.options.variable_names.len() {
+        // An undo gets those of the run that it restores.
+        if variables.len() < run.options.variable_names.len() && run.options.undoes.is_none() {
             return Err(Refusal::Conflict(format!(
                 "the variables of {} are no longer stored; pass them to `signalbox run start`",
                 run.id
@@ -155,7 +157,7 @@ impl Engine {
                 variables,
                 ..RunOptions::default()
             },
-            source: "tfe-api".to_owned(),
+            source: if run.options.state_edit.is_some() { STATE_REPAIR } else { "tfe-api" }.to_owned(),
             plan_only: run.facts.plan_only,
             save_plan: run.facts.save_plan,
             destroy: run.facts.destroy,

@@ -6,9 +6,11 @@ use authz::Principal;
 use lifecycle::access::Action;
 use lifecycle::id::{ChangeId, ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::undo::{self, Effect, LeftOut, PastRun, Undone};
-use lifecycle::{RunCause, Stage, State};
-use store::{Operation, PageRequest, Run, RunFilter, RunOptions, Workspace};
+use lifecycle::{RunCause, RunVariable, Stage, State};
+use review::Review;
+use store::{Digest, Operation, PageRequest, Run, RunFilter, RunOptions, Workspace};
 
+use super::{run_variables, undo_losses};
 use crate::context::Context;
 use crate::{Engine, Refusal, RunRequest};
 
@@ -71,7 +73,6 @@ fn past(run: &Run, code: Option<String>) -> PastRun {
         seq: run.seq,
         change: run.options.change,
         code,
-        has_variables: !run.options.variable_names.is_empty(),
         is_cumulative: run.is_push(),
         effect,
     }
@@ -100,6 +101,39 @@ impl Context {
         Ok(runs.filter_map(|run| Some((run.id, code(run)?))).collect())
     }
 
+    async fn codes_with_variables(&self, runs: &[Run]) -> Result<HashMap<RunId, String>, store::Error> {
+        let mut codes = self.codes_of(runs.iter()).await?;
+        for run in runs.iter().filter(|run| !run.options.variable_names.is_empty()) {
+            let plain = run_variables::plain(self, run).await?;
+            // Secret values are not stored, so they equal no others.
+            let variables = match serde_json::to_vec(&plain) {
+                Ok(json) if plain.len() == run.options.variable_names.len() => Digest::of(&json).to_string(),
+                _ => run.id.to_string(),
+            };
+            codes.entry(run.id).and_modify(|code| *code = format!("{code} {variables}"));
+        }
+        Ok(codes)
+    }
+
+    /// The variables that a run was given, and the names of those from a command line. The inner error is phrased to follow
+    /// "because".
+    pub(super) async fn variables_to_restore(
+        &self,
+        run: RunId,
+    ) -> Result<Result<(Vec<RunVariable>, Vec<String>), String>, store::Error> {
+        let Some(run) = self.store.runs_with(&[run]).await?.remove(&run) else {
+            return Ok(Err(LeftOut::Gone.to_string()));
+        };
+        let plain = run_variables::plain(self, &run).await?;
+        if plain.len() < run.options.variable_names.len() {
+            return Ok(Err(format!(
+                "its earlier run had secret variables; pass them to `signalbox run retry {}`",
+                run.id
+            )));
+        }
+        Ok(Ok((plain, run.options.command_line_variables)))
+    }
+
     /// Reads back to a conclusive run with a lower sequence number than `before`.
     async fn history(&self, workspace: WorkspaceId, before: i64) -> Result<History, store::Error> {
         let has_effect = |state: &State| {
@@ -123,7 +157,7 @@ impl Context {
         let mut all = Vec::new();
         for number in 1..=MAX_PAGES {
             let page = self.store.newest_runs(&filter, PageRequest { number, size: PAGE_SIZE }).await?;
-            let mut codes = self.codes_of(page.items.iter()).await?;
+            let mut codes = self.codes_with_variables(&page.items).await?;
             all.extend(page.items.iter().map(|run| (run.state_changed_at, past(run, codes.remove(&run.id)))));
             runs.extend(page.items);
             if !page.more || all.iter().any(|(_, run)| run.seq < before && run.is_conclusive()) {
@@ -141,6 +175,30 @@ impl Context {
         let Some(undone) = &run.options.undoes else { return Ok(Vec::new()) };
         Ok(self.history(run.workspace, undone.restored_seq + 1).await?.others(undone))
     }
+
+    /// Refuses the plan of an undo that would destroy a resource only because the earlier code has no block for its address.
+    pub(crate) async fn check_undo_plan(
+        &self,
+        run: &Run,
+        name: &str,
+        json: Digest,
+    ) -> Result<Option<String>, store::Error> {
+        let Some(undone) = &run.options.undoes else { return Ok(None) };
+        let history = self.history(run.workspace, undone.restored_seq + 1).await?;
+        let since = history.past.iter().rev().filter(|past| past.seq > undone.restored_seq);
+        let readdresses = |run: &&Run| {
+            run.has_launched_apply()
+                && run.plan.as_ref().is_some_and(|plan| plan.counts().moves + plan.imports > 0)
+        };
+        let mut applied = Vec::new();
+        for other in since.filter_map(|past| history.runs.get(&past.id)).filter(readdresses) {
+            applied.extend(self.masked_review(other).await?);
+        }
+        if applied.is_empty() {
+            return Ok(None);
+        }
+        Ok(undo_losses::refusal(name, &applied, &self.read_plan(json, |json| Review::read(json)).await?))
+    }
 }
 
 impl Engine {
@@ -152,6 +210,9 @@ impl Engine {
         run: &Run,
         workspace: &Workspace,
     ) -> Result<Result<Restoration, String>, store::Error> {
+        if workspace.removed_at.is_some() {
+            return Ok(Err(LeftOut::Removed.to_string()));
+        }
         if run.options.plan.refresh_only {
             let why =
                 "this changed only its state, and an undo restores only code; see `signalbox state rollback`";
@@ -163,21 +224,26 @@ impl Engine {
         }
         let context = &self.context;
         let history = context.history(run.workspace, run.seq).await?;
-        let own = past(run, context.codes_of([run].into_iter()).await?.remove(&run.id));
+        let own = past(run, context.codes_with_variables(std::slice::from_ref(run)).await?.remove(&run.id));
         let first_apply =
             history.runs.values().filter(|other| other.seq >= run.seq).min_by_key(|other| other.seq);
         let began_empty = first_apply.and_then(Run::basis).is_some_and(|basis| !basis.state.has_resources);
         let undone = match undo::of(&own, &history.past, began_empty) {
-            Ok(_) if workspace.removed_at.is_some() => {
-                return Ok(Err("it was removed; restore its block or its directory".to_owned()));
-            }
             Ok(undone) => undone,
             Err(why) => return Ok(Err(why.to_string())),
         };
         if let Err(refusal) = self.authorize_on(caller, run, workspace, Action::QueueRun) {
             return Ok(Err(refusal.to_string()));
         }
-        let id = history.runs.get(&undone.restores).and_then(|earlier| earlier.configuration_version);
+        let earlier = history.runs.get(&undone.restores);
+        let settings = context.settings(workspace).await?.unwrap_or_default();
+        if earlier.is_some_and(|earlier| !context.has_source_of(earlier, &settings)) {
+            return Ok(Err(LeftOut::Moved.to_string()));
+        }
+        if let Err(why) = context.variables_to_restore(undone.restores).await? {
+            return Ok(Err(why));
+        }
+        let id = earlier.and_then(|earlier| earlier.configuration_version);
         let version = context.store.configuration_versions_with(id.as_slice()).await?.into_values().next();
         let Some(version) = version.filter(|version| version.digest().is_some()) else {
             return Ok(Err(LeftOut::Gone.to_string()));
@@ -200,7 +266,7 @@ impl Engine {
         Ok(store.runs_with(&ids).await?.into_values().find(undoes_it))
     }
 
-    /// Queues the undo of a run as a part of `change`. It is never auto-applied. The undos of downstream workspaces must be
+    /// Queues the undo of a run as a part of `change`, and pauses auto-apply. It is never auto-applied. The undos of downstream workspaces must be
     /// queued first.
     ///
     /// # Errors
@@ -211,6 +277,10 @@ impl Engine {
         let Restoration { undone, configuration, .. } = restoration.map_err(|why| {
             Refusal::Conflict(format!("{} cannot be undone, because {why}", workspace.name))
         })?;
+        // No run that is queued already may build on the change unattended. A user who may only plan says no to nothing.
+        if self.access(caller, &workspace).allows(Action::Apply) {
+            store::unaudited(self.context.store.pause_for_change(&run, caller.name(), self.now())).await?;
+        }
         let request = RunRequest::undoing(format!("Undo: {}", title(&run)), undone, configuration, change);
         self.queue_for_user(caller, &workspace, RunId::generate(), RunCause::Undo, &request).await
     }

@@ -22,7 +22,6 @@ const OLD_STATE: &str = "error marshaling prior state";
 const UPGRADE_HINT: &str = "The state may be from another version of a provider. Upgrade it with \
     `signalbox run start WORKSPACE --refresh-only --allow-empty-apply`, without targets, and plan again.";
 const LOCKED: &str = "Error acquiring the state lock";
-const UNLOCK_HINT: &str = "If the lock is stale, release it with `signalbox state force-unlock WORKSPACE LOCK_ID`; the log shows the ID.";
 /// What providers and backends say when they find no credentials, and the variables that they would read.
 const NO_CREDENTIALS: [(&str, &str); 5] = [
     ("no valid credential sources", "AWS_*"),
@@ -52,16 +51,21 @@ pub(super) struct Diagnostic {
     location: Option<String>,
     /// The first paragraph of the detail, or the end of a script's output.
     detail: Option<String>,
-    /// Whether it describes a lock that is held.
-    names_lock: bool,
+    /// The ID of the lock that it says is held.
+    lock: Option<String>,
     /// The number of further errors.
     others: usize,
 }
 
 /// Appends Terraform's first error, if any, to a stage's failure message.
 pub(super) async fn append_diagnostic(context: &Context, run: &Run, stage: Stage, why: String) -> String {
+    let workspace = context
+        .store
+        .workspace(run.workspace)
+        .await
+        .map_or_else(|_| "WORKSPACE".to_owned(), |workspace| workspace.name);
     match of_log(context, run, stage).await {
-        Some(diagnostic) => match diagnostic.hint() {
+        Some(diagnostic) => match diagnostic.hint(&workspace) {
             Some(hint) => format!("{}\n{hint}", diagnostic.append_to(&why)),
             None => diagnostic.append_to(&why),
         },
@@ -95,13 +99,16 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
 
 impl Diagnostic {
     /// How to fix an error whose own advice does not apply to runs.
-    fn hint(&self) -> Option<String> {
+    fn hint(&self, workspace: &str) -> Option<String> {
         // Any failure to lock has this summary, such as a refused password. Only a lock that is held has an ID.
-        if self.summary == LOCKED && self.names_lock {
-            return Some(UNLOCK_HINT.to_owned());
+        if let Some(lock) = self.lock.as_ref().filter(|_| self.summary == LOCKED) {
+            let lock = text::shell_word(lock);
+            return Some(format!(
+                "If the lock is stale, release it with `signalbox state force-unlock {workspace} {lock}`."
+            ));
         }
         if self.summary.contains(OLD_STATE) {
-            return Some(UPGRADE_HINT.to_owned());
+            return Some(UPGRADE_HINT.replace("WORKSPACE", workspace));
         }
         let text = format!("{} {}", self.summary, self.detail.as_deref().unwrap_or_default()).to_lowercase();
         let (_, pattern) = NO_CREDENTIALS.iter().find(|(phrase, _)| text.contains(phrase))?;
@@ -138,7 +145,7 @@ fn first(log: &str) -> Option<Diagnostic> {
     };
     let Some(others) = lines.iter().filter(|line| is_error(line)).count().checked_sub(1) else {
         let summary = lines.into_iter().find(|line| line.starts_with(NO_JSON))?;
-        return Some(Diagnostic { summary, location: None, detail: None, names_lock: false, others: 0 });
+        return Some(Diagnostic { summary, location: None, detail: None, lock: None, others: 0 });
     };
     let mut lines = lines.iter().skip_while(|line| !is_error(line)).peekable();
     let mut summary = lines.next()?.strip_prefix(ERROR)?.to_owned();
@@ -149,7 +156,7 @@ fn first(log: &str) -> Option<Diagnostic> {
     let marker = OF_SCRIPTS.iter().find(|(known, _)| summary == *known).map(|(_, marker)| *marker);
     let of_script =
         marker.and_then(|marker| script_detail(&Vec::from_iter(lines.clone().map(String::as_str)), marker));
-    let names_lock = has_lock_id(lines.clone().take_while(|line| !line.starts_with(ERROR)));
+    let lock = lock_id(lines.clone().take_while(|line| !line.starts_with(ERROR)));
     let mut place = Vec::new();
     let mut detail = String::new();
     for line in lines.take_while(|line| !line.starts_with('╵') && !line.starts_with(ERROR)) {
@@ -175,17 +182,21 @@ fn first(log: &str) -> Option<Diagnostic> {
         summary,
         location: place,
         detail: of_script.or_else(|| shortened(&detail)),
-        names_lock,
+        lock,
         others,
     })
 }
 
-/// Whether a line has a lock's ID, below `Lock Info:` or in the HTTP backend's message.
-fn has_lock_id<'l>(lines: impl Iterator<Item = &'l String>) -> bool {
-    let id = |line: &'l String| {
-        line.trim().strip_prefix("ID:").or_else(|| Some(line.split_once("locked: ID=")?.1))
-    };
-    lines.filter_map(id).any(|id| !id.trim().is_empty())
+/// The first ID: in the HTTP backend's message, or else below `Lock Info:`. That backend may list its own attempt there.
+fn lock_id<'l>(lines: impl Iterator<Item = &'l String>) -> Option<String> {
+    let words = Vec::from_iter(lines.flat_map(|line| line.split_whitespace()));
+    let id = words.windows(3).find_map(|three| match *three {
+        ["locked:", next, _] => next.strip_prefix("ID="),
+        ["Info:", "ID:", next] => Some(next),
+        _ => None,
+    });
+    // After an empty ID comes the name of the next field.
+    id.filter(|id| !id.is_empty() && !id.ends_with(':')).map(|id| format!("{id:.256}"))
 }
 
 /// What precedes a script's output, and its last lines. `None` if the output has just one line, which needs no cutting.
@@ -256,7 +267,7 @@ mod tests {
             "Failed to marshal plan to json: error marshaling prior state: unsupported attribute \"vpc\"";
         let found =
             first(&format!("Plan: 1 to add\n{error}\nsignalbox: terraform show exited with 1\n")).unwrap();
-        assert_eq!((found.summary.as_str(), found.hint().as_deref()), (error, Some(UPGRADE_HINT)));
+        assert_eq!((found.summary.as_str(), found.hint("WORKSPACE").as_deref()), (error, Some(UPGRADE_HINT)));
     }
 
     #[test]
@@ -292,7 +303,7 @@ mod tests {
 
     #[test]
     fn missing_credentials_point_to_pass_env() {
-        let hint = |log| first(log).unwrap().hint().unwrap_or_default();
+        let hint = |log| first(log).unwrap().hint("WORKSPACE").unwrap_or_default();
         assert!(hint("Error: No valid credential sources found\n").contains("pass_env = [\"AWS_*\"]"));
         let google = "Error: Failed to get workspaces\n\ngoogle: could not find default\ncredentials.\n";
         assert!(hint(google).contains("GOOGLE_*"));
@@ -327,5 +338,26 @@ mod tests {
         assert_eq!(first(&long).unwrap().detail.unwrap().chars().count(), DETAIL_LIMIT + 1);
         // The log ends inside an escape sequence.
         assert_eq!(first("\u{1b}[31mError: x\u{1b}[").unwrap().summary, "x");
+    }
+
+    #[test]
+    fn only_a_held_lock_gets_the_hint_to_release_it() {
+        let hint = |message: &str| {
+            let log = format!(
+                "Error: {LOCKED}\n\nError message: {message}\n\nTerraform acquires a state lock to protect the state.\n"
+            );
+            first(&log).unwrap().hint("app")
+        };
+        let info = |id: &str| format!("\nLock Info:\n  ID:        {id}\n  Path:      app\n");
+
+        assert!(hint(&format!("PreconditionFailed{}", info("a1"))).unwrap().contains("force-unlock app a1`"));
+        assert!(
+            hint(&format!("HTTP remote state already locked:\nID=a1{}", info("own")))
+                .unwrap()
+                .contains("force-unlock app a1`")
+        );
+        assert_eq!(hint("HTTP remote state endpoint requires auth"), None);
+        assert_eq!(hint("AccessDenied, request ID: 7Q2"), None);
+        assert_eq!(hint(&format!("password authentication failed{}", info(""))), None);
     }
 }

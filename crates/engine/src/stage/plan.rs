@@ -76,6 +76,12 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         context.runner.suspect_providers(&run_dir, why);
         *why = Box::pin(append_module_advice(context, run, ended, std::mem::take(why))).await;
     }
+    if let Some(plan) = plan.as_ref().filter(|_| outcome == PlanOutcome::Changes)
+        && let Some(json) = plan.summary(outcome).shown_json()
+        && let Some(refusal) = Box::pin(context.check_undo_plan(run, &workspace.name, json)).await?
+    {
+        (outcome, why) = (PlanOutcome::Failed, Some(refusal));
+    }
     let mut target = None;
     if outcome != PlanOutcome::Failed {
         match verify::plan(context, run, workspace, outcome).await {

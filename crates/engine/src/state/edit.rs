@@ -5,7 +5,7 @@ use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::{PlanOptions, RunCause};
-use store::{Run, RunOptions};
+use store::{Run, RunOptions, STATE_REPAIR};
 
 use crate::{Engine, Refusal, RunRequest};
 
@@ -32,10 +32,18 @@ impl Engine {
             state_edit: Some(Box::new(edit)),
             ..RunOptions::default()
         };
+        // The branch may have code that was rejected, or that cannot be initialized.
+        let settings = self.context.settings(&workspace).await?.unwrap_or_default();
+        let applied = self.context.applied_configuration(&workspace, &settings).await?;
+        let applied =
+            self.context.store.configuration_versions_with(applied.as_slice()).await?.into_values().next();
         let request = RunRequest {
             options,
-            source: "tfe-api".to_owned(),
+            source: STATE_REPAIR.to_owned(),
             auto_apply: Some(false),
+            configuration_version: applied
+                .filter(|version| version.digest().is_some())
+                .map(|version| version.id),
             ..RunRequest::default()
         };
         self.queue_for_user(caller, &workspace, RunId::generate(), RunCause::User, &request).await

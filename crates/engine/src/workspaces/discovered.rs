@@ -56,12 +56,15 @@ impl Context {
         workspace: &Workspace,
         settings: &Settings,
     ) -> Result<Option<ConfigurationVersionId>, store::Error> {
-        let refs = self.watched.refs_of(workspace.id);
-        let selection = Selection { settings, refs: refs.as_deref() };
         let applied = self.store.last_applied_run(workspace.id).await?;
-        Ok(applied
-            .filter(|run| run.basis().is_none_or(|basis| selection.matches(&basis.fingerprints)))
-            .and_then(|run| run.configuration_version))
+        Ok(applied.filter(|run| self.has_source_of(run, settings)).and_then(|run| run.configuration_version))
+    }
+
+    /// Whether the run's configuration fits the source, directory and variable files of these settings.
+    pub(crate) fn has_source_of(&self, run: &store::Run, settings: &Settings) -> bool {
+        let refs = self.watched.refs_of(run.workspace);
+        let selection = Selection { settings, refs: refs.as_deref() };
+        run.basis().is_none_or(|basis| selection.matches(&basis.fingerprints))
     }
 
     /// The discovered workspace that has the state location of a removed one.

@@ -99,7 +99,14 @@ impl Readiness {
     pub fn label(&self, state: State) -> &'static str {
         match state {
             _ if self.is_confirmed && self.is_frozen() => "Confirmed, frozen",
-            _ if self.is_confirmed && self.blockers.contains(&Blocker::Fetch) => "Confirmed, waiting",
+            _ if self.is_confirmed
+                && self
+                    .blockers
+                    .iter()
+                    .any(|one| matches!(one, Blocker::Fetch | Blocker::DownstreamUndo(..))) =>
+            {
+                "Confirmed, waiting"
+            }
             _ if !state.waits_for_person() || state == State::PolicyOverride => state.name(),
             _ if self.is_confirmed && !self.blockers.is_empty() => "Confirmed, waiting",
             _ if self.needs_approval() => "Needs Approval",

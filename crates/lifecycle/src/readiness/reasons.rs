@@ -19,7 +19,7 @@ pub(super) fn of(workspace: &WorkspaceSnapshot, run: &RunSnapshot, plan: &PlanSn
     all.extend(first_plan(workspace, run, plan));
     if run.facts.cause == RunCause::Undo {
         all.extend(of_undo(plan));
-    } else {
+    } else if !run.is_repair {
         all.extend(upstream_doubt(workspace, run));
         all.extend(of_code(workspace, run, plan));
     }

@@ -95,6 +95,8 @@ pub struct RunSnapshot {
     pub created_at: Timestamp,
     /// Whether its plan may leave out changes, as a targeted one does.
     pub is_partial: bool,
+    /// Whether it edits the state, and applies no code.
+    pub is_repair: bool,
     /// Whether it is the destroy that the daemon has queued for a deleted root.
     pub is_of_deleted_root: bool,
     /// How other workspaces affect it.
@@ -134,6 +136,7 @@ impl RunSnapshot {
             short_lived: 0,
             created_at: Timestamp::MIN,
             is_partial: false,
+            is_repair: false,
             is_of_deleted_root: false,
             relations: Relations::default(),
             slots: None,

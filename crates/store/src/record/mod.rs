@@ -74,7 +74,7 @@ pub use resource_change::{ChangeSource, ResourceChange, ResourceEvent, Unindexed
 pub use resources::Resources;
 pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Repeated, Run, RunOptions, SCHEDULE,
-    TriggeredBy, Waiting,
+    STATE_REPAIR, TriggeredBy, Waiting,
 };
 pub(crate) use run::{derive_cause, entry};
 pub use run_filter::RunFilter;

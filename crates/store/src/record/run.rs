@@ -29,6 +29,9 @@ pub const DRIFT_CHECK: &str = "drift-check";
 /// The [`Run::source`] of a scheduled run.
 pub const SCHEDULE: &str = "schedule";
 
+/// The [`Run::source`] of a run that edits the state.
+pub const STATE_REPAIR: &str = "state-repair";
+
 /// The texts before and after the name of a failed `after_apply` hook in [`Run::error`].
 pub const FAILED_HOOK: (&str, &str) = ("the apply succeeded, but ", " did not; see the log");
 
@@ -255,9 +258,10 @@ impl Run {
         self.timestamps.contains_key("applying-at")
     }
 
-    /// Whether its plan, policy check or apply has failed.
-    pub const fn has_failed(&self) -> bool {
-        matches!(self.state, State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed)
+    /// Whether it has ended without success: it failed, or was discarded or canceled.
+    pub const fn was_unsuccessful(&self) -> bool {
+        self.state.is_final()
+            && !matches!(self.state, State::Applied | State::NoChanges | State::PlannedAndFinished)
     }
 
     /// Whether the run was discarded or canceled before its apply.

@@ -63,7 +63,7 @@ pub(crate) async fn any_stamp_is_outdated(db: &mut Db) -> Result<bool, Error> {
 
 /// The newest run that started an apply, or found nothing to change.
 pub(crate) async fn last_applied(db: &mut Db, id: WorkspaceId) -> Result<Option<Run>, Error> {
-    let select = "SELECT * FROM runs WHERE workspace = $1 AND plan_only = 0 \
+    let select = "SELECT * FROM runs WHERE workspace = $1 AND plan_only = 0 AND operation <> 'refresh_only' \
         AND (state = $2 OR EXISTS (SELECT 1 FROM journal j WHERE j.run = runs.id AND j.to_state = $3)) \
         ORDER BY state_changed_at DESC, seq DESC LIMIT 1";
     let applying = State::Applying(Work::Executing(Execution::Running));

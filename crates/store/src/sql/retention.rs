@@ -84,7 +84,7 @@ async fn since_last_success(db: &mut Db, workspace: WorkspaceId) -> Result<HashS
     let of_code = applies.iter().find(|run| run.has_launched_apply() && !run.options.plan.refresh_only);
     let restorable =
         successes.iter().find(|run| !run.is_partial() && of_code.is_some_and(|last| run.seq < last.seq));
-    let kept = [complete, launched, restorable].into_iter().flatten().map(|run| run.id);
+    let kept = [complete, launched, of_code, restorable].into_iter().flatten().map(|run| run.id);
     Ok(later.map(|run| run.id).chain(kept).collect())
 }
 

@@ -408,16 +408,17 @@ pub(crate) async fn clear_restored(db: &mut Db, id: WorkspaceId) -> Result<(), E
 }
 
 /// Recomputes the current run: the run that holds the workspace, else the first queued run, else the newest finished
-/// run. Plan-only runs are excluded.
+/// run. Plan-only runs are excluded, and so are finished repairs of the state, which would hide the failure that they follow.
 pub(crate) async fn set_current_run(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     query(
         "UPDATE workspaces SET current_run = coalesce(\
          (SELECT id FROM runs WHERE workspace = $1 AND holds = 1), \
          (SELECT id FROM runs WHERE workspace = $1 AND plan_only = 0 AND final = 0 ORDER BY seq LIMIT 1), \
-         (SELECT id FROM runs WHERE workspace = $1 AND plan_only = 0 AND final = 1 ORDER BY seq DESC LIMIT 1)) \
+         (SELECT id FROM runs WHERE workspace = $1 AND plan_only = 0 AND final = 1 AND source <> $2 ORDER BY seq DESC LIMIT 1)) \
          WHERE id = $1",
     )
     .bind(id.to_string())
+    .bind(crate::STATE_REPAIR)
     .execute(db)
     .await?;
     Ok(())

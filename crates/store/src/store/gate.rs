@@ -184,20 +184,23 @@ pub(super) async fn update_baseline(
     }
     baseline.has_accepted_plan |= is_empty_preview(run);
     if let Some(effect) = effect {
-        baseline.rollout.last_apply = Some(run.id);
-        let loses_addresses = |plan: &PlanSummary| plan.counts().forgets + plan.counts().moves > 0;
-        if run.options.state_edit.is_some() && run.plan.as_ref().is_some_and(loses_addresses) {
-            baseline.open_hazard.get_or_insert(Hazard::StateEdited(run.id));
+        let has_succeeded = happened.event == Event::ApplyEnded(ApplyOutcome::Succeeded);
+        if run.options.state_edit.is_some() {
+            baseline.rollout.last_repair = Some(run.id);
+            // The engine writes an edit at once, so one that has reported a failure has changed nothing.
+            let loses_addresses = |plan: &PlanSummary| plan.counts().forgets + plan.counts().moves > 0;
+            if (has_succeeded || !effect.is_complete) && run.plan.as_ref().is_some_and(loses_addresses) {
+                baseline.open_hazard.get_or_insert(Hazard::StateEdited(run.id));
+            }
+        } else {
+            (baseline.rollout.last_apply, baseline.rollout.last_repair) = (Some(run.id), None);
         }
         // A failed apply may have written some of them.
         if run.plan.as_ref().is_none_or(PlanSummary::may_change_outputs) {
             baseline.rollout.outputs_changed_at = Some(happened.at);
         }
         // A smoke test is expected to fail after a destroy, and a targeted apply does not show that it passes.
-        if happened.event == Event::ApplyEnded(ApplyOutcome::Succeeded)
-            && !run.facts.destroy
-            && (run.has_failed_hook() || !run.is_partial())
-        {
+        if has_succeeded && !run.facts.destroy && (run.has_failed_hook() || !run.is_partial()) {
             baseline.rollout.record_hooks(run.ordered(), !run.has_failed_hook());
         }
         baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);

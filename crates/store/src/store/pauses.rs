@@ -86,14 +86,6 @@ pub(super) async fn update(tx: &mut Tx, run: &Run, happened: &RunEvent) -> Resul
             let by = run.confirmed_by.as_ref().unwrap_or(&run.created_by);
             begin(tx, run.workspace, pause(by, Cause::OlderCode)).await
         }
-        // The apply that it takes back may have failed before it changed anything, and must not be repeated unattended.
-        _ if run.state == State::NoChanges
-            && run.options.undoes.is_some()
-            && run.facts.queued_with_apply_right
-            && provenance == Provenance::Older =>
-        {
-            begin(tx, run.workspace, pause(&run.created_by, Cause::OlderCode)).await
-        }
         _ if matches!(run.state, State::Applied | State::NoChanges) && run.stands_for_source() => {
             let success = Success { seq: run.seq, provenance, is_settled: is_settled(run) };
             if sql::pauses::of(tx.sql(), run.workspace).await?.is_some_and(|pause| pause.is_ended_by(success))

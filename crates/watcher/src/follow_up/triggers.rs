@@ -57,7 +57,7 @@ fn after_undo(mut request: RunRequest, target: &Workspace, runs: &[Run]) -> RunR
     let own = runs.iter().filter(|run| run.workspace == target.id && run.options.undoes.is_some());
     match (own.max_by_key(|run| run.seq), &target.pause) {
         (Some(undo), Some(pause))
-            if pause.run == Some(undo.id) && matches!(undo.state, State::Applied | State::NoChanges) =>
+            if pause.seq <= undo.seq && matches!(undo.state, State::Applied | State::NoChanges) =>
         {
             request.with_code_of_undo(undo)
         }

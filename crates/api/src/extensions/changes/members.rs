@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use lifecycle::State;
-use lifecycle::id::WorkspaceId;
-use store::{ChangeOutline, Run, Workspace};
+use lifecycle::id::{OrganizationId, WorkspaceId};
+use store::{ChangeOutline, Run, RunFilter, Workspace};
 
 use crate::jsonapi::{ApiError, Result};
 use crate::operation::InChange;
+use crate::reader::Reader;
 use crate::selection::Selection;
 
 pub(super) struct Members {
@@ -31,10 +31,7 @@ pub(super) async fn of(InChange { reader, organization, id, .. }: &InChange) -> 
             runs.retain(|run| run.state.waits_for_person() && !run.entry().bypasses_queue);
             (None, runs)
         }
-        Selection::Failed => {
-            let has_failed = |state| matches!(state, State::PlanErrored(_) | State::ApplyErrored);
-            (None, reader.current_runs_in(*organization, has_failed).await?)
-        }
+        Selection::Failed => (None, failed(reader, *organization).await?),
         Selection::Runs(ids) => (None, store.runs_with(ids).await?.into_values().collect()),
     };
     let first = outline.as_ref().map(|outline| outline.first.workspace);
@@ -53,4 +50,18 @@ pub(super) async fn of(InChange { reader, organization, id, .. }: &InChange) -> 
         }
         _ => Ok(Members { outline, runs, workspaces }),
     }
+}
+
+/// The failures that the home page lists, except in workspaces that are running again.
+async fn failed(reader: &Reader, organization: OrganizationId) -> Result<Vec<Run>> {
+    let within = RunFilter { visible: reader.user.visible(organization), ..RunFilter::default() };
+    let applies = reader.unrepaired_applies(within).await?;
+    let plans = reader.failed_plans(organization).await?;
+    let mut last =
+        HashMap::<_, _>::from_iter(applies.into_iter().chain(plans).map(|run| (run.workspace, run)));
+    let current = reader.api.store().current_runs(&Vec::from_iter(last.keys().copied())).await?;
+    last.retain(|id, _| {
+        current.get(id).is_none_or(|run| run.state.is_final() || run.options.state_edit.is_some())
+    });
+    Ok(last.into_values().collect())
 }

@@ -33,7 +33,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(EACH)
             .to(|on, request| decide::selected(on, request, Verb::Cancel)),
         post("/api/signalbox/v1/organizations/{organization}/changes/{change}/actions/retry", Visible)
-            .summary("Repeats the selected failed runs within their changes, with a result for each. List upstream ones first.")
+            .summary("Repeats the selected unsuccessful runs within their changes, with a result for each. List upstream ones first.")
             .unaudited(EACH)
             .to(decide::retry),
         get("/api/signalbox/v1/organizations/{organization}/changes/{change}/remedies", Visible)
@@ -44,7 +44,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(undo::preview),
         post(undo::ROUTE, Visible)
-            .summary("Stops the change, and queues runs of the earlier code as a new change. Does neither if no workspace has any.")
+            .summary("Stops the change, and queues runs of the earlier code as a new change.")
             .unaudited(EACH)
             .conflicts()
             .to(undo::queue),

@@ -35,7 +35,7 @@ pub(super) async fn remedies(on: InChange, _: AuthorizedRequest) -> Result<Plain
             .is_ok()
     };
     let mut remedies = Remedies::default();
-    remedies.can_retry = runs.iter().any(|run| run.has_failed() && may(run, Action::QueueRun));
+    remedies.can_retry = runs.iter().any(|run| run.was_unsuccessful() && may(run, Action::QueueRun));
     remedies.can_cancel = runs.iter().any(|run| !run.state.is_final() && may(run, Action::Cancel));
     let has_applied_code =
         |run: &&Run| run.has_launched_apply() && !run.facts.destroy && !run.options.plan.refresh_only;
@@ -50,9 +50,6 @@ pub(super) async fn preview(on: InChange, _: AuthorizedRequest) -> Result<Plain<
 pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>) -> Result<Plain<Undo>> {
     let (engine, user) = (on.reader.api.engine(), on.reader.user.principal());
     let mut parts = Box::pin(parts(&on, request.body.workspaces.as_deref())).await?;
-    if parts.iter().all(|part| part.step.restores.is_none()) {
-        return Ok(Plain(document(None, parts.into_iter().map(Part::without_stop).collect())));
-    }
     stop(&on, &mut parts).await?;
     // A request that was interrupted, or is sent twice, continues the same undo.
     let mut change = None;
@@ -76,13 +73,6 @@ pub(super) async fn queue(on: InChange, request: AuthorizedRequest<UndoRequest>)
     }
     let has_runs = parts.iter().any(|part| part.step.queued.is_some());
     Ok(Plain(document(has_runs.then_some(change), parts)))
-}
-
-impl Part {
-    const fn without_stop(mut self) -> Self {
-        self.step.stops = false;
-        self
-    }
 }
 
 fn document(change: Option<ChangeId>, parts: Vec<Part>) -> Undo {
@@ -141,6 +131,8 @@ async fn parts(on: &InChange, names: Option<&[String]>) -> Result<Vec<Part>> {
         undecided.contains(&run.id)
             || !run.state.is_final() && !run.facts.plan_only && !is_applying(run.state)
     };
+    // Runs of several changes, or a single one, are no rollout to stop.
+    let is_unapplied = |run: &Run| matches!(on.id, Selection::Change(_)) && is_unapplied(run);
     let mut unapplied = HashMap::<_, Vec<_>>::new();
     current
         .into_iter()

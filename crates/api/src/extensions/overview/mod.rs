@@ -36,7 +36,7 @@ pub(super) async fn show(
     let store = reader.api.store();
     let visible = reader.user.visible(id);
     let mut runs = store.non_final_runs().await?;
-    runs.extend(reader.current_runs_in(id, |state| matches!(state, State::PlanErrored(_))).await?);
+    runs.extend(reader.failed_plans(id).await?);
     let within = RunFilter { visible: visible.clone(), ..RunFilter::default() };
     runs.extend(reader.unrepaired_applies(within.clone()).await?);
     runs.extend(recent_applies(&reader, within).await?);
@@ -73,7 +73,9 @@ async fn recent_applies(reader: &Reader, within: RunFilter) -> Result<Vec<Run>> 
     let filter = RunFilter { states: Some(vec![State::Applied]), ..within };
     let mut runs = reader.api.store().newest_runs(&filter, PageRequest::first(RECENT_APPLIES)).await?.items;
     let mut seen = HashSet::new();
-    runs.retain(|run| seen.insert(run.workspace) || !run.has_failed_hook());
+    runs.retain(|run| {
+        run.options.state_edit.is_some() || seen.insert(run.workspace) || !run.has_failed_hook()
+    });
     Ok(runs)
 }
 
