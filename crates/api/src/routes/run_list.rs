@@ -210,7 +210,7 @@ mod tests {
             found("filter[source]=tfe-api,terraform&search[user]=op&search[commit]=0a1b&search[basic]=net");
         assert_eq!(
             filter.sources.unwrap(),
-            ["tfe-api", "signalbox-cli", "schedule", "drift-check", "terraform"]
+            ["tfe-api", "signalbox-cli", "schedule", "drift-check", "state-repair", "terraform"]
         );
         assert_eq!(filter.created_by.as_deref(), Some("op"));
         assert_eq!(filter.commit.as_deref(), Some("0a1b"));

@@ -209,7 +209,8 @@ fn check_status(operation: &Operation, (user, _, permissions): Caller, exchange:
         return;
     }
     // A change exists only for those who may read one of its workspaces.
-    if operation.path.ends_with("{change}") && permissions == Some(WorkspacePermissionSet::NONE) {
+    let reads_change = ["{change}", "/remedies", "/undo"].iter().any(|end| operation.path.ends_with(end));
+    if reads_change && permissions == Some(WorkspacePermissionSet::NONE) {
         assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
         return;
     }
@@ -279,7 +280,9 @@ async fn audited_operations_fail_without_audit_entry() {
         let world = World::new(fixtures.get(required_run_state(operation)).await).await;
         let log = async || world.server.engine.store().audit_log(None, None, 1000).await.unwrap();
         // A workspace's first run records its source beforehand, which is not audited.
-        if operation.path == "/api/v2/runs" || operation.path.ends_with("/replan") {
+        if operation.path == "/api/v2/runs"
+            || ["/replan", "/edit-state"].iter().any(|end| operation.path.ends_with(end))
+        {
             world.run_token().await;
         }
         // Nor is the creation of the first signing key.

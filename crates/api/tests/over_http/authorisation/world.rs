@@ -137,7 +137,11 @@ impl World {
                 r#"{"data":{"attributes":{"speculative":true}}}"#.to_owned()
             }
             path if path.starts_with("/uploads") => STATE.replace("\"serial\":3", "\"serial\":4"),
+            path if path.ends_with("/actions/undo") => json!({}).to_string(),
             path if path.contains("/changes/") => json!({ "runs": [] }).to_string(),
+            path if path.ends_with("/edit-state") => {
+                json!({ "command": "untaint", "address": "t.a" }).to_string()
+            }
             path if path.ends_with("/freezes") => json!({ "workspaces": ["*"], "reason": new }).to_string(),
             path if path.contains("/freezes/") => json!({ "name": new }).to_string(),
             path if path.ends_with("/users/actions/unlink") => json!({ "name": new }).to_string(),

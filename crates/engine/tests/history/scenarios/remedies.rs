@@ -49,6 +49,8 @@ fn undo_that_failed_downstream_can_be_released_for_the_revert() {
         .expect_runs(App, &[Applied, Applied, FAILED, State::Pending])
         .after(&[User(Net, Release)])
         .expect_runs(Net, &[Applied, Applied, Applied, NoChanges])
+        .expect_runs(App, &[Applied, Applied, FAILED, State::NeedsConfirmation])
+        .after(&[User(App, Confirm)])
         .expect_runs(App, &[Applied, Applied, FAILED, Applied]);
 }
 

@@ -340,7 +340,7 @@ fn runs_that_cannot_continue_are_ended() {
     let change_input: Setup = |_, run| run.relations.changed_input = Some("net".into());
     let queued = State::Applying(Work::Queued);
     let table: [(State, Setup, Ending, Row); 11] = [
-        (queued, push_behind, Ending::Superseded(id(1)), [1, 1, 1, 0, 1, 1, 0, 1]),
+        (queued, push_behind, Ending::Superseded(id(1)), [1, 1, 1, 0, 1, 1, 0, 0]),
         (queued, change_input, Ending::InputChanged("net".into()), [1, 1, 1, 1, 1, 1, 1, 1]),
         (queued, |_, run| run.is_outdated = true, Ending::Outdated, [1, 1, 1, 1, 1, 1, 1, 1]),
         (State::Pending, push_behind, Ending::Superseded(id(1)), [0, 0, 1, 0, 1, 1, 0, 0]),
