@@ -103,6 +103,8 @@ pub enum Kind {
     Destroy,
     Saved,
     PlanOnly,
+    /// An edit of the state.
+    Repair,
 }
 
 /// A history's initial setup.

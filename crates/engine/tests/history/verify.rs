@@ -236,7 +236,7 @@ impl World {
     }
 
     /// The workspace's newest stored states, newest first.
-    fn states(&self, workspace: Workspace, limit: u32) -> Vec<state::State> {
+    pub fn states(&self, workspace: Workspace, limit: u32) -> Vec<state::State> {
         self.call_engine(async |engine| {
             let (store, mut states) = (engine.store(), Vec::new());
             let versions =

@@ -69,6 +69,8 @@ pub enum Operation {
     PushState,
     /// Locks the workspace, rolls its state back by up to this many versions, and unlocks it.
     RollBack(usize),
+    /// Queues `state rm` of a resource.
+    Forget,
     CheckDrift,
 }
 

@@ -1,11 +1,12 @@
-//! What users do about a change that went wrong: they stop it, retry it or undo it.
+//! What users do about a change that went wrong: they stop it, retry it, undo it or repair a state.
 
 use lifecycle::State;
 use lifecycle::id::{ChangeId, RunId};
+use lifecycle::state_edit::StateEdit;
 
 use crate::OWNER;
 use crate::oracle::facts::{Request, RunFacts};
-use crate::settings::Kind;
+use crate::settings::{Kind, Workspace};
 use crate::world::World;
 
 impl World {
@@ -90,6 +91,15 @@ impl World {
             let queued = self.request(|engine| async move { engine.undo(OWNER, undone, undo).await });
             self.oracle.count(if queued.is_ok() { "undos" } else { "workspaces left out of an undo" });
         }
+        Some(())
+    }
+
+    pub fn forget(&mut self, workspace: Workspace) -> Option<()> {
+        let (address, _) = self.states(workspace, 1).pop()?.instances.pop_first()?;
+        let (id, edit) = (self.ids[&workspace], StateEdit::Rm { addresses: vec![address] });
+        let run = self.request(|engine| async move { engine.edit_state(OWNER, id, edit).await }).ok()?;
+        self.oracle.requests.insert(run.id, Request { kind: Kind::Repair, ..Request::default() });
+        self.oracle.count("repairs");
         Some(())
     }
 

@@ -87,6 +87,7 @@ impl World {
             }
             Operation::PushState => self.push_state(workspace)?,
             Operation::RollBack(versions) => self.roll_back(workspace, versions)?,
+            Operation::Forget => self.forget(workspace)?,
             Operation::CheckDrift => {
                 let at = now();
                 self.call_engine(async |engine| {

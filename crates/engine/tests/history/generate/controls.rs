@@ -3,7 +3,7 @@
 use super::rounds::Rounds;
 use crate::actions::Action::{self, *};
 use crate::actions::Change::*;
-use crate::actions::{Edits, Target};
+use crate::actions::{Edits, Operation, Target};
 use crate::controls::Control::*;
 use crate::controls::Route;
 use crate::settings::Workspace::{self, App, Net};
@@ -78,6 +78,7 @@ impl Rounds {
             (2, DiscardChange),
             (1, CancelChange),
             (1, RetryChange),
+            (1, User(workspace, Operation::Forget)),
             (2, UndoChange(0)),
             (1, Control(Start(person, workspace))),
             (1, rule),

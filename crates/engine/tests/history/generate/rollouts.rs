@@ -97,6 +97,10 @@ impl Rounds {
         self.one_of(0.15, &[Slow(workspace, Command::Apply), Fail(workspace, Command::Apply)]);
         self.confirm_each(0.9, false);
         self.one_of(0.15, &[CancelChange, Git(Push(&[(Net, A)]))]);
+        if self.dice.chance(0.25) {
+            self.one_of(1.0, &[User(workspace, Forget)]);
+            self.one_of(0.7, &[User(workspace, Confirm)]);
+        }
         self.one_of(1.0, &[UndoChange(0), UndoChange(0), UndoChange(0), UndoChange(1)]);
         self.one_of(
             0.3,

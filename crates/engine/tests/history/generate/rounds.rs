@@ -328,6 +328,7 @@ impl Rounds {
         let options = [
             (4, self.source_edit(workspace)),
             (4, User(workspace, RollBack(self.dice.pick(&[1, 1, 2])))),
+            (3, User(workspace, Forget)),
             (2, User(workspace, Queue(Kind::Destroy))),
             (2, Schedule(workspace, self.dice.pick(&[Kind::Normal, Kind::Destroy, Kind::PlanOnly]))),
             (2, Drift(workspace)),

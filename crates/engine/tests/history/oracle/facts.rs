@@ -82,14 +82,15 @@ pub struct RunFacts {
 }
 
 impl RunFacts {
-    pub fn is_full(&self) -> bool {
-        self.kind != Kind::PlanOnly
+    /// Whether it may apply its code.
+    pub const fn is_full(&self) -> bool {
+        !matches!(self.kind, Kind::PlanOnly | Kind::Repair)
     }
 
     /// Whether it has a place in its workspace's queue.
     pub fn is_queued(&self) -> bool {
         !self.state.is_final()
-            && self.is_full()
+            && self.kind != Kind::PlanOnly
             && (self.kind != Kind::Saved || matches!(self.state, State::Applying(_)))
     }
 

@@ -26,7 +26,7 @@ pub struct Object {
     pub machine: usize,
     /// Whether a state with it was written, and no simulated disaster has destroyed every copy.
     pub must_be_recoverable: bool,
-    /// Whether a user rolled back to a state without it.
+    /// Whether a user removed it from the state, or rolled back to one without it.
     pub was_forgotten: bool,
     /// For how many ticks its agent could have uploaded that state.
     pub connected_ticks: u32,

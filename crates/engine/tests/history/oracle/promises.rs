@@ -46,8 +46,10 @@ impl Oracle {
 
     /// The run of the newest push, if that has other code than this run.
     fn replacement(&self, outside: &Outside, run: &SeenRun) -> Option<&SeenRun> {
-        let checkout =
-            outside.checkouts.get(&run.id).filter(|_| !run.is_destroy && run.cause != RunCause::Undo)?;
+        let checkout = outside
+            .checkouts
+            .get(&run.id)
+            .filter(|_| !(run.is_destroy || run.is_repair) && run.cause != RunCause::Undo)?;
         let push = self.seen_in(run.workspace).rfind(|other| other.cause == RunCause::Push)?;
         let (own, pushed) = (checkout.code.commit()?, push.pinned?);
         // A run that fetches its own commit can get ahead of the pushes.
@@ -101,7 +103,7 @@ impl Oracle {
         let succeeded = self.seen_in(run.workspace).filter(|other| other.has_succeeded());
         let known = succeeded.filter_map(|other| checkouts.get(&other.id)?.code.commit());
         let known = BTreeSet::from_iter(known.flat_map(|commit| repository.history(commit)));
-        let checkout = checkouts.get(&run.id).filter(|_| !run.is_destroy);
+        let checkout = checkouts.get(&run.id).filter(|_| !(run.is_destroy || run.is_repair));
         let code = checkout.and_then(|one| Some(repository.changes_of(one.directory, one.code.commit()?)));
         let deletion = run.deleted_in.zip(checkouts.get(&run.id));
         let deletion = deletion.and_then(|(commit, one)| repository.changes_of(one.directory, commit).next());

@@ -22,7 +22,9 @@ impl Oracle {
         let has_settled = |other: &&SeenRun| {
             other.state == State::NoChanges || other.state == State::Applied && is_attended(outside, other.id)
         };
-        let earlier = Vec::from_iter(self.seen_in(run.workspace).filter(|other| other.id != run.id));
+        let earlier = Vec::from_iter(
+            self.seen_in(run.workspace).filter(|other| other.id != run.id && !other.is_repair),
+        );
         // A person has seen the code of all runs before this one.
         let unsettled = &earlier[earlier.iter().rposition(has_settled).unwrap_or(0)..];
         for other in unsettled {

@@ -119,6 +119,12 @@ impl Oracle {
                 self.last_success.get(&workspace).ok_or("a workspace without an apply is checked")?;
             self.checked.insert(id, *applied);
         }
+        if run.kind == Kind::Repair {
+            if state == State::Applied {
+                self.count("applies of repairs");
+            }
+            return Ok(());
+        }
         if !run.is_full() {
             self.canceled.extend((matches!(entry.by, Actor::User(_)) && entry.from.is_some()).then_some(id));
             return Ok(());

@@ -40,13 +40,15 @@ pub struct SeenRun {
     /// Whether a user said no to its changes.
     pub is_refused: bool,
     pub is_plan_only: bool,
+    pub is_repair: bool,
     /// The features that have acted on it.
     pub switches: BTreeSet<Switch>,
 }
 
 impl SeenRun {
+    /// Whether its code has succeeded.
     pub const fn has_succeeded(&self) -> bool {
-        matches!(self.state, State::Applied | State::NoChanges)
+        matches!(self.state, State::Applied | State::NoChanges) && !self.is_repair
     }
 
     pub fn is_queued_undo(&self) -> bool {
@@ -130,6 +132,7 @@ impl Oracle {
             is_stopped: false,
             is_refused: false,
             is_plan_only: facts.plan_only,
+            is_repair: run.options.state_edit.is_some(),
             switches: switches.into_iter().filter_map(|(switch, acts)| acts.then_some(switch)).collect(),
         });
     }
@@ -149,7 +152,8 @@ impl Oracle {
             && entry.from.is_some()
             && (entry.to.is_final() || entry.to.execution().is_some());
         let is_displaced = entry.why.as_ref().is_some_and(|why| why.ends_with(" goes first"));
-        run.is_refused |= stops && !(run.is_stopped || is_displaced || run.is_plan_only || run.is_destroy);
+        run.is_refused |=
+            stops && !(run.is_stopped || is_displaced || run.is_plan_only || run.is_destroy || run.is_repair);
         run.is_stopped |= stops;
         if run.workspace.is_discovered() && entry.to.execution().is_none() {
             let (SeenRun { id, workspace, cause, pinned, .. }, why) =

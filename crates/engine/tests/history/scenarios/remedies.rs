@@ -1,4 +1,4 @@
-//! Retries, cancels and undos of changes.
+//! Retries, cancels and undos of changes, and repairs of states.
 
 use lifecycle::Stage;
 use lifecycle::State::{
@@ -73,4 +73,15 @@ fn cancel_stops_the_pending_runs_before_the_apply() {
         .converge()
         .expect_runs(Net, &[Applied, Canceled(Stage::Apply)])
         .expect_runs(App, &[Applied, Discarded(Stage::Pending)]);
+}
+
+#[test]
+fn forgotten_resource_is_not_created_again_unattended() {
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .after(&[GOOD])
+        .after(&[User(Net, Forget)])
+        .after(&[User(Net, Confirm)])
+        .expect_runs(App, &[Applied])
+        .after(&[Git(Push(&[(Net, B)]))])
+        .expect_runs(Net, &[Applied, NeedsConfirmation]);
 }

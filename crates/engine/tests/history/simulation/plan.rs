@@ -103,6 +103,20 @@ impl Plan {
         })
     }
 
+    /// What a repair shows instead, if it removes this address from the state.
+    pub fn show_removal(&self, address: &str) -> Value {
+        let mut change = change(address, Some(&0), None);
+        change["change"]["actions"] = json!(["forget"]);
+        let prior = vec![json!({ "mode": "managed" }); self.prior.instances.len()];
+        json!({
+            "format_version": "1.2",
+            "terraform_version": VERSION,
+            "configuration": { "root_module": {} },
+            "resource_changes": [change],
+            "prior_state": { "values": { "root_module": { "resources": prior } } },
+        })
+    }
+
     pub fn check_policies(&self) -> PolicyReport {
         let policy = PolicyResult {
             query: None,

@@ -91,6 +91,10 @@ impl Terraform {
             ("terraform init", _) => self.init(step, outside),
             ("terraform plan", _) => return self.plan(step, outside),
             (APPLY, _) => return self.apply(step, is_disk_full, outside),
+            ("terraform state rm (on a copy)", Stdout::File(path)) => {
+                return Some(self.preview_removal(step, path, outside));
+            }
+            ("terraform state rm", _) => return Some(self.remove(step, outside)),
             ("after_apply hook smoke-test", _) => {
                 let has_failed = outside.failing.remove(&(self.workspace(outside), Command::Hook));
                 outside.ledger.run(self.run).has_failed_hook = has_failed;
@@ -211,6 +215,44 @@ impl Terraform {
             return None;
         }
         std::iter::repeat_with(|| self.apply_next(is_disk_full, outside)).flatten().next()
+    }
+
+    fn preview_removal(&self, step: &Step, json: &Path, outside: &mut Outside) -> i32 {
+        let request: Value = serde_json::from_str(&step.arguments[1]).unwrap();
+        let (address, prior) = (request["edit"]["addresses"][0].as_str().unwrap(), self.read_state(outside));
+        if !prior.instances.contains_key(address) {
+            return 1;
+        }
+        let (before, outputs, at) = (outside.ledger.refresh(&prior), prior.outputs.clone(), now());
+        let plan = Plan {
+            started_at: at,
+            ended_at: at,
+            after: before.clone(),
+            before,
+            outputs,
+            prior,
+            ..Plan::default()
+        };
+        outside.ledger.begin_plan(self.run, self.workspace(outside), &plan);
+        plan.write(&step.must_write[0]);
+        fs::write(json, plan.show_removal(address).to_string()).unwrap();
+        outside.plans.insert(self.run, plan);
+        outside.carry_confirmations(self.run);
+        0
+    }
+
+    fn remove(&self, step: &Step, outside: &mut Outside) -> i32 {
+        let (plan, mut state) = (Plan::read(&step.require[0].path), self.read_state(outside));
+        outside.ledger.begin_apply(self.run, self.workspace(outside), &plan);
+        if state != plan.prior {
+            return 1;
+        }
+        let forgotten = state.instances.remove(step.arguments.last().unwrap()).unwrap();
+        outside.ledger.objects.entry(forgotten.object).and_modify(|object| object.was_forgotten = true);
+        outside.ledger.is_disturbed = true;
+        state.serial += 1;
+        fs::write(self.state_path(outside), state.text()).unwrap();
+        0
     }
 
     /// Changes one resource. Returns the exit code if the apply has ended.
