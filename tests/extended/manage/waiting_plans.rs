@@ -79,7 +79,7 @@ async fn change_discard_names_runs_that_it_cannot_stop() {
     ok(&world, "run start *");
     gate.reached().await;
     let (status, stdout, stderr) = piped(&world, "owner", "change discard latest --yes", "");
-    assert!(status == 1 && stderr.contains("run cancel"), "{stderr}");
+    assert!(status == 1 && stderr.contains("signalbox change cancel chg-"), "{stderr}");
     let outcomes = Vec::from_iter(stdout.lines().map(|line| (&line[..1], line.contains("not discarded"))));
     assert_eq!(outcomes, [("b", false), ("a", true)], "{stdout}");
     fails(&world, "owner", "change discard latest --yes", 1, "of a is Applying");
