@@ -124,7 +124,8 @@ impl Action {
             ["delete"] => Self::Destroy,
             ["delete", "create"] => Self::Replace,
             ["create", "delete"] => Self::CreateThenDestroy,
-            ["create", "forget"] => Self::CreateThenForget,
+            // The second order is OpenTofu's.
+            ["create", "forget"] | ["forget", "create"] => Self::CreateThenForget,
             ["forget"] => Self::Forget,
             // A repair of the state has these two actions of its own.
             ["update" | "untaint"] => Self::Update,

@@ -32,6 +32,7 @@ fn actions_sort_most_destructive_first() {
         resource("a.forgotten", &["forget"]),
         resource("a.after", &["create", "delete"]),
         resource("a.left", &["create", "forget"]),
+        resource("a.left_by_tofu", &["forget", "create"]),
         resource("a.replaced", &["delete", "create"]),
         resource("a.destroyed", &["delete"]),
         resource("a.new", &["transmute"]),
@@ -45,6 +46,7 @@ fn actions_sort_most_destructive_first() {
             ("replace", "a.replaced"),
             ("create-then-destroy", "a.after"),
             ("create-then-forget", "a.left"),
+            ("create-then-forget", "a.left_by_tofu"),
             // An unknown action may be destructive.
             ("transmute", "a.new"),
             ("forget", "a.forgotten"),
