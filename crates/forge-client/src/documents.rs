@@ -93,6 +93,8 @@ pub struct Permissions {
     pub can_report: Option<bool>,
     /// A protected branch on which the user cannot set statuses.
     pub refused_branch: Option<String>,
+    /// Why this version of the forge is not supported.
+    pub unsupported: Option<String>,
     /// Whether the repository was reached through a redirect.
     pub is_renamed: bool,
     /// When the token expires, if the forge reports that.

@@ -186,7 +186,14 @@ impl Forge {
             Login::App(_) => None,
             Login::Token(_) => self.dialect.token_expiry(&self.client, &response).await,
         };
-        Ok(Permissions { can_report, refused_branch, is_renamed: response.moved_to.is_some(), expires_at })
+        let unsupported = self.dialect.unsupported_version(&self.client).await;
+        Ok(Permissions {
+            can_report,
+            refused_branch,
+            unsupported,
+            is_renamed: response.moved_to.is_some(),
+            expires_at,
+        })
     }
 
     /// A token can allow less than its user's role, and not every kind can be inspected. This sets a status on a commit that

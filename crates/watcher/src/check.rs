@@ -98,6 +98,7 @@ async fn check(
         Permissions { refused_branch: Some(branch), .. } => Err(Error::Other(format!(
             "the connection's user cannot set commit statuses on the protected branch {branch}; give it the Maintainer role"
         ))),
+        Permissions { unsupported: Some(why), .. } => Err(Error::Other(why)),
         Permissions { is_renamed: true, .. } => Ok("readable, but it was renamed; update its URL"),
         Permissions { can_report: Some(true), .. } => {
             Ok("readable, and the connection's user has write access")

@@ -62,6 +62,11 @@ pub(crate) trait Dialect: Debug + Sync {
     /// When the token expires. `response` is any response to a request with it.
     async fn token_expiry(&self, client: &Client, response: &Response) -> Option<Timestamp>;
 
+    /// Why the forge's version is not supported, if that is known.
+    async fn unsupported_version(&self, _client: &Client) -> Option<String> {
+        None
+    }
+
     /// The path that lists and creates a pull request's comments.
     fn comments_path(&self, number: u64) -> String;
 

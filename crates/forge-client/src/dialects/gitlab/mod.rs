@@ -21,6 +21,8 @@ use crate::transport::Response;
 
 const DEVELOPER: u64 = 30;
 const MAINTAINER: u64 = 40;
+/// Before gitlab-org/gitlab!147212, each status made its own pipeline the merge request's head pipeline.
+const OLDEST_MAJOR_VERSION: u64 = 17;
 
 #[derive(Debug)]
 pub(super) struct GitLab;
@@ -87,6 +89,16 @@ impl Dialect for GitLab {
     async fn token_expiry(&self, client: &Client, _: &Response) -> Option<Timestamp> {
         let token: Value = client.get_from_site("personal_access_tokens/self").await.ok()?;
         format!("{:.10}T00:00:00Z", token["expires_at"].as_str()?).parse().ok()
+    }
+
+    async fn unsupported_version(&self, client: &Client) -> Option<String> {
+        let document: Value = client.get_from_site("version").await.ok()?;
+        let major: u64 = document["version"].as_str()?.split('.').next()?.parse().ok()?;
+        (major < OLDEST_MAJOR_VERSION).then(|| {
+            format!(
+                "in GitLab {major}, a status can hide a failed CI pipeline and allow the merge; upgrade to GitLab {OLDEST_MAJOR_VERSION} or later"
+            )
+        })
     }
 
     fn comments_path(&self, number: u64) -> String {
