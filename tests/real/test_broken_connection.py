@@ -11,7 +11,7 @@ from harness.forge_stubs import TOKEN, GitHub, GitLab
 from harness.pages import page
 from harness.tools import TOOLS
 from harness.util import execute, wait_for
-from harness.workflow import await_status, connect, monorepo, root, run_of, watch
+from harness.workflow import await_comment, await_status, connect, monorepo, root, run_of, watch
 
 STOPPED, RESUMED = "Pushes Are Not Arriving", "Pushes Are Arriving Again"
 
@@ -120,6 +120,40 @@ def test_an_expired_token_is_shown_everywhere_and_announced_once(daemon, forge, 
     wait_for("the recovery", lambda: any(one.get("interruption", {}).get("ended_at") for one in received))
     assert TOKEN not in json.dumps(received)
     run_of(daemon, "dev", pushed)
+
+
+@pytest.mark.parametrize(
+    ("forge", "status", "is_fork"),
+    [(GitLab, 403, True), (GitLab, 404, False), (GitHub, 422, False)],
+    indirect=["forge"],
+)
+def test_a_refusal_of_one_pull_request_is_reported_there(daemon, forge, status, is_fork):
+    watch(daemon, "dev", forge.clone_url)
+    start(daemon, forge)
+    number, head = forge.open("topic", {"envs/dev/main.tf": root("large")}, fork=is_fork)
+    forge.fault = lambda method, path: method == "POST" and "/statuses/" in path and (status, {}, "Not here")
+    daemon.cli("vcs", "sync")
+
+    await_comment(forge.comments_of, number, "because they were refused")
+    wait_for("the reason", lambda: "Not here" in daemon.cli("vcs", "explain", "dev").stdout)
+    assert interruptions(daemon) == {}
+
+    refuse, forge.fault = (
+        forge.fault,
+        lambda method, path: refuse(method, path) if head in path else outage(method),
+    )
+    forge.clone.reset().push({"envs/dev/extra.tf": "# Another commit\n"})
+    daemon.cli("vcs", "sync")
+    assert "Expired" in json.dumps(wait_for("the interruption", lambda: interruptions(daemon))["dev"])
+
+    forge.fault = lambda method, path: None
+    daemon.restart()
+    wait_for("the statuses", lambda: forge.statuses(head))
+    wait_for("no warning", lambda: "were refused" not in forge.comments_of(number)[0])
+
+
+def outage(method):
+    return method == "POST" and (401, {}, "Expired")
 
 
 def test_refused_statuses_are_shown_and_announced(daemon, forge, receiver):

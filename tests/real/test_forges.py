@@ -74,6 +74,10 @@ def await_explanation(daemon, text):
     wait_for(text, lambda: text in daemon.cli("vcs", "explain", "prod").stdout)
 
 
+def failed(forge):
+    return "failed" if isinstance(forge, GitLab) else "failure"
+
+
 def await_jobs(gitlab, number, state):
     expected = {"signalbox": state, "signalbox/prod": state}
     wait_for(f"{state} jobs in !{number}", lambda: expected.items() <= gitlab.jobs(number).items())
@@ -338,6 +342,26 @@ def test_without_ci_each_source_branch_gets_a_pipeline(daemon, gitlab):
     assert [one.project_id for one in gitlab.pipelines if one.ref == "main"] == [FORK]
 
 
+@pytest.mark.parametrize(("ci", "other"), [("merge request", "success"), ("branch", "pending")])
+def test_a_branch_with_two_targets_is_judged_by_pipeline(daemon, gitlab, ci, other):
+    gitlab.ci = ci
+    start(daemon, gitlab)
+    number = open_planned(daemon, gitlab)
+    gitlab.pulls[2] = gitlab.pulls[number] | {"number": 2, "draft": True}
+    gitlab.clone.git("push", "--quiet", gitlab.clone.url, f"HEAD:{gitlab.pull_ref.format(2)}")
+    gitlab.pushed(2)
+    deliver(daemon, *gitlab.delivery())
+
+    await_jobs(gitlab, 2, "pending")
+    await_jobs(gitlab, number, other)
+
+
+def test_doctor_refuses_an_old_gitlab(daemon, gitlab):
+    start(daemon, gitlab)
+    gitlab.version = "16.9.2-ee"
+    assert "upgrade to GitLab 17" in doctor(daemon, 1)
+
+
 def test_a_pending_gitlab_status_follows_its_run(daemon, gitlab, scratch):
     gate = f"until test -e {scratch}/go; do sleep 0.1; done"
     start(daemon, gitlab)
@@ -369,6 +393,46 @@ def test_refused_statuses_delay_nothing_and_converge(daemon, gitlab):
     gitlab.role = gitlab.MAINTAINER
     wait_for("all statuses", lambda: len(gitlab.statuses(sha)) == len(idle) + 1)
     wait_for("no error", lambda: "returned 403" not in daemon.cli("vcs", "explain", "prod").stdout)
+
+
+def test_a_new_account_posts_a_comment_of_its_own(daemon, forge):
+    start(daemon, forge)
+    number = open_planned(daemon, forge)
+    await_comment(forge.comments_of, number, "Planned: 1 to add")
+
+    def refuse(*methods):
+        forge.fault = lambda method, path: method in methods and is_comment(path) and (403, {}, "Forbidden")
+
+    def is_comment(path):
+        return "/notes" in path or "/comments" in path
+
+    # A token that may not comment at all leaves one comment.
+    refuse("PUT", "PATCH", "POST")
+    head = forge.push(number, change("huge"))
+    deliver(daemon, *forge.delivery())
+    await_explanation(daemon, "returned 403")
+    await_status(forge, head, "success")
+    refuse()
+    old = await_comment(forge.comments_of, number, head[:10])
+
+    # GitLab's `NotePolicy`: below the Maintainer role, only a note's author may edit it.
+    forge.fault = lambda method, path: is_comment(path) and path.endswith("/1") and (403, {}, "Forbidden")
+    head = forge.push(number, BROKEN)
+    deliver(daemon, *forge.delivery())
+    await_status(forge, head, failed(forge))
+    wait_for("the new plan", lambda: "main.tf" in forge.comments_of(number)[-1])
+    first, second = forge.comments_of(number)
+    assert (first, head[:10] in second) == (old, True)
+
+
+def test_a_conflict_names_the_branch_and_the_lower_pull_request(daemon, forge):
+    start(daemon, forge)
+    release, _ = forge.open("develop", change("large"))
+    _, head = forge.open("readme", {"README.md": "Text\n"}, base="develop")
+    forge.clone.reset().push(change("huge"))
+    daemon.cli("vcs", "sync")
+    words = f"it conflicts with main, which it reaches through pull request {release}"
+    await_status(forge, head, failed(forge), description=words)
 
 
 def test_paced_writes_serve_a_new_pull_request_first(daemon, github):

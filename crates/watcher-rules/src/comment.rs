@@ -26,6 +26,8 @@ pub struct Comment<'a> {
     pub base: &'a str,
     /// Why nothing is planned.
     pub obstacle: Option<&'a str>,
+    /// Whether the forge refuses the head's statuses.
+    pub lacks_statuses: bool,
     /// The pull request's number.
     pub number: u64,
     /// The affected workspaces.
@@ -104,6 +106,11 @@ pub fn marker(nonce: &str) -> String {
     format!("<!-- signalbox:{nonce} -->")
 }
 
+/// Why nothing is planned for a pull request, as Markdown.
+pub fn obstacle(record: &crate::PullRequest) -> Option<String> {
+    record.obstacle_naming(&code(&record.base)).map(|outcome| outcome.description)
+}
+
 impl Comment<'_> {
     /// Renders the comment within the forges' size limit. Destructive plans come first, then failures.
     pub fn render(mut self) -> String {
@@ -118,6 +125,10 @@ impl Comment<'_> {
             Some(obstacle) => writeln!(text, "{obstacle}.\n"),
             None => writeln!(text, "Plans show the result of merging into {}.\n", code(self.base)),
         };
+        if self.lacks_statuses {
+            text += ":warning: The statuses of this commit are missing or outdated, because they were refused. \
+                     `signalbox vcs explain WORKSPACE` shows why.\n\n";
+        }
         for (directory, note) in self.notes.iter().take(MAX_NOTES) {
             let _ = writeln!(
                 text,
@@ -378,6 +389,7 @@ mod tests {
             head: "abc",
             base: "main",
             obstacle: None,
+            lacks_statuses: false,
             number: 1,
             plans,
             starts: vec![],
@@ -416,6 +428,7 @@ mod tests {
             head: "abc",
             base: "x``@all`",
             obstacle: None,
+            lacks_statuses: false,
             number: 1,
             plans: vec![row("a", &lines)],
             starts: vec![],
@@ -438,6 +451,7 @@ mod tests {
             head: "abc",
             base: "main",
             obstacle: None,
+            lacks_statuses: false,
             number: 1,
             plans: rows(),
             starts: vec![],

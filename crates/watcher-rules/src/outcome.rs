@@ -85,10 +85,22 @@ impl PullRequest {
 
     /// Returns the summary status if there is no merge result to plan.
     pub fn obstacle(&self) -> Option<Outcome> {
+        self.obstacle_naming(&self.base)
+    }
+
+    /// `base` is the text that stands for the branch.
+    pub(crate) fn obstacle_naming(&self, base: &str) -> Option<Outcome> {
         match self.merge {
             Merge::Unknown if self.closed.is_some() => Some(Progress::Held(Hold::Closed).outcome()),
             Merge::Unknown => Some(Outcome::new(Pending, "Waiting for the merge result")),
-            Merge::Conflict => Some(Progress::Held(Hold::Conflict).outcome()),
+            Merge::Conflict => {
+                let through =
+                    self.below.map(|number| format!(", which it reaches through pull request {number}"));
+                Some(Outcome::new(
+                    Failure,
+                    format!("Not planned: it conflicts with {base}{}", through.unwrap_or_default()),
+                ))
+            }
             Merge::Skipped | Merge::Clean { .. } => None,
         }
     }
@@ -171,9 +183,7 @@ impl Progress {
                 Outcome::new(Pending, "Waiting for the apply of the target branch")
             }
             Self::Held(Hold::Closed) => Outcome::new(Canceled, "Closed without a plan"),
-            Self::Held(Hold::Conflict) => {
-                Outcome::new(Failure, "Not planned: it conflicts with the target branch")
-            }
+            Self::Held(Hold::Conflict) => Outcome::new(Failure, "Not planned: the merge has conflicts"),
             Self::Held(Hold::Unaffected) => Outcome::new(Success, "No longer affected"),
             Self::Held(Hold::Refused) => Outcome::new(Failure, "The plan could not be queued"),
         }

@@ -128,6 +128,9 @@ pub struct PullRequest {
     pub head_branch: String,
     /// The branch that it is planned against: its target, or that of its [stack](crate::stacks).
     pub base: String,
+    /// The pull request whose source branch is this one's target, if it reaches `base` through that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub below: Option<u64>,
     /// Whether the pull request is a draft.
     pub draft: bool,
     /// Whether the head was the tip of a branch in the repository itself.

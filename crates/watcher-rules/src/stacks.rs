@@ -24,6 +24,15 @@ pub fn destination<'a>(
     &of.base
 }
 
+/// The number of the pull request through which one reaches its [`destination`], unless that is its own target.
+pub fn below(of: &PullRequest, open: &[PullRequest], is_followed: impl Fn(&str) -> bool) -> Option<u64> {
+    let end = Some(destination(of, open, &is_followed)).filter(|end| *end != of.base)?;
+    let leads_there = |one: &&PullRequest| {
+        one.same_repository && one.head_branch == of.base && destination(one, open, &is_followed) == end
+    };
+    open.iter().find(leads_there).map(|one| one.number)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -41,7 +50,7 @@ mod tests {
             ("fork", "main"),
         ];
         let open = pairs.map(|(source, target)| PullRequest {
-            number: 1,
+            number: source.len() as u64,
             title: String::new(),
             author: String::new(),
             head: String::new(),
@@ -54,5 +63,7 @@ mod tests {
         let found =
             open.each_ref().map(|one| destination(one, &open, |branch| ["dev", "main"].contains(&branch)));
         assert_eq!(found, ["dev", "dev", "dev", "main", "y", "x", "fork", "main"]);
+        let lower = open.each_ref().map(|one| below(one, &open, |branch| branch == "main"));
+        assert_eq!(lower, [Some(1), Some(1), Some(3), None, None, None, None, None]);
     }
 }

@@ -67,6 +67,7 @@ impl Comments {
         context: &WatcherPort,
         repository: &Repository,
         record: &'a PullRequest,
+        lacks_statuses: bool,
         pages: &Pages<'_>,
     ) -> Result<String, store::Error> {
         if self.details.len() > MAX_CACHED {
@@ -128,8 +129,8 @@ impl Comments {
             });
             rows.collect()
         };
-        let obstacle = record.obstacle().map(|outcome| outcome.description);
-        let obstacle = obstacle.or_else(|| plans.is_empty().then(|| record.lack_of_effect().to_owned()));
+        let obstacle = watcher_rules::comment::obstacle(record)
+            .or_else(|| plans.is_empty().then(|| record.lack_of_effect().to_owned()));
         let PullRequest { head, base, link, starts, .. } = record;
         let starts = starts.iter().filter(|(id, _)| allows_comment(repository, **id) != Some(false));
         let mut starts: Vec<_> =
@@ -139,6 +140,7 @@ impl Comments {
             head,
             base,
             obstacle: obstacle.as_deref(),
+            lacks_statuses,
             number: link.number,
             plans: if obstacle.is_some() { Vec::new() } else { rows(plans, false) },
             starts,

@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
-use store::Tracked as _;
+use store::{Digest, Tracked as _};
 use tokio::time::Instant;
 use vcs_types::StatusState;
-use watcher_rules::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
+use watcher_rules::outbox::{
+    Change, Changes, Kind, Order, Place, Report, Retries, into_pipelines, separate_pipelines,
+};
 use watcher_rules::statuses::{Naming, Pages, unresolved, wanted};
 use watcher_rules::{Hold, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 
@@ -82,10 +84,14 @@ impl Reporter {
             next_lookup =
                 self.pipelines.refresh(of, &settled.records, listing, Instant::now() + PASS).await?;
             wanted = into_pipelines(wanted, &posted, self.pipelines.heads());
+            wanted = separate_pipelines(wanted, naming, &settled.records, &posted, |number| {
+                self.pipelines.of(number)
+            });
         }
         let changes = Changes::between(&wanted, &posted);
         self.forget(of, settled, &changes).await?;
-        let mut unsent = outdated_comments(of, &settled.records).await?;
+        let mut unsent =
+            outdated_comments(of, &settled.records, |record| self.comment_digest(record)).await?;
         unsent.extend(changes.send.iter().map(|change| (change.report(), Write::Status(change))));
 
         let is_result = |status: &&PostedStatus| {
@@ -107,6 +113,21 @@ impl Reporter {
     /// Why some reports have not been accepted.
     pub(crate) fn error(&self) -> Option<&forge_client::Error> {
         self.pipelines.error().or(self.retries.error())
+    }
+
+    /// Like [`Self::error`], without the refusals that concern only one pull request. Its comment reports those.
+    pub(crate) fn outage(&self) -> Option<&forge_client::Error> {
+        self.pipelines.outage().or(self.retries.outage())
+    }
+
+    fn lacks_statuses(&self, record: &PullRequest) -> bool {
+        record.closed.is_none()
+            && (self.pipelines.refuses(record.link.number) || self.retries.refuses(&record.head))
+    }
+
+    fn comment_digest(&self, record: &PullRequest) -> Digest {
+        let digest = record.comment_digest();
+        if self.lacks_statuses(record) { Digest::of(digest.as_bytes()) } else { digest }
     }
 
     /// Deletes the records of statuses and pushes that need no further request.
@@ -228,8 +249,9 @@ impl Reporter {
         known: Option<&PostedComment>,
         pages: &Pages<'_>,
     ) -> Result<(), Error> {
-        let text = self.comments.render(of.context, of.repository, record, pages).await?;
-        post_comment(of, record, known, &text).await?;
+        let lacks_statuses = self.lacks_statuses(record);
+        let text = self.comments.render(of.context, of.repository, record, lacks_statuses, pages).await?;
+        post_comment(of, record.link.number, known, self.comment_digest(record), &text).await?;
         if is_throttled(of, record) {
             self.edits.entry(record.link.number).or_insert((Instant::now(), 0)).1 += 1;
         } else {
@@ -249,6 +271,7 @@ fn is_throttled(of: &PullRequests<'_>, record: &PullRequest) -> bool {
 async fn outdated_comments<'a>(
     of: &PullRequests<'_>,
     records: &'a [PullRequest],
+    digest: impl Fn(&PullRequest) -> Digest,
 ) -> Result<Vec<(Report, Write<'a>)>, store::Error> {
     let (store, key) = (of.context.store(), &of.repository.key);
     let mut posted: HashMap<u64, PostedComment> =
@@ -257,7 +280,7 @@ async fn outdated_comments<'a>(
     for record in records {
         let known = posted.remove(&record.link.number);
         let is_outdated = match &known {
-            Some(known) => known.digest != Some(record.comment_digest()),
+            Some(known) => known.digest != Some(digest(record)),
             None => {
                 shown(of.repository, record) != (Vec::new(), Vec::new())
                     || crate::comments::shows_notes(of.repository, record)
@@ -265,8 +288,13 @@ async fn outdated_comments<'a>(
         };
         if is_outdated && !record.dormant {
             let name = format!("comment {}", record.link.number);
-            let report =
-                Report { scope: name.clone(), name, commit: record.head.clone(), kind: Kind::Comment };
+            let report = Report {
+                scope: name.clone(),
+                name,
+                commit: record.head.clone(),
+                kind: Kind::Comment,
+                place: Place::PullRequest,
+            };
             outdated.push((report, Write::Comment(record, known)));
         }
     }

@@ -226,14 +226,15 @@ async fn report_loop(context: &WatcherPort, key: &str, live: &Live, mut latest: 
             }
         };
         outages = if sent.is_ok() { 0 } else { outages + 1 };
-        let error;
-        (next_pass, error) = match sent {
-            Ok(next) => (next, reporter.error().map(ToString::to_string)),
+        let outage;
+        (next_pass, outage) = match sent {
+            Ok(next) => (next, reporter.outage().map(ToString::to_string)),
             Err(error) => {
                 (Some(Instant::now() + outage_pause(context, &error, outages)), Some(error.to_string()))
             }
         };
-        let failure = live.listings.error().or_else(|| error.clone()).map(Error::Other);
+        let error = outage.clone().or_else(|| reporter.error().map(ToString::to_string));
+        let failure = live.listings.error().or(outage).map(Error::Other);
         measure::reported(failure.is_none());
         Box::pin(tracker.observe(began, failure.as_ref().map_or(Ok(&Obstacles::new()), Err), grace)).await;
         if live.report_error.send_replace(error.clone()) != error {

@@ -8,6 +8,7 @@ use store::Digest;
 use tokio::time::Instant;
 use vcs_types::Pipeline;
 use watcher_rules::PullRequest;
+use watcher_rules::outbox::Place;
 use watcher_rules::outbox::retry_pause;
 
 use crate::pull_requests::PullRequests;
@@ -117,10 +118,28 @@ impl HeadPipelines {
         self.lookups.values().map(|lookup| (lookup.head.as_str(), lookup.pipeline.as_ref()))
     }
 
+    pub(crate) fn of(&self, number: u64) -> Option<&Pipeline> {
+        self.lookups.get(&number)?.pipeline.as_ref()
+    }
+
     pub(crate) fn error(&self) -> Option<&forge_client::Error> {
-        let failed =
-            self.lookups.iter().filter_map(|(number, lookup)| Some((number, &lookup.failure.as_ref()?.1)));
-        failed.min_by_key(|(number, _)| *number).map(|(_, error)| error)
+        self.failures().min_by_key(|(number, _)| *number).map(|(_, error)| error)
+    }
+
+    /// Like [`Self::error`], without refusals, as by a private fork. A token that may read no merge request fails the listing.
+    pub(crate) fn outage(&self) -> Option<&forge_client::Error> {
+        let general = self.failures().filter(|(_, error)| !Place::Fork.is_own_fault(error));
+        general.min_by_key(|(number, _)| *number).map(|(_, error)| error)
+    }
+
+    /// Whether the forge refuses to name the merge request's pipeline.
+    pub(crate) fn refuses(&self, number: u64) -> bool {
+        let failure = self.lookups.get(&number).and_then(|lookup| lookup.failure.as_ref());
+        failure.is_some_and(|(_, error)| Place::Fork.is_own_fault(error))
+    }
+
+    fn failures(&self) -> impl Iterator<Item = (u64, &forge_client::Error)> {
+        self.lookups.iter().filter_map(|(number, lookup)| Some((*number, &lookup.failure.as_ref()?.1)))
     }
 }
 

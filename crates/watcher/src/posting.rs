@@ -5,7 +5,7 @@ use store::{Digest, Tracked as _};
 use vcs_types::Pipeline;
 use watcher_rules::comment::marker;
 use watcher_rules::outbox::{Change, Kind};
-use watcher_rules::{PostedComment, PostedStatus, PullRequest};
+use watcher_rules::{PostedComment, PostedStatus};
 
 use crate::pull_requests::PullRequests;
 use engine::repositories::Error;
@@ -48,47 +48,59 @@ pub(crate) async fn post_status(of: &PullRequests<'_>, change: &Change<'_>) -> R
     Ok(store.track(vec![if is_obsolete { status.removed(key) } else { status.saved(key) }]).await?)
 }
 
+/// Writes a pull request's comment. `digest` identifies the text.
 pub(crate) async fn post_comment(
     of: &PullRequests<'_>,
-    record: &PullRequest,
+    number: u64,
     known: Option<&PostedComment>,
+    digest: Digest,
     text: &str,
 ) -> Result<(), Error> {
-    let (store, key) = (of.context.store(), &of.repository.key);
-    let comment = match known {
-        Some(known) => PostedComment { digest: None, ..known.clone() },
-        None => PostedComment {
-            number: record.link.number,
-            nonce: text::hex(&Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12]),
-            id: None,
-            digest: None,
-        },
+    let save = async |comment: &PostedComment| {
+        of.context.store().track(vec![comment.saved(&of.repository.key)]).await
     };
-    if known != Some(&comment) {
-        store.track(vec![comment.saved(key)]).await?;
+    let body = |comment: &PostedComment| format!("{}\n{text}", marker(&comment.nonce));
+    let confirmed = |comment, id| PostedComment { id: Some(id), digest: Some(digest), ..comment };
+    let unconfirmed = known.map(|known| PostedComment { digest: None, ..known.clone() });
+    if let Some(comment) = &unconfirmed {
+        if known != Some(comment) {
+            save(comment).await?;
+        }
+        match edit(of.forge, comment, &body(comment)).await {
+            Ok(Some(id)) => return Ok(save(&confirmed(comment.clone(), id)).await?),
+            Ok(None) => {}
+            // Only its author may edit it, and a new token can belong to another account.
+            Err(error) if error.has_status(403) => {}
+            Err(error) => return Err(error.into()),
+        }
     }
-    let body = format!("{}\n{text}", marker(&comment.nonce));
-    let id = Some(put_comment(of.forge, &comment, known.is_some(), &body).await?);
-    let posted = PostedComment { id, digest: Some(record.comment_digest()), ..comment };
-    Ok(store.track(vec![posted.saved(key)]).await?)
+    let nonce = text::hex(&Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12]);
+    let comment = PostedComment { number, nonce, id: None, digest: None };
+    save(&comment).await?;
+    match (of.forge.create_comment(number, &body(&comment)).await, unconfirmed) {
+        (Ok(id), _) => Ok(save(&confirmed(comment, id)).await?),
+        // The token may write no comment at all. Once it may, it edits the earlier one.
+        (Err(error), Some(earlier)) if error.is_permanent() => {
+            save(&earlier).await?;
+            Err(error.into())
+        }
+        (Err(error), _) => Err(error.into()),
+    }
 }
 
-/// Edits the comment, or creates it if there is none.
-async fn put_comment(
+/// Returns the comment's ID, or `None` if it was deleted or never arrived.
+async fn edit(
     forge: &dyn ForgeApi,
     comment: &PostedComment,
-    may_exist: bool,
     body: &str,
-) -> Result<u64, forge_client::Error> {
+) -> Result<Option<u64>, forge_client::Error> {
     let number = comment.number;
     if let Some(id) = comment.id {
         match forge.edit_comment(number, id, body).await {
             Err(error) if error.has_status(404) => {}
-            edited => return edited.map(|()| id),
+            edited => return edited.map(|()| Some(id)),
         }
     }
-    if may_exist && let Some(id) = forge.find_comment(number, &marker(&comment.nonce)).await? {
-        return forge.edit_comment(number, id, body).await.map(|()| id);
-    }
-    forge.create_comment(number, body).await
+    let Some(id) = forge.find_comment(number, &marker(&comment.nonce)).await? else { return Ok(None) };
+    forge.edit_comment(number, id, body).await.map(|()| Some(id))
 }

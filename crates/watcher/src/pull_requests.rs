@@ -22,6 +22,9 @@ const MERGE_TIME_AWAITED: SignedDuration = SignedDuration::from_mins(10);
 /// How long the record of a closed pull request is kept.
 const CLOSED_RETENTION: SignedDuration = SignedDuration::from_hours(30 * 24);
 
+/// A pull request with the destination of its stack as its target, and the number of the one below it.
+type Stacked = (forge_client::PullRequest, Option<u64>);
+
 /// The records of one repository on a forge.
 pub(crate) struct PullRequests<'a> {
     pub(crate) context: &'a WatcherPort,
@@ -65,9 +68,10 @@ impl<'a> PullRequests<'a> {
         let followed = self.followed_branches(&*self.refs()?);
         self.link.check_reach().await?;
         let (open, mut result) = (self.forge.open_pull_requests().await?, Ok(()));
-        let stacked = |one: &forge_client::PullRequest| forge_client::PullRequest {
-            base: stacks::destination(one, &open, |branch| followed.contains(branch)).to_owned(),
-            ..one.clone()
+        let is_followed = |branch: &str| followed.contains(branch);
+        let stacked = |one: &forge_client::PullRequest| {
+            let base = stacks::destination(one, &open, is_followed).to_owned();
+            (forge_client::PullRequest { base, ..one.clone() }, stacks::below(one, &open, is_followed))
         };
         for listed in &open {
             let old = known.remove(&listed.number);
@@ -107,7 +111,7 @@ impl<'a> PullRequests<'a> {
     async fn look_up(
         &self,
         old: &PullRequest,
-        stacked: impl Fn(&forge_client::PullRequest) -> forge_client::PullRequest,
+        stacked: impl Fn(&forge_client::PullRequest) -> Stacked,
     ) -> Result<(), Error> {
         let found = self.forge.pull_request(old.link.number).await?;
         let (merged_as, merged_at, head_was_planned) = match found {
@@ -133,7 +137,7 @@ impl<'a> PullRequests<'a> {
 
     async fn update(
         &self,
-        listed: &forge_client::PullRequest,
+        (listed, below): &Stacked,
         old: Option<&PullRequest>,
         is_first: bool,
     ) -> Result<(), Error> {
@@ -147,6 +151,9 @@ impl<'a> PullRequests<'a> {
         if same_head.is_some_and(|old| {
             (&old.base, old.draft, old.trusted, &old.closed) == (&listed.base, listed.draft, trusted, &None)
         }) {
+            if same_head.is_some_and(|old| old.below != *below) {
+                self.change(listed.number, |old| Some(PullRequest { below: *below, ..old? })).await?;
+            }
             return Ok(());
         }
         let new = PullRequest {
@@ -159,6 +166,7 @@ impl<'a> PullRequests<'a> {
             head: listed.head.clone(),
             head_branch: listed.head_branch.clone(),
             base: listed.base.clone(),
+            below: *below,
             draft: listed.draft,
             trusted,
             dormant: is_first && old.is_none(),

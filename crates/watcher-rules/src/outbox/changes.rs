@@ -6,7 +6,7 @@ use store::Tracked as _;
 use vcs_types::StatusState::{Canceled, Failure, Pending, Success};
 use vcs_types::{Outcome, Pipeline};
 
-use super::order::{Kind, Report};
+use super::order::{Kind, Place, Report};
 use crate::posted::PostedStatus;
 use crate::statuses::Statuses;
 
@@ -30,7 +30,13 @@ impl Change<'_> {
             Some(pipeline) => pipeline.reference.clone(),
             None => reference.clone(),
         };
-        Report { name: self.status.name(), commit: commit.clone(), scope, kind: self.kind }
+        let place = match pipeline {
+            _ if self.status.is_push_status() => Place::Push,
+            Some(Pipeline { fork: Some(_), .. }) => Place::Fork,
+            Some(Pipeline { id: Some(_), .. }) => Place::Pipeline,
+            _ => Place::PullRequest,
+        };
+        Report { name: self.status.name(), commit: commit.clone(), scope, kind: self.kind, place }
     }
 }
 

@@ -50,6 +50,37 @@ pub struct Report {
     pub scope: String,
     /// The kind of report.
     pub kind: Kind,
+    /// Where it is written.
+    pub place: Place,
+}
+
+/// Where a report is written, which decides what a refusal says about the other reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Place {
+    /// On a pushed commit.
+    Push,
+    /// On a pull request, or its head.
+    PullRequest,
+    /// In a merge request's CI pipeline.
+    Pipeline,
+    /// In the project of a fork.
+    Fork,
+}
+
+impl Place {
+    /// Whether the error concerns only the report's pull request, and not the connection or its permissions.
+    ///
+    /// GitHub answers 422 once a commit has 1,000 statuses. GitLab answers 400 for a pipeline that cannot take a job, and 404 for
+    /// one that is archived. A token has no rights in a fork.
+    pub fn is_own_fault(self, error: &forge_client::Error) -> bool {
+        let statuses: &[u16] = match self {
+            Self::Push => &[],
+            Self::PullRequest => &[400, 422],
+            Self::Pipeline => &[400, 404, 422],
+            Self::Fork => &[400, 403, 404, 422],
+        };
+        statuses.iter().any(|status| error.has_status(*status))
+    }
 }
 
 /// Remembers when each commit first needed a report.
@@ -115,7 +146,13 @@ mod tests {
             ("gone", Obsolete),
         ];
         let ranks = reports.map(|(commit, kind)| {
-            order.rank(&Report { name: String::new(), commit: commit.to_owned(), scope: String::new(), kind })
+            order.rank(&Report {
+                name: String::new(),
+                commit: commit.to_owned(),
+                scope: String::new(),
+                kind,
+                place: Place::Push,
+            })
         });
         assert!(ranks.is_sorted_by(|one, next| one < next));
     }

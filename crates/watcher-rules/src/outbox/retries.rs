@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use async_util::Backoff;
 
-use super::order::Report;
+use super::order::{Kind, Report};
 
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 /// The number of failures after which a report moves to the back of the queue.
@@ -36,12 +36,24 @@ struct Failure {
     first: Instant,
     last: Instant,
     error: forge_client::Error,
+    /// The report's kind and commit, if the error concerns only its pull request.
+    only_of: Option<(Kind, String)>,
 }
 
 impl Failure {
-    fn record(all: &mut HashMap<String, Self>, key: &str, error: &forge_client::Error, now: Instant) {
+    fn record(
+        all: &mut HashMap<String, Self>,
+        key: &str,
+        report: &Report,
+        error: &forge_client::Error,
+        now: Instant,
+    ) {
         let (count, first) = all.get(key).map_or((0, now), |old| (old.count, old.first));
-        all.insert(key.to_owned(), Self { count: count + 1, first, last: now, error: error.clone() });
+        let only_of = report.place.is_own_fault(error).then(|| (report.kind, report.commit.clone()));
+        all.insert(
+            key.to_owned(),
+            Self { count: count + 1, first, last: now, error: error.clone(), only_of },
+        );
     }
 }
 
@@ -102,26 +114,47 @@ impl Retries {
             self.failed_probes = if was_probe { self.failed_probes + 1 } else { 1 };
             self.next_probe = Some(now + retry_pause(self.failed_probes));
         }
-        Failure::record(&mut self.failures, &report.name, error, now);
+        Failure::record(&mut self.failures, &report.name, report, error, now);
         if was_probe || error.is_permanent() {
-            Failure::record(&mut self.refusals, &report.scope, error, now);
+            Failure::record(&mut self.refusals, &report.scope, report, error, now);
         }
     }
 
     /// The error of the report that has been failing for the longest.
     pub fn error(&self) -> Option<&forge_client::Error> {
-        let oldest = self.failures.values().min_by_key(|failure| failure.first);
-        oldest.or_else(|| self.refusals.values().next()).map(|failure| &failure.error)
+        self.oldest(|_| true)
+    }
+
+    /// Like [`Self::error`], without the errors that concern only one pull request.
+    pub fn outage(&self) -> Option<&forge_client::Error> {
+        self.oldest(|failure| failure.only_of.is_none())
+    }
+
+    /// Whether the forge refuses a status of this head, for a reason that concerns only its pull request.
+    pub fn refuses(&self, head: &str) -> bool {
+        let is_status = |(kind, commit): &(Kind, String)| *kind != Kind::Comment && commit == head;
+        self.oldest(|failure| failure.only_of.as_ref().is_some_and(is_status)).is_some()
+    }
+
+    fn oldest(&self, counts: impl Fn(&&Failure) -> bool) -> Option<&forge_client::Error> {
+        let oldest = self.failures.values().filter(&counts).min_by_key(|failure| failure.first);
+        oldest.or_else(|| self.refusals.values().find(&counts)).map(|failure| &failure.error)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::order::Kind;
+    use super::super::order::Place;
     use super::*;
 
     fn report(name: &str, scope: &str) -> Report {
-        Report { name: name.to_owned(), commit: String::new(), scope: scope.to_owned(), kind: Kind::Detail }
+        Report {
+            name: name.to_owned(),
+            commit: String::new(),
+            scope: scope.to_owned(),
+            kind: Kind::Detail,
+            place: Place::Push,
+        }
     }
 
     fn error(status: u16) -> forge_client::Error {
@@ -144,6 +177,33 @@ mod tests {
         assert!(retries.delay(&Report { kind: Kind::Summary, ..report("e", "main") }, now).is_zero());
         retries.succeeded(&all[0]);
         assert!(all.iter().all(|report| retries.delay(report, now).is_zero()));
+    }
+
+    #[test]
+    fn refusal_of_one_pull_request_hides_no_outage() {
+        let of = |place| Report { commit: "head".to_owned(), place, ..report("a", "topic") };
+        let cases = [
+            (Place::Fork, 403, true),
+            (Place::Pipeline, 404, true),
+            (Place::Pipeline, 400, true),
+            (Place::PullRequest, 422, true),
+            (Place::Fork, 401, false),
+            (Place::Fork, 502, false),
+            (Place::Pipeline, 403, false),
+            (Place::PullRequest, 404, false),
+            (Place::Push, 422, false),
+        ];
+        for (place, status, is_own) in cases {
+            let (mut retries, now) = (Retries::default(), Instant::now());
+            retries.failed(&of(place), &error(status), now);
+            assert_eq!(
+                (retries.refuses("head"), retries.outage().is_none()),
+                (is_own, is_own),
+                "{place:?} {status}"
+            );
+            retries.failed(&report("b", "main"), &error(500), now + Duration::from_secs(1));
+            assert_eq!(retries.outage(), Some(&error(if is_own { 500 } else { status })));
+        }
     }
 
     #[test]

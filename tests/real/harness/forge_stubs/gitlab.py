@@ -69,6 +69,7 @@ class GitLab(Stub):
         self.ci: str | None = "merge request"
         # Only maintainers may push or merge to main.
         self.role = self.MAINTAINER
+        self.version = "18.1.1-ee"
         self._parents: dict[str, list[str]] = {}
         super().__init__(directory, object_format)
 
@@ -223,6 +224,9 @@ class GitLab(Stub):
                 expiry = self.token_expires_at and self.token_expires_at.astimezone(UTC).date().isoformat()
                 scopes = ["read_api" if self.is_read_only else "api"]
                 return 200, {"active": True, "revoked": False, "scopes": scopes, "expires_at": expiry}
+            # "Metadata API", and `API::Metadata`.
+            case "GET", ["version"]:
+                return 200, {"version": self.version, "revision": "c401a659d0c"}
             # "Users API", under "List users".
             case "GET", ["users"]:
                 return 200, [account("username", login) for login in ACCOUNTS if login == query["username"]]
