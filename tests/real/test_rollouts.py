@@ -305,7 +305,7 @@ def test_a_teardown_stops_at_a_failure_and_continues_after_a_retry(daemon, signa
     assert re.search(r"net +Pending \(held\)", signalbox("workspace", "list"))
 
     (scratch / "in-use").unlink()
-    signalbox(*suggested(stopped, "run retry"))
+    signalbox(*suggested(stopped, "change retry"))
     shown = signalbox("change", "show", "latest", "--follow", status=4)
     signalbox(*suggested(shown, "change confirm"), "--include", "db")
     signalbox("change", "show", "latest", "--follow")

@@ -299,7 +299,7 @@ def roll_out(team: Team) -> None:
 
 def fail_in_staging(team: Team) -> None:
     shown = team.ship(MIGRATION, db(2, "exit 1"), status=1)
-    assert suggested(shown, "run retry") == ["run", "retry", "staging-db"]
+    assert suggested(shown, "change retry")[2].startswith("chg-")
     team.await_status(MIGRATION, "staging-db", "failure", "The apply failed")
     team.await_status(MIGRATION, "prod-db", "pending", "an upstream run was not applied")
     assert re.search(r"prod-db \(behind\) +Pending \(held\)", team.signalbox("workspace", "list"))
