@@ -59,7 +59,7 @@ fn actions_sort_most_destructive_first() {
     );
     assert_eq!(
         review.counts.to_string(),
-        "1 to import, 4 to add, 1 to change, 3 to destroy, 2 to forget, 1 to move"
+        "1 to import, 5 to add, 1 to change, 3 to destroy, 3 to forget, 1 to move"
     );
     assert_eq!(review.count(&Action::Import), 1);
     let by = |address: &str| review.changes.iter().find(|change| change.address == address).unwrap();
