@@ -94,7 +94,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotFound`] if the change does not exist.
     pub async fn change(&self, id: &str, with_groups: bool) -> Result<ChangeReview, ClientError> {
-        let url = self.extension_url(["organizations", self.organization().await?, "changes", id]);
+        let url = self.change_url(id, &[]).await?;
         self.get_json(url, &[("groups", with_groups.to_string())]).await
     }
 
@@ -108,9 +108,15 @@ impl Client {
         filter: &Filter,
         with_groups: bool,
     ) -> Result<ChangeReview, ClientError> {
-        let url = self.extension_url(["organizations", self.organization().await?, "changes", id]);
+        let url = self.change_url(id, &[]).await?;
         let parts = [("groups", with_groups.to_string()), ("edits", true.to_string())];
         self.get_json(url, &[parts, filter.query()].concat()).await
+    }
+
+    /// The URL of a change, or of the path below it.
+    pub(crate) async fn change_url(&self, id: &str, below: &[&str]) -> Result<reqwest::Url, ClientError> {
+        let change = ["organizations", self.organization().await?, "changes", id];
+        Ok(self.extension_url(change.into_iter().chain(below.iter().copied())))
     }
 
     /// Fetches the warnings of a run's plan, and the edits that `filter` selects. Returns `None` if there is no plan.
@@ -145,14 +151,7 @@ impl Client {
         comment: Option<&str>,
         progress: impl Fn(usize),
     ) -> Result<Vec<DecisionResult>, ClientError> {
-        let url = self.extension_url([
-            "organizations",
-            self.organization().await?,
-            "changes",
-            id,
-            "actions",
-            decision.as_str(),
-        ]);
+        let url = self.change_url(id, &["actions", decision.as_str()]).await?;
         let mut results: Vec<DecisionResult> = Vec::new();
         // The daemon starts none of a request's runs while it discards them.
         let size =

@@ -8,11 +8,7 @@ use crate::{Client, ClientError, Run};
 impl Client {
     /// Whether the caller can retry, cancel or undo runs of a change.
     pub async fn remedies(&self, change: &str) -> Result<Remedies, ClientError> {
-        self.get_json(
-            self.extension_url(["organizations", self.organization().await?, "changes", change, "remedies"]),
-            &[],
-        )
-        .await
+        self.get_json(self.change_url(change, &["remedies"]).await?, &[]).await
     }
 
     /// Repeats failed runs within their changes, and returns a result for each. `runs` must be in the order of a review.
@@ -39,11 +35,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::Conflict`] if the change has only plan-only runs.
     pub async fn preview_undo(&self, change: &str) -> Result<Undo, ClientError> {
-        self.get_json(
-            self.extension_url(["organizations", self.organization().await?, "changes", change, "undo"]),
-            &[],
-        )
-        .await
+        self.get_json(self.change_url(change, &["undo"]).await?, &[]).await
     }
 
     /// Stops a change, and queues runs of the earlier code in these workspaces, or in all. Each waits for a confirmation.
@@ -51,14 +43,7 @@ impl Client {
     /// # Errors
     /// As [`Self::preview_undo`].
     pub async fn undo(&self, change: &str, workspaces: Option<Vec<String>>) -> Result<Undo, ClientError> {
-        let url = self.extension_url([
-            "organizations",
-            self.organization().await?,
-            "changes",
-            change,
-            "actions",
-            "undo",
-        ]);
+        let url = self.change_url(change, &["actions", "undo"]).await?;
         let mut request = UndoRequest::default();
         request.workspaces = workspaces;
         self.post_with_long_timeout(url, &request).await
@@ -78,14 +63,7 @@ impl Client {
         runs: &[&ChangeRun],
         comment: Option<&str>,
     ) -> Result<Vec<R>, ClientError> {
-        let url = self.extension_url([
-            "organizations",
-            self.organization().await?,
-            "changes",
-            change,
-            "actions",
-            action,
-        ]);
+        let url = self.change_url(change, &["actions", action]).await?;
         let mut results = Vec::new();
         for batch in runs.chunks(ChangeDecision::MAX_RUNS) {
             let body = ChangeDecision {
