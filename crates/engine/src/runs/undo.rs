@@ -145,12 +145,7 @@ impl Context {
         let filter = RunFilter {
             workspace: Some(workspace),
             states: Some(State::all().into_iter().filter(has_effect).collect()),
-            operations: Some(vec![
-                Operation::PlanAndApply,
-                Operation::SavePlan,
-                Operation::EmptyApply,
-                Operation::Destroy,
-            ]),
+            operations: Some(Operation::CHANGING.to_vec()),
             ..RunFilter::default()
         };
         let mut runs = Vec::new();

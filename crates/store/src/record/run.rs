@@ -377,6 +377,9 @@ pub enum Operation {
 }
 
 impl Operation {
+    /// Those whose apply can change the infrastructure.
+    pub const CHANGING: [Self; 4] = [Self::PlanAndApply, Self::SavePlan, Self::EmptyApply, Self::Destroy];
+
     /// All operations.
     pub const ALL: [Self; 6] = [
         Self::PlanOnly,

@@ -27,12 +27,7 @@ pub(crate) async fn last_applied(
     let filter = RunFilter {
         workspace: Some(workspace),
         states: Some(State::all().into_iter().filter(|state| may_have_applied(*state)).collect()),
-        operations: Some(vec![
-            Operation::PlanAndApply,
-            Operation::SavePlan,
-            Operation::EmptyApply,
-            Operation::Destroy,
-        ]),
+        operations: Some(Operation::CHANGING.to_vec()),
         ..RunFilter::default()
     };
     let mut runs = context.store().newest_runs(&filter, PageRequest::first(SEARCHED)).await?.items;
