@@ -36,11 +36,6 @@ impl Daemon {
         Self::start_with(command(home), config)
     }
 
-    /// Like [`Self::start`], with a different binary.
-    pub fn start_binary(binary: &Path, config: &Path, home: &Path) -> Self {
-        Self::start_with(with_environment(Command::new(binary), home), config)
-    }
-
     /// Like [`Self::start`], with extra environment variables.
     pub fn start_with_env(config: &Path, home: &Path, environment: &[(&str, &str)]) -> Self {
         let mut command = command(home);

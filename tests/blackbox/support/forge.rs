@@ -23,14 +23,20 @@ pub struct Forge {
 impl Forge {
     /// Starts a forge below `directory`, whose branch `main` has these files.
     pub fn start(directory: &Path, files: &[(&str, &str)]) -> Self {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-        listener.set_nonblocking(true).expect("a socket");
-        let address = format!("http://{}", listener.local_addr().expect("an address"));
-        let forge =
-            Self { root: directory.join("forge"), address, pulls: Arc::default(), statuses: Arc::default() };
+        let forge = Self::serve(directory, Vec::new());
         std::fs::create_dir_all(forge.repository()).expect("a directory");
         forge.git(&["init", "--quiet", "--initial-branch=main"]);
         forge.push(files);
+        forge
+    }
+
+    /// Serves the repository that is below `directory`, with these pull requests.
+    pub fn serve(directory: &Path, pulls: Vec<Value>) -> Self {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        listener.set_nonblocking(true).expect("a socket");
+        let address = format!("http://{}", listener.local_addr().expect("an address"));
+        let pulls = Arc::new(Mutex::new(pulls));
+        let forge = Self { root: directory.join("forge"), address, pulls, statuses: Arc::default() };
         let router = axum::Router::new().fallback(answer).with_state(forge.clone());
         // Tests block their own runtime while they wait for a command.
         std::thread::spawn(move || {
@@ -40,6 +46,11 @@ impl Forge {
                 .block_on(async { axum::serve(tokio::net::TcpListener::from_std(listener)?, router).await })
         });
         forge
+    }
+
+    /// `http://127.0.0.1:PORT`.
+    pub fn address(&self) -> &str {
+        &self.address
     }
 
     /// The `vcs` block that connects to it.

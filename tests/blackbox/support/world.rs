@@ -68,13 +68,13 @@ impl World {
 
     /// Starts a daemon on the same data.
     pub fn start_daemon(&mut self) {
-        assert!(self.daemon.is_none(), "the daemon runs already");
-        self.daemon = Some(Daemon::start(&self.config_file(), &self.home()));
+        self.start_daemon_with_env(&[]);
     }
 
-    /// Starts another release's daemon on the same data.
-    pub fn start_daemon_of(&mut self, binary: &Path) {
-        self.daemon = Some(Daemon::start_binary(binary, &self.config_file(), &self.home()));
+    /// Like [`Self::start_daemon`], with extra environment variables.
+    pub fn start_daemon_with_env(&mut self, environment: &[(&str, &str)]) {
+        assert!(self.daemon.is_none(), "the daemon runs already");
+        self.daemon = Some(Daemon::start_with_env(&self.config_file(), &self.home(), environment));
     }
 
     /// Stops the daemon gracefully and waits for it to exit.

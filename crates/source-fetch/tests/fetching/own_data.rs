@@ -12,7 +12,7 @@ use crate::common::{Fixture, Found, MAIN, fetch_ok};
 
 /// Two backups, and an archive of a data directory.
 const KEPT: [&[u8]; 3] = [
-    include_bytes!("../../../../tests/kept/0.1.0.tar.gz"),
+    include_bytes!("../../../../tests/kept/migration-6.tar.gz"),
     include_bytes!("../../../../tests/kept/migration-16.tar.gz"),
     include_bytes!("../../../../tests/kept/format-1.tar.gz"),
 ];

@@ -1,18 +1,18 @@
-//! Data directories and backups of earlier releases, from format 1 (commit 0b2d881) on.
+//! The data directory of format 1, and two backups from between formats.
 
 use std::process::Command;
 
 use client::{Run, RunFilter, Stage};
 use serde_json::Value;
 
-use crate::support::{Setup, World, auto_apply, run_with_config_ok, terraform};
+use crate::support::{Setup, World, run_with_config_ok, terraform};
 
 /// A data directory written by the format 1 binary, without its lock, reserve and log key.
 ///
 /// `net` has the applied runs `first` and `second`, each with a failed advisory policy, and the plan-only run
 /// `speculative`. In `waiting`, the run `waiting` needs confirmation and `behind` is pending. `locked` is locked, with
 /// the pending run `held`.
-const FORMAT_1: &[u8] = include_bytes!("../kept/format-1.tar.gz");
+const FORMAT_1: &[u8] = include_bytes!("../../kept/format-1.tar.gz");
 
 const CONFIGURATION: &str = r#"
 variable "n" { default = "two" }
@@ -94,7 +94,7 @@ async fn unfinished_format_1_runs_fail_safely() {
 /// `stranger` is in a team that has write access to the workspace `direct`, read access to the project of `inherited`, and none to
 /// `hidden`. `direct` has a sensitive variable, the tag `cdn` and the tag binding `env=prod`. The digests of the team's, the user's
 /// and the organization's tokens were replaced with those of `kept-team`, `kept-user` and `kept-organization`.
-const MIGRATION_16: &[u8] = include_bytes!("../kept/migration-16.tar.gz");
+const MIGRATION_16: &[u8] = include_bytes!("../../kept/migration-16.tar.gz");
 
 #[tokio::test]
 async fn old_backup_preserves_tokens_and_team_access() {
@@ -127,98 +127,31 @@ async fn old_backup_preserves_tokens_and_team_access() {
     assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
 }
 
-#[tokio::test]
-#[ignore = "needs the binary of format 2: run .ci/tests/upgrade"]
-async fn format_2_upgrades_live_and_rejects_downgrade() {
-    let old = std::path::PathBuf::from(std::env::var_os("SIGNALBOX_OLD").unwrap());
-    let setup = Setup::new();
-    let gate = setup.gate("apply");
-    let mut world =
-        setup.workspace("net", CONFIGURATION).workspace("slow", &terraform::gated_apply(&gate)).build();
-    world.start_daemon_of(&old);
-    let applied = world.auto_applies("net", "Applied").await;
-    let variables = vec![client::RunVariable { key: "n".into(), value: "\"three\"".into() }];
-    let waiting = world.queue_as("operator", "net", client::NewRun { variables, ..Default::default() }).await;
-    world.reaches(&waiting, "Needs Confirmation").await;
-    let pending = world.queue("net").await;
-    let applying = world.queue_as("operator", "slow", auto_apply()).await;
-    gate.reached().await;
+/// A backup whose last migration is 6. It has `net` (`terraform::SIMPLE`) applied as small and then large, a discarded run, and
+/// a state pushed to `pushed`.
+const MIGRATION_6: &[u8] = include_bytes!("../../kept/migration-6.tar.gz");
 
-    world.stop_daemon();
+#[tokio::test]
+async fn old_backup_preserves_runs_and_states() {
+    let large = terraform::SIMPLE.replace("\"small\"", "\"large\"");
+    let mut world = Setup::new().workspace("net", &large).workspace("pushed", &large).build();
+    let backup = world.path().join("kept.tar.gz");
+    std::fs::write(&backup, MIGRATION_6).unwrap();
+    run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
-    gate.open();
-    world.reaches(&applying, "Applied").await;
-    assert_eq!((gate.arrivals(), world.resources("slow").await.len()), (1, 2));
-    world.confirm(&waiting).await;
-    world.reaches(&waiting, "Applied").await;
-    assert_eq!(world.state("net").await.unwrap()["outputs"]["n"]["value"], "three");
-    world.reaches(&pending, "Needs Confirmation").await;
-    assert!(world.log(&applied, Stage::Apply).await.contains("1 added"));
+    let runs = world.client("owner").runs(&client::RunFilter::default(), 1, 20).await.unwrap().items;
+    let states: Vec<_> = runs.iter().map(|run| run.state_name().to_owned()).collect();
+    assert_eq!(states, ["Discarded", "Applied", "Applied"]);
+    assert_eq!(runs[1].variables[0].value.as_deref(), Some("\"large\""));
+    assert!(!world.database_contains("huge"), "the values of run variables have left the database");
+    assert!(world.log(&runs[1], client::Stage::Apply).await.contains("Apply complete!"));
+    let review = world.client("reader").review(&runs[1].id).await.unwrap().unwrap();
+    assert_eq!(review.counts.changes, 1);
+    assert!(world.events(&runs[2]).await.last().unwrap().description.contains("Applied"));
+    assert_eq!(world.resources("pushed").await, ["terraform_data.thing"]);
+    for workspace in ["net", "pushed"] {
+        let run = world.queue(workspace).await;
+        world.reaches(&run, "No Changes").await;
+    }
     assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
-
-    world.stop_daemon();
-    let refused = Command::new(old).args(["serve", "--config"]).arg(world.config_file()).output().unwrap();
-    let message = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && message.contains("newer"), "{message}");
-}
-
-/// Restores a backup from each earlier release. Each has `net` (`terraform::SIMPLE`) applied as small and then large, a
-/// discarded run, and a state pushed to `pushed`.
-#[tokio::test]
-async fn migrates_data_from_earlier_releases() {
-    // The fixtures are embedded because the test's user may not be able to read the repository.
-    const KEPT: [(&str, &[u8]); 1] = [("0.1.0", include_bytes!("../kept/0.1.0.tar.gz"))];
-    for (release, bytes) in KEPT {
-        let large = terraform::SIMPLE.replace("\"small\"", "\"large\"");
-        let mut world = Setup::new().workspace("net", &large).workspace("pushed", &large).build();
-        let backup = world.path().join("kept.tar.gz");
-        std::fs::write(&backup, bytes).unwrap();
-        run_with_config_ok(&world, &["restore", backup.to_str().unwrap()]);
-        world.start_daemon();
-        let runs = world.client("owner").runs(&client::RunFilter::default(), 1, 20).await.unwrap().items;
-        let states: Vec<_> = runs.iter().map(|run| run.state_name().to_owned()).collect();
-        assert_eq!(states, ["Discarded", "Applied", "Applied"], "{release}");
-        assert_eq!(runs[1].variables[0].value.as_deref(), Some("\"large\""));
-        assert!(!world.database_contains("huge"), "the values of run variables have left the database");
-        assert!(world.log(&runs[1], client::Stage::Apply).await.contains("Apply complete!"));
-        let review = world.client("reader").review(&runs[1].id).await.unwrap().unwrap();
-        assert_eq!(review.counts.changes, 1);
-        assert!(world.events(&runs[2]).await.last().unwrap().description.contains("Applied"));
-        assert_eq!(world.resources("pushed").await, ["terraform_data.thing"]);
-        for workspace in ["net", "pushed"] {
-            let run = world.queue(workspace).await;
-            world.reaches(&run, "No Changes").await;
-        }
-        assert!(run_with_config_ok(&world, &["doctor", "--deep"]).contains("all intact"));
-    }
-}
-
-/// Generates this release's backup fixture. Run `just keep-data` once per release, then list the file in the migration
-/// test.
-#[tokio::test]
-#[ignore = "it writes into tests/kept"]
-async fn generate_release_fixture() {
-    let world =
-        Setup::new().workspace("net", terraform::SIMPLE).workspace("pushed", terraform::SIMPLE).start();
-    let of_size = |size: &str, auto_apply| client::NewRun {
-        variables: vec![client::RunVariable { key: "size".into(), value: format!("{size:?}") }],
-        auto_apply: Some(auto_apply),
-        ..client::NewRun::default()
-    };
-    for size in ["small", "large"] {
-        let run = world.queue_as("operator", "net", of_size(size, true)).await;
-        world.reaches(&run, "Applied").await;
-    }
-    let run = world.queue_as("operator", "net", of_size("huge", false)).await;
-    let run = world.reaches(&run, "Needs Confirmation").await;
-    world.act("operator", &run, client::RunAction::Discard).await.unwrap();
-    let state = world.path().join("net.tfstate");
-    let pulled = world.cli("operator").args(["state", "pull", "net"]).output().unwrap();
-    std::fs::write(&state, pulled.stdout).unwrap();
-    let pushed = world.cli("operator").args(["state", "push", "pushed"]).arg(&state).status().unwrap();
-    assert!(pushed.success());
-    let kept = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/kept");
-    std::fs::create_dir_all(&kept).unwrap();
-    let file = kept.join(format!("{}.tar.gz", env!("CARGO_PKG_VERSION")));
-    run_with_config_ok(&world, &["backup", file.to_str().unwrap()]);
 }

@@ -1,0 +1,132 @@
+//! Unpacks an archive of `tests/real/keep_data.py`, and compares a daemon's answers with those of the release that wrote it.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::LazyLock;
+
+use client::Run;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::support::{Forge, Setup, World, binary, http, token};
+
+/// The version that made the archives' plans, because no other can apply them. It is installed unless `PATH` has it.
+static TERRAFORM: LazyLock<PathBuf> = LazyLock::new(|| {
+    let script = r#"if terraform version -json | grep -qF "\"$1\""; then command -v terraform; else "$0" terraform install "$1"; fi"#;
+    let mut find = Command::new("sh");
+    let output = find
+        .args(["-c", script])
+        .arg(binary())
+        .arg("1.11.4")
+        .env("CHECKPOINT_DISABLE", "1")
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().trim().into()
+});
+
+/// `answers.json`. Paths are below `/api/`.
+#[derive(Deserialize)]
+pub struct Answers {
+    /// The IDs of runs, by their part in the story.
+    pub runs: BTreeMap<String, String>,
+    /// The secrets of API tokens, by their holder.
+    pub tokens: BTreeMap<String, String>,
+    /// The stored facts in each document.
+    pub documents: BTreeMap<String, Value>,
+    /// The log of each plan and apply.
+    logs: BTreeMap<String, String>,
+}
+
+pub struct Kept {
+    pub world: World,
+    pub answers: Answers,
+    forge: Forge,
+}
+
+impl Kept {
+    pub fn unpack(archive: &[u8]) -> Self {
+        let world = Setup::new().build();
+        let file = world.path().join("kept.tar.gz");
+        std::fs::write(&file, archive).unwrap();
+        let mut unpack = Command::new("sh");
+        unpack.args(["-c", include_str!("../../kept/unpack.sh"), "unpack"]).arg(&*TERRAFORM);
+        assert!(
+            unpack.current_dir(world.path()).stdin(File::open(file).unwrap()).status().unwrap().success()
+        );
+        let read = |name: &str| std::fs::read_to_string(world.path().join(name)).unwrap();
+        let own = read("signalbox.hcl");
+        let server = own.split("organization =").next().unwrap();
+        std::fs::write(world.config_file(), format!("{server}{}", read("team.hcl"))).unwrap();
+        let forge = Forge::serve(world.path(), serde_json::from_str(&read("pulls.json")).unwrap());
+        let answers = serde_json::from_str(&read("answers.json")).unwrap();
+        Self { world, answers, forge }
+    }
+
+    /// The repository's URL has no port, so the forge is reached as a proxy.
+    pub fn start_daemon(&mut self) {
+        let path = format!("{}:{}", TERRAFORM.parent().unwrap().display(), std::env::var("PATH").unwrap());
+        let environment = [("PATH", &*path), ("http_proxy", self.forge.address()), ("no_proxy", "127.0.0.1")];
+        self.world.start_daemon_with_env(&environment);
+    }
+
+    /// The run with this part in the story, unless the format is too old for it.
+    pub async fn run(&self, part: &str) -> Option<Run> {
+        Some(self.world.client("owner").run(self.answers.runs.get(part)?).await.unwrap())
+    }
+
+    /// Whether the daemon accepts the API token of this holder.
+    pub async fn accepts(&self, holder: &str) -> bool {
+        let path = "v2/organizations/acme/workspaces/app";
+        match self.get(path, &self.answers.tokens[holder]).await.status().as_u16() {
+            200 => true,
+            401 => false,
+            status => panic!("{holder} got {status}"),
+        }
+    }
+
+    /// Compares every document and log, except those whose path has the ID of one of these runs.
+    pub async fn assert_answers(&self, except: &[Run]) {
+        // A run, its plan and its apply share what follows the prefix.
+        let is_compared = |path: &str| !except.iter().any(|run| path.contains(&run.id["run-".len()..]));
+        for (path, recorded) in self.answers.documents.iter().filter(|(path, _)| is_compared(path)) {
+            let found = self.document(path).await;
+            let is_same =
+                if path.ends_with("/download") { found == *recorded } else { has(&found, recorded) };
+            assert!(is_same, "{path} was\n{recorded}\nand is\n{found}");
+        }
+        for (path, recorded) in self.answers.logs.iter().filter(|(path, _)| is_compared(path)) {
+            let stage = self.document(path).await;
+            let url = stage["data"]["attributes"]["log-read-url"].as_str().unwrap();
+            let found = http().build().unwrap().get(url).send().await.unwrap().text().await.unwrap();
+            assert_eq!(found, *recorded, "{path}");
+        }
+    }
+
+    /// The audit log has a document on each line.
+    async fn document(&self, path: &str) -> Value {
+        let text = self.get(path, &token("owner")).await.error_for_status().unwrap().text().await.unwrap();
+        let parse = |text| serde_json::from_str::<Value>(text).unwrap();
+        if path.ends_with("audit-log") { text.lines().map(parse).collect() } else { parse(&text) }
+    }
+
+    async fn get(&self, path: &str, token: &str) -> reqwest::Response {
+        let url = format!("{}/api/{path}", self.world.daemon().address);
+        http().build().unwrap().get(url).bearer_auth(token).send().await.unwrap()
+    }
+}
+
+/// Whether `found` has every recorded member and element. It may have more.
+fn has(found: &Value, recorded: &Value) -> bool {
+    match (found, recorded) {
+        (Value::Object(_), Value::Object(members)) => {
+            members.iter().all(|(name, one)| has(&found[name], one))
+        }
+        (Value::Array(all), Value::Array(elements)) => {
+            elements.iter().all(|one| all.iter().any(|other| has(other, one)))
+        }
+        _ => found == recorded,
+    }
+}

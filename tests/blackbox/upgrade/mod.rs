@@ -1,0 +1,5 @@
+//! The data directories and backups of earlier releases. tests/kept/README.md describes them.
+
+mod earliest;
+mod kept;
+mod team;

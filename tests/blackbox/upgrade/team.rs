@@ -1,0 +1,170 @@
+//! A team continues its work on the data of each format from 2 on.
+
+use std::collections::BTreeSet;
+
+use client::RunAction;
+use serde_json::Value;
+
+use super::kept::Kept;
+use crate::support::{World, auto_apply, run_with_config_ok, token};
+
+/// The archives are embedded, because the test's user may be unable to read the repository.
+macro_rules! formats {
+    ($($module:ident: $number:literal,)*) => {$(
+        mod $module {
+            pub const ARCHIVE: &[u8] = include_bytes!(concat!("../../kept/format-", $number, ".tar.gz"));
+
+            #[tokio::test]
+            async fn data_directory_is_whole_and_its_plans_continue() {
+                Box::pin(super::continues($number, super::Kept::unpack(ARCHIVE))).await;
+            }
+
+            #[tokio::test]
+            async fn backup_is_whole_and_applies_nothing() {
+                Box::pin(super::restores($number, super::Kept::unpack(ARCHIVE))).await;
+            }
+        }
+    )*};
+}
+
+formats! {
+    format_2: 2,
+    format_3: 3,
+    format_4: 4,
+    format_5: 5,
+    format_6: 6,
+    format_7: 7,
+}
+
+async fn continues(format: u8, mut kept: Kept) {
+    assert!(run_with_config_ok(&kept.world, &["doctor", "--deep"]).contains("all intact"));
+    kept.start_daemon();
+    kept.world.kill_daemon();
+    kept.start_daemon();
+    let world = &kept.world;
+    cli(world, &["vcs", "sync"]);
+    kept.assert_answers(&[]).await;
+    assert_no_new_runs(&kept).await;
+    assert_access_and_holds(format, &kept).await;
+
+    let waiting = kept.run("waiting").await.unwrap();
+    world.act("ada", &waiting, RunAction::Apply).await.unwrap();
+    world.reaches(&waiting, "Applied").await;
+    assert_eq!(output(world, "waiting", "size").await, "large");
+    assert_eq!(output(world, "waiting", "password").await, "password-of-the-workspace");
+
+    if format >= 5 {
+        let approved = kept.run("approved").await.unwrap();
+        assert!(cli(world, &["--json", "run", "show", &approved.id]).contains("needs-approval"));
+        world.act("bob", &approved, RunAction::Apply).await.unwrap();
+        world.reaches(&approved, "Applied").await;
+        assert_eq!(output(world, "approved", "size").await, "large");
+
+        let frozen = kept.run("frozen").await.unwrap();
+        assert!(cli(world, &["run", "show", &frozen.id]).contains("Incident 42"));
+        assert_eq!(output(world, "frozen", "size").await, "small");
+        cli(world, &["freeze", "end"]);
+        world.reaches(&frozen, "Applied").await;
+        assert_eq!(output(world, "frozen", "size").await, "large");
+    }
+    if format >= 7 {
+        for name in ["repaired", "rolled-back"] {
+            let run = world.queue_as("ada", name, auto_apply()).await;
+            world.reaches(&run, "Needs Confirmation").await;
+            assert!(cli(world, &["run", "show", &run.id]).contains("resources may exist"), "{name}");
+        }
+        assert_eq!(kept.run("emptied").await.unwrap().state_name(), "Needs Confirmation");
+    }
+    assert_still_usable(format, world).await;
+
+    // A token ends with the configured token that it was made with, which formats up to 6 did not record.
+    let digest = store::Digest::of(token("ada").as_bytes()).to_string();
+    world.change_config(|config| config.replace(&digest, &"a".repeat(64))).await;
+    assert!(!kept.accepts("ada").await && kept.accepts("team").await);
+}
+
+/// Format 4 recorded no source for a workspace that had applied only pushes.
+#[tokio::test]
+async fn source_that_changes_with_the_upgrade_needs_confirmation() {
+    let mut kept = Kept::unpack(format_4::ARCHIVE);
+    let config = std::fs::read_to_string(kept.world.config_file()).unwrap();
+    let changed = config.replace("working_directory = \"pushed\"", "working_directory = \"paused\"");
+    std::fs::write(kept.world.config_file(), changed).unwrap();
+    kept.start_daemon();
+    let run = kept.world.queue_as("ada", "pushed", auto_apply()).await;
+    kept.world.reaches(&run, "Needs Confirmation").await;
+    let shown = cli(&kept.world, &["run", "show", &run.id]);
+    assert!(shown.contains("working_directory was \"pushed\" and is now \"paused\""), "{shown}");
+    assert_eq!(output(&kept.world, "pushed", "size").await, "medium");
+}
+
+async fn restores(format: u8, mut kept: Kept) {
+    std::fs::remove_dir_all(kept.world.data_dir()).unwrap();
+    let backup = kept.world.path().join("backup.tar.gz");
+    run_with_config_ok(&kept.world, &["restore", backup.to_str().unwrap()]);
+    kept.start_daemon();
+    let mut ended = Vec::new();
+    for part in ["waiting", "approved", "frozen", "emptied"] {
+        ended.extend(kept.run(part).await);
+    }
+    kept.assert_answers(&ended).await;
+    assert_access_and_holds(format, &kept).await;
+    for run in &ended {
+        let state = kept.world.ends(run).await.state_name().to_owned();
+        assert!(["Discarded", "Canceled"].contains(&state.as_str()), "{state}");
+    }
+    assert_eq!(output(&kept.world, "waiting", "size").await, "small");
+    assert_still_usable(format, &kept.world).await;
+}
+
+/// The upgrade must neither repeat a push nor plan the pull request again.
+async fn assert_no_new_runs(kept: &Kept) {
+    let path = "organizations/acme/runs?page[size]=100&filter[operation]=plan_only,plan_and_apply,refresh_only,destroy";
+    let listed = kept.world.api("owner", "GET", path, Value::Null).await.1;
+    let paths = listed["data"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|run| format!("v2/runs/{}", run["id"].as_str().unwrap()));
+    let is_run = |path: &&String| path.strip_prefix("v2/runs/").is_some_and(|id| !id.contains('/'));
+    let recorded = kept.answers.documents.keys().filter(is_run).cloned();
+    assert_eq!(BTreeSet::from_iter(paths), BTreeSet::from_iter(recorded));
+}
+
+async fn assert_access_and_holds(format: u8, kept: &Kept) {
+    assert!(kept.accepts("ada").await && kept.accepts("team").await);
+    assert!(!kept.accepts("sam").await, "the removed user has no access");
+    assert!(kept.world.workspace("locked").await.locked);
+    let list = cli(&kept.world, &["workspace", "list"]);
+    let paused = list.lines().filter(|line| line.contains("auto-apply paused by owner"));
+    let paused = Vec::from_iter(paused.filter_map(|line| line.split_whitespace().next()));
+    assert_eq!(
+        paused,
+        if format >= 7 { &["paused", "stopped", "undone"][..] } else { &["paused"] },
+        "{list}"
+    );
+    if format >= 7 {
+        assert_eq!(output(&kept.world, "undone", "size").await, "small");
+        assert_eq!(kept.world.resources("repaired").await, ["terraform_data.host"]);
+    }
+}
+
+/// A new plan agrees with the stored state, and the daemon finds no damage.
+async fn assert_still_usable(format: u8, world: &World) {
+    for name in ["app"].into_iter().chain((format >= 5).then_some("found-web-big")) {
+        let run = world.queue_as("ada", name, client::NewRun::default()).await;
+        world.reaches(&run, "No Changes").await;
+    }
+    assert!(!world.database_contains("password-of-a-run"));
+    assert!(run_with_config_ok(world, &["doctor", "--deep"]).contains("all intact"));
+}
+
+async fn output(world: &World, workspace: &str, name: &str) -> Value {
+    world.state(workspace).await.unwrap()["outputs"][name]["value"].take()
+}
+
+fn cli(world: &World, arguments: &[&str]) -> String {
+    let output = world.cli("owner").args(arguments).output().unwrap();
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
