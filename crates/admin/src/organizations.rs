@@ -38,7 +38,7 @@ impl Admin {
         let made = store.create_organization(new, project, owners, caller.name()).await;
         made.map_err(|error| map_name_conflict(error, "organization"))?;
         self.port().authz().reload().await?;
-        tracing::info!(target: "engine::manage::organizations", organization = name, by = caller.name(), "made");
+        tracing::info!(organization = name, by = caller.name(), "made");
         Ok(id)
     }
 

@@ -86,7 +86,7 @@ impl Admin {
         for old in before {
             self.delete_object::<Token>(old.id).await?;
         }
-        tracing::info!(target: "engine::manage::tokens", of = %made.data.who, by = caller.name(), "a token was created");
+        tracing::info!(of = %made.data.who, by = caller.name(), "a token was created");
         Ok((made, secret))
     }
 

@@ -69,7 +69,7 @@ impl Admin {
         if self.engine.authorizer().has_project_state_sharing() {
             self.port().authz().reload().await?;
         }
-        tracing::info!(target: "engine::manage::workspaces", workspace = %made.name, by = caller.name(), "made");
+        tracing::info!(workspace = %made.name, by = caller.name(), "made");
         Ok(made)
     }
 
@@ -186,7 +186,7 @@ impl Admin {
         }
         self.port().delete_workspaces(std::slice::from_ref(&workspace)).await?;
         self.port().recheck_file_workspaces().await;
-        tracing::info!(target: "engine::manage::workspaces", workspace = %workspace.name, by = caller.name(), "deleted");
+        tracing::info!(workspace = %workspace.name, by = caller.name(), "deleted");
         Ok(())
     }
 

@@ -24,7 +24,7 @@ impl Workdirs {
         let _taking = self.claiming.lock().await;
         let left = async_util::spawn_blocking(move || run_dir.release_workdir()).await;
         if let Ok(Err(error)) = left {
-            tracing::debug!(target: "runner::places", %error, "can't release the working directory of a finished run yet");
+            tracing::debug!(%error, "can't release the working directory of a finished run yet");
         }
     }
 

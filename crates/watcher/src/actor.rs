@@ -86,7 +86,7 @@ impl Actor for Automation {
             }
         };
         if let Err(error) = handled {
-            tracing::error!(target: "engine::automation::actor", %error, "cannot read which repositories are watched; retrying");
+            tracing::error!(%error, "cannot read which repositories are watched; retrying");
         }
         Ok(())
     }

@@ -84,7 +84,7 @@ pub(crate) async fn start_requested(context: &WatcherPort, registry: &Registry) 
             Ok(false) => store.track(vec![request.removed(id)]).await?,
             Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
             Err(why) => {
-                tracing::warn!(target: "engine::automation::drift", workspace = %workspace.name, %why, "cannot start a drift check");
+                tracing::warn!(workspace = %workspace.name, %why, "cannot start a drift check");
                 let before = store.tracked(id).await?.pop();
                 let unknown = Assessment::after(
                     before,

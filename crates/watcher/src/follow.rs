@@ -71,7 +71,7 @@ async fn fetch_loop(context: &WatcherPort, key: &str, live: &Live, permits: &Sem
         if live.refs() != before
             && let Err(error) = live.mirror.compact().await
         {
-            tracing::warn!(target: "engine::automation::follow", repository = repository.remote.name(), %error, "cannot compact the mirror");
+            tracing::warn!(repository = repository.remote.name(), %error, "cannot compact the mirror");
         }
         failures = if error.is_some() { failures + 1 } else { 0 };
         let pause = if error.is_some() {
@@ -303,8 +303,8 @@ async fn reached(time: Option<Instant>) {
 fn log(repository: &Repository, action: &str, error: Option<&str>) {
     let repository = repository.remote.name();
     if let Some(error) = error {
-        tracing::warn!(target: "engine::automation::follow", repository, error, "cannot {action}; retrying");
+        tracing::warn!(repository, error, "cannot {action}; retrying");
     } else {
-        tracing::info!(target: "engine::automation::follow", repository, "can {action} again");
+        tracing::info!(repository, "can {action} again");
     }
 }

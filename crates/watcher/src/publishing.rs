@@ -55,7 +55,7 @@ pub(crate) async fn publish(
     };
     let (name, version) = (&module.name, release.version.to_string());
     let stored = context.store().publish_module_version(name, version, content, context.now()).await?;
-    tracing::info!(target: "engine::automation::publishing", module = name, version = stored.name(), commit = stored.data.commit, "published");
+    tracing::info!(module = name, version = stored.name(), commit = stored.data.commit, "published");
     Ok(stored)
 }
 
@@ -85,7 +85,7 @@ pub(crate) async fn publish_all(
             if let Some(problem) = release.problem.filter(|_| !release.is_withdrawn) {
                 let warning = format!("module {} {}: {problem}", module.name, release.version);
                 if reported.insert(warning.clone()) {
-                    tracing::warn!(target: "engine::automation::publishing", "{warning}");
+                    tracing::warn!("{warning}");
                 }
             }
         }

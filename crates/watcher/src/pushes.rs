@@ -270,7 +270,7 @@ async fn queue_all(
             let mut stays = old.refuse(&why);
             stays.refused = tip.as_ref().map(|tip| tip.sha.clone());
             if stays != *old {
-                tracing::warn!(target: "engine::automation::pushes", workspace = %watch.name, why, "cannot queue the run of a push");
+                tracing::warn!(workspace = %watch.name, why, "cannot queue the run of a push");
                 let mut writes = vec![stays.saved(watch.workspace)];
                 writes.extend(tip.and_then(|tip| repository.report_refusal(watch, tip, context.now())));
                 context.store().track(writes).await?;

@@ -45,7 +45,7 @@ pub(crate) async fn schedule_loop(context: WatcherPort) {
             drift::start_requested(&context, &registry).await
         };
         if let Err(error) = tick.await {
-            tracing::error!(target: "engine::automation::schedules", %error, "cannot start scheduled runs; retrying");
+            tracing::error!(%error, "cannot start scheduled runs; retrying");
         }
     }
 }
@@ -173,6 +173,6 @@ async fn queue(
             Err(why) => why.to_string(),
         }
     };
-    tracing::warn!(target: "engine::automation::schedules", workspace = %workspace.name, schedule = fired.name, why, "skipped a scheduled run");
+    tracing::warn!(workspace = %workspace.name, schedule = fired.name, why, "skipped a scheduled run");
     context.store().track(vec![fired.saved(id)]).await.map(|()| has_run)
 }

@@ -34,7 +34,7 @@ impl Sweeper {
         for (_, key) in mirrors {
             let path = mirror_path(context.repositories().data_dir(), &key);
             if let Ok(Err(error)) = async_util::spawn_blocking(move || files::remove_tree(&path)).await {
-                tracing::warn!(target: "engine::automation::registry", %error, key, "cannot remove an unused mirror");
+                tracing::warn!(%error, key, "cannot remove an unused mirror");
             }
         }
         if records.is_empty() { Ok(()) } else { context.store().untrack(records).await }

@@ -70,7 +70,7 @@ type Oidc = CoreClient<
 
 /// Logs a provider error, and returns a generic message for the user.
 fn failed(error: &(dyn std::error::Error + 'static)) -> Problem {
-    tracing::warn!(target: "page::account", error = text::innermost(error), "single sign-on failed");
+    tracing::warn!(error = text::innermost(error), "single sign-on failed");
     let words = "The identity provider sent an unexpected response. See the daemon's log.";
     Problem::new(StatusCode::BAD_GATEWAY, words)
 }
@@ -176,7 +176,7 @@ pub(crate) async fn callback(
     let address = verified_address(email, email_verified, provider.trust_email)
         .map_err(|words| Problem::new(StatusCode::FORBIDDEN, words))?;
     if groups.is_none() {
-        tracing::warn!(target: "page::account", claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
+        tracing::warn!(claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
     }
     let until = Timestamp::now().checked_add(SESSION_TTL).unwrap_or(Timestamp::MAX);
     let account = Account {
@@ -186,7 +186,7 @@ pub(crate) async fn callback(
         groups: groups.unwrap_or_default(),
     };
     let token = site.accounts().sign_in(account, until).await.map_err(|error| {
-        tracing::error!(target: "page::account", %error, "cannot store a sign-in");
+        tracing::error!(%error, "cannot store a sign-in");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "The sign-in could not be stored. Try again.")
     })?;
     let token = token.map_err(|why| Problem::new(StatusCode::FORBIDDEN, explain(why, &address)))?;
@@ -255,7 +255,7 @@ async fn claims(
         Ok(userinfo) => Ok(claims.with_userinfo(Claims::read(&userinfo, groups_claim))),
         Err(error) if needs_userinfo => Err(failed(&*error)),
         Err(error) => {
-            tracing::warn!(target: "page::account", error = text::innermost(&*error), "cannot read userinfo; using only the ID token");
+            tracing::warn!(error = text::innermost(&*error), "cannot read userinfo; using only the ID token");
             Ok(claims)
         }
     }

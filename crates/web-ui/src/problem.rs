@@ -75,7 +75,7 @@ impl From<ClientError> for Problem {
 
 impl From<askama::Error> for Problem {
     fn from(error: askama::Error) -> Self {
-        tracing::error!(target: "page::problem", %error, "can't render a page");
+        tracing::error!(%error, "can't render a page");
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "This page cannot be shown. See the daemon's log.")
     }
 }

@@ -26,14 +26,14 @@ impl Disk {
         let free = match executor::space_left(&self.data_dir) {
             Ok(free) => free,
             Err(error) => {
-                tracing::warn!(target: "engine::context", %error, "can't read the free disk space");
+                tracing::warn!(%error, "can't read the free disk space");
                 return;
             }
         };
         let low = (free < min).then_some(LowSpace { free, required: min });
         let before = self.low.send_replace(low);
         if low.is_some() && before.is_none() {
-            tracing::warn!(target: "engine::context", free = %text::bytes(free), "disk space is low; no run starts until there is more");
+            tracing::warn!(free = %text::bytes(free), "disk space is low; no run starts until there is more");
         }
         if low.is_some() {
             checkouts::trim(&self.data_dir, Trim::All);

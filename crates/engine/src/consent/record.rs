@@ -168,6 +168,6 @@ impl Context {
 }
 
 fn report(run: &Run, event: Event) {
-    tracing::info!(target: "engine::runs::record", run = %run.id, state = %run.state, "{}", event.name());
+    tracing::info!(run = %run.id, state = %run.state, "{}", event.name());
     measure::recorded(run.state);
 }

@@ -31,7 +31,7 @@ impl Engine {
         sync::reload(&self.context.settings, &config).await?;
         prefetch_versions(&self.context);
         if let Err(error) = Box::pin(derived::prune(&self.context.settings)).await {
-            tracing::warn!(target: "engine::engine", %error, "cannot remove the records of deleted `discover` blocks; the next reload tries again");
+            tracing::warn!(%error, "cannot remove the records of deleted `discover` blocks; the next reload tries again");
         }
         Ok(())
     }

@@ -35,7 +35,11 @@ impl Repositories {
             match id {
                 Some(id) => users.entry(id).or_default().push(user.name.clone()),
                 None => {
-                    tracing::warn!(target: "engine::consent::contributors", user = user.name, login, "the forge has no such account; check `vcs_accounts`")
+                    tracing::warn!(
+                        user = user.name,
+                        login,
+                        "the forge has no such account; check `vcs_accounts`"
+                    )
                 }
             }
         }

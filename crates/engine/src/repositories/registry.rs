@@ -241,7 +241,7 @@ impl Builder<'_> {
                 }
                 Err(error) if error.is_transient() => return Err(error),
                 Err(error) => {
-                    tracing::error!(target: "engine::automation::registry", %error, client = %client.id, "cannot read an OAuth client")
+                    tracing::error!(%error, client = %client.id, "cannot read an OAuth client")
                 }
             }
         }
@@ -256,7 +256,7 @@ impl Builder<'_> {
                 self.registry.timetables.insert(workspace.id, Timetable { schedules: Vec::new(), drift });
             }
             if settings.vcs_repo.is_some() && self.add_api_watch(&workspace, &settings, &clients).is_none() {
-                tracing::error!(target: "engine::automation::registry", workspace = %workspace.name, "cannot watch the workspace's repository; set its vcs-repo again");
+                tracing::error!(workspace = %workspace.name, "cannot watch the workspace's repository; set its vcs-repo again");
                 self.registry.incomplete = true;
             }
         }

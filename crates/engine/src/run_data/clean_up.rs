@@ -34,7 +34,7 @@ pub(crate) async fn clean_up(unclean: &PendingCleanup, run_dir: RunDir, run: Run
         }
         Err(error) => {
             if unclean.runs().insert(run, logs).is_none() {
-                tracing::warn!(target: "engine::upkeep::clean_up", %run, %error, "can't remove all files of the run; retrying periodically");
+                tracing::warn!(%run, %error, "can't remove all files of the run; retrying periodically");
             }
         }
     }

@@ -82,7 +82,7 @@ pub(crate) async fn upgrade(store: &Store, data_dir: &Path) -> Result<(), store:
         store.rewrite_without_plaintext(run).await?;
     }
     if let Err(error) = store.erase_plaintext().await {
-        tracing::warn!(target: "engine::runs::run_variables", %error, "the database file may still contain old run variables; the next start tries again");
+        tracing::warn!(%error, "the database file may still contain old run variables; the next start tries again");
     }
     Ok(())
 }

@@ -102,7 +102,7 @@ pub(crate) async fn restore_all(store: &Store, data_dir: &Path) -> Result<(), st
                 }
                 // The run ends with an error when it needs the file.
                 Err(error) => {
-                    tracing::error!(target: "engine::runs::shared_files", %error, run = %run.id, "cannot restore the files of a run");
+                    tracing::error!(%error, run = %run.id, "cannot restore the files of a run");
                     Ok(())
                 }
                 Ok(()) => Ok(()),

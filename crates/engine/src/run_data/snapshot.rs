@@ -39,7 +39,7 @@ pub(crate) async fn make_durable(run_dir: RunDir) -> Result<(), store::Error> {
 pub(crate) async fn discard(run_dir: RunDir) {
     let removed = blocking(move || std::fs::remove_dir_all(run_dir.root())).await;
     if let Err(error) = removed {
-        tracing::warn!(target: "engine::workspaces::settings", %error, "the settings of a run that was not queued can't be removed");
+        tracing::warn!(%error, "the settings of a run that was not queued can't be removed");
     }
 }
 

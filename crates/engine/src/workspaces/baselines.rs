@@ -46,7 +46,7 @@ async fn complete_baseline(
         Ok(None) => Ok(()),
         Err(error) if error.is_transient() => Err(error),
         Err(error) => {
-            tracing::warn!(target: "engine::workspaces::source_changes", %error, workspace = %workspace.name, "cannot read the last settings");
+            tracing::warn!(%error, workspace = %workspace.name, "cannot read the last settings");
             Ok(())
         }
     }

@@ -98,10 +98,10 @@ impl Actor for FollowUp {
         }
         // Failures are retried at the next poll.
         if let Err(error) = state.read_journal().await {
-            tracing::error!(target: "engine::follow_up", %error, "can't process run triggers and notifications; trying again");
+            tracing::error!(%error, "can't process run triggers and notifications; trying again");
         }
         if let Err(error) = state.send_due(&myself).await {
-            tracing::error!(target: "engine::follow_up", %error, "can't read pending notifications; trying again");
+            tracing::error!(%error, "can't read pending notifications; trying again");
         }
         Ok(())
     }
@@ -145,7 +145,7 @@ impl FollowUpState {
                     Err(error) if error.is_transient() && !self.has_timed_out(entry) => return Err(error),
                     // One unreadable run must not block the rest of the journal.
                     Err(error) => {
-                        tracing::error!(target: "engine::follow_up", run = %entry.run, %error, "skipping the triggers and notifications of this run");
+                        tracing::error!(run = %entry.run, %error, "skipping the triggers and notifications of this run");
                     }
                 }
             }

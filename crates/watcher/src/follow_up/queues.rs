@@ -70,7 +70,7 @@ impl Queues {
             match context.store().blobs().read_secret(blob).await {
                 Ok(url) => drop(self.urls.insert(blob, SecretUrl(url))),
                 Err(error) => {
-                    tracing::error!(target: "engine::follow_up", %error, "can't read a notification's URL; trying again");
+                    tracing::error!(%error, "can't read a notification's URL; trying again");
                 }
             }
         }

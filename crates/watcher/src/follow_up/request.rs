@@ -97,7 +97,7 @@ impl Request {
         if !answer.successful {
             let (why, code, is_over) =
                 (&answer.body, answer.code, tried.iter().any(|one| one.due_at.is_none()));
-            tracing::warn!(target: "engine::follow_up", notification = %self.notification.id, ?code, %why, is_over, "a notification was not accepted");
+            tracing::warn!(notification = %self.notification.id, ?code, %why, is_over, "a notification was not accepted");
         }
         context.store().record_deliveries(tried).await?;
         Ok(answer.successful)
@@ -118,7 +118,7 @@ pub(super) async fn send_all(context: &WatcherPort, requests: Vec<Request>) -> O
             Ok(true) => {}
             Ok(false) => break,
             Err(error) => {
-                tracing::error!(target: "engine::follow_up", %error, "can't send a notification or record its delivery; it will be sent again");
+                tracing::error!(%error, "can't send a notification or record its delivery; it will be sent again");
                 outcome.paused_until = outcome.paused_until.max(context.now().checked_add(STORE_PAUSE).ok());
                 break;
             }

@@ -80,7 +80,7 @@ pub(super) async fn queue_or_warn(
         Ok(()) => {}
         Err(Refusal::Failed(error)) if error.is_transient() => return Err(error),
         Err(why) => {
-            tracing::warn!(target: "engine::follow_up::triggers", by = %by.id, workspace = %target.name, %why, "a run that was triggered can't be queued");
+            tracing::warn!(by = %by.id, workspace = %target.name, %why, "a run that was triggered can't be queued");
         }
     }
     Ok(())
