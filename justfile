@@ -89,9 +89,10 @@ screenshots *TESTS:
 pictures:
     .ci/tests/pictures
 
-# Upgrades running installations of earlier data formats, such as 6. Builds each of those releases once. Needs micromamba.
-test-upgrade *FORMATS:
-    .ci/tests/upgrade {{FORMATS}}
+# Upgrades running installations of the last release, which it builds once. Needs micromamba. Arguments go to pytest.
+[positional-arguments]
+test-upgrade *TESTS:
+    .ci/tests/upgrade "$@"
 
 # Tests with real engines, providers and a local AWS. Needs micromamba. Arguments go to pytest.
 [positional-arguments]
@@ -149,9 +150,12 @@ chaos KILLS="100" SEED="":
 histories COUNT="1000" SEED="1" FEATURES="":
     SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} SIGNALBOX_HISTORY_FEATURES={{FEATURES}} cargo test --workspace --test history random -- --nocapture
 
-# Saves this release's data for upgrade tests. Run it once per release.
-keep-data:
-    cargo test -p signalbox --test blackbox -- --ignored generate_release_fixture
+# Saves this release's data for upgrade tests, as data format NUMBER. Run it once per release. Needs micromamba.
+keep-data NUMBER:
+    mkdir -p target
+    .ci/tests/real-python keep_data.py >target/format-{{NUMBER}}.tar.gz
+    .ci/tests/real-python keep_data.py --postgres >target/format-{{NUMBER}}-postgres.tar.gz
+    mv --no-clobber target/format-{{NUMBER}}.tar.gz target/format-{{NUMBER}}-postgres.tar.gz tests/kept/
 
 # Runs every Sentinel test case below DIR, a folder of repositories, and compares mocks with what is derived.
 sentinel-corpus DIR *OPTIONS:

@@ -1,0 +1,139 @@
+"""Upgrades running installations of the last release. .ci/tests/upgrade builds it, and names this file."""
+
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from harness.agent import Machine
+from harness.daemon import Daemon, Run
+from harness.samples import FIRST, SIMPLE, gated, large_configuration, seen_by_apply
+from harness.schema_cache import assert_served
+from harness.tools import PACKED, filesystem_mirror
+from test_checkouts import hook
+from test_schema_cache import TOPIC, declare
+
+OLD = Path.home().parent / "released"
+
+
+def use_old(*accounts):
+    assert (OLD / "signalbox").exists()
+    for account in accounts:
+        account.env["PATH"] = f"{OLD}:{account.env['PATH']}"
+
+
+def use_new(account):
+    account.env["PATH"] = account.env["PATH"].replace(f"{OLD}:", "")
+
+
+def upgrade(daemon):
+    daemon.kill()
+    use_new(daemon)
+    daemon.serve()
+
+
+def start_runs(daemon, scratch):
+    """Returns a finished run, a waiting plan and a running apply."""
+    finished = daemon.apply("app")
+    waiting = daemon.run("app", "--var", "text=second").expect("Needs Confirmation")
+    applying = daemon.run("slow", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+    return finished, waiting, applying
+
+
+def finish_runs(daemon, scratch, finished, waiting, applying):
+    assert "Apply complete" in finished.log()
+    assert daemon.outputs("app") == FIRST
+    (scratch / "go").touch()
+    assert "last line" in applying.expect("Applied").log()
+    assert (scratch / "started").read_text() == "apply\n"
+    daemon.run("slow").expect("No Changes")
+    waiting.confirm().expect("Applied")
+    assert daemon.outputs("app") == {"text": "second"}
+
+
+@pytest.mark.parametrize("storage", ["daemon", "remote"], ids=["sqlite", "postgres"])
+def test_daemon_and_backup(request, storage, scratch, tmp_path):
+    daemon = request.getfixturevalue(storage)
+    use_old(daemon)
+    source = daemon.workspace("app", SIMPLE)
+    daemon.workspace("slow", gated(scratch))
+    daemon.start()
+    runs = start_runs(daemon, scratch)
+    daemon.admin("backup", tmp_path / "backup")
+    upgrade(daemon)
+    finish_runs(daemon, scratch, *runs)
+
+    restored = Daemon(tmp_path / "restored")
+    request.addfinalizer(restored.kill)
+    restored.workspace("app", source)
+    restored.admin("restore", tmp_path / "backup")
+    restored.start()
+    assert Run(restored, runs[0].id).log() == runs[0].log()
+    restored.run("app").expect("No Changes")
+
+    daemon.stop()
+    use_old(daemon)
+    assert "newer" in daemon.admin("serve", status=2).stderr
+
+
+def test_rolling_upgrade_with_an_older_agent(cluster, scratch):
+    use_old(cluster, *cluster.nodes, *cluster.machines)
+    cluster.workspace("app", SIMPLE)
+    cluster.workspace("slow", gated(scratch))
+    cluster.start()
+    runs = start_runs(cluster, scratch)
+    for node in (cluster.follower(), cluster.leader()):
+        node.stop()
+        cluster.leader(other_than=node)
+        use_new(node)
+        node.serve()
+    cluster.leader()
+    assert cluster.sql("SELECT count(*) FROM upgrades_due") == "0"
+    finish_runs(cluster, scratch, *runs)
+
+
+def test_waiting_plan_that_used_the_schema_cache_is_applied(daemon, moto):
+    use_old(daemon)
+    daemon.terraformrc(filesystem_mirror(PACKED))
+    declare(daemon, moto, "app", TOPIC)
+    daemon.start()
+    waiting = daemon.run("app").expect("Needs Confirmation")
+    assert_served(waiting)
+    planned = waiting.plan_json()
+    review = waiting.show()["review"]
+
+    upgrade(daemon)
+    assert waiting.plan_json() == planned
+    assert waiting.show()["review"] == review
+    assert moto.client("sns").list_topics()["Topics"] == []
+    assert_served(waiting.confirm().expect("Applied"))
+    assert len(moto.client("sns").list_topics()["Topics"]) == 1
+    assert_served(daemon.run("app").expect("No Changes"))
+
+
+def test_waiting_plan_of_a_large_configuration_is_applied(daemon, scratch):
+    use_old(daemon)
+    settings = {"working_directory": "app", "variables": {"copy": scratch / "app"}}
+    daemon.workspace("app", large_configuration(), **settings)
+    daemon.start()
+    run = daemon.run("app").expect("Needs Confirmation")
+    upgrade(daemon)
+    run.confirm().expect("Applied")
+    assert seen_by_apply(scratch / "app") == large_configuration()
+
+
+def test_large_configuration_passes_between_old_and_new_agents(daemon, scratch, tmp_path):
+    files = large_configuration()
+    settings = {"working_directory": "app", "variables": {"copy": scratch / "app"}, "agent_pool": "private"}
+    daemon.workspace("app", dict(files), hook("before_plan", "rm -f ../data/0/0.txt"), **settings)
+    del files["data/0/0.txt"]
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        daemon.start()
+        for planner, applier in ((use_new, use_old), (use_old, use_new)):
+            planner(machine)
+            machine.replace("planner")
+            run = daemon.run("app").expect("Needs Confirmation")
+            applier(machine)
+            machine.replace("applier")
+            run.confirm().expect("Applied")
+            assert seen_by_apply(scratch / "app") == files
