@@ -78,6 +78,7 @@ async fn migration_removes_plaintext_values_from_database() {
     world
         .restart_after_sql(&format!(
             "INSERT INTO runs_with_plaintext SELECT id FROM runs;
+             INSERT INTO upgrades_due VALUES (3);
              UPDATE runs SET plan = json_remove(plan, '$.\"plain-variables\"'),
                options = json_set(json_remove(options, '$.\"variable-names\"'), '$.variables', json('{stored}'))"
         ))

@@ -55,6 +55,7 @@ mod runs;
 mod stage;
 mod start;
 mod state;
+mod upgrade;
 mod upkeep;
 mod watcher_port;
 mod workspaces;

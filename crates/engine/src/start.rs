@@ -13,10 +13,9 @@ use crate::actors::Root;
 use crate::context::{Context, Parts};
 use crate::engine::Engine;
 use crate::reload::prefetch_versions;
-use crate::run_data::{run_variables, shared_files};
+use crate::run_data::shared_files;
 use crate::stage;
 use crate::upkeep::token_uses;
-use crate::workspaces::baselines::complete_baselines;
 use crate::workspaces::derived;
 use crate::workspaces::sync::SyncError;
 
@@ -72,8 +71,7 @@ impl Engine {
         derived::prune(&context.settings).await?;
         derived::finish_recovery(&context.settings).await?;
         shared_files::restore_all(&context.store, &context.data_dir).await?;
-        run_variables::upgrade(&context.store, &context.data_dir).await?;
-        complete_baselines(&context.settings).await?;
+        crate::upgrade::take_due_steps(&context).await?;
         prefetch_versions(&context);
         stage::recover_tokens(&context).await?;
         crate::identity::keys::load_keys(&context).await?;

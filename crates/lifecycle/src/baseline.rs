@@ -71,25 +71,7 @@ pub struct Basis {
 
 /// Policy sets by name or ID, each with the digest of its content if that is known.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredPolicySets")]
 pub struct PolicySets(pub BTreeMap<String, Option<String>>);
-
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum StoredPolicySets {
-    Digests(BTreeMap<String, Option<String>>),
-    /// Format 6 recorded no content.
-    Names(Vec<String>),
-}
-
-impl From<StoredPolicySets> for PolicySets {
-    fn from(stored: StoredPolicySets) -> Self {
-        Self(match stored {
-            StoredPolicySets::Digests(digests) => digests,
-            StoredPolicySets::Names(names) => names.into_iter().map(|name| (name, None)).collect(),
-        })
-    }
-}
 
 /// Why a plan may create duplicates or destroy the wrong resources. No such plan is auto-applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

@@ -6,7 +6,7 @@ use crate::consent::Decision;
 use crate::{Consent, RunCause, State, TaskStages};
 
 /// The properties of a run that affect its transitions, fixed when it is queued.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 pub struct Facts {
     /// What queued the run.
     pub cause: RunCause,
@@ -22,18 +22,22 @@ pub struct Facts {
     /// Whether a plan without changes may be applied, for example to upgrade the state format.
     pub allow_empty_apply: bool,
     /// Whether the configuration must first be fetched from a remote source, which may be slow.
+    #[serde(default)]
     pub fetches: bool,
     /// Whether the run specified no configuration and uses the workspace's latest upload.
+    #[serde(default)]
     pub reuses_upload: bool,
     /// Whether this is a saved plan, which bypasses the queue and holds the workspace only once confirmed.
+    #[serde(default)]
     pub save_plan: bool,
     /// The stages at which run tasks are called.
+    #[serde(default)]
     pub tasks: TaskStages,
     /// Whether the plan and apply execute on agents.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub on_agent: bool,
     /// The run's priority when waiting for a slot.
-    #[serde(skip_serializing_if = "Priority::is_interactive")]
+    #[serde(default, skip_serializing_if = "Priority::is_interactive")]
     pub priority: Priority,
 }
 
@@ -54,61 +58,6 @@ impl Priority {
     /// Whether a user queued the run.
     pub const fn is_interactive(&self) -> bool {
         matches!(self, Self::Interactive)
-    }
-}
-
-/// [`Facts`] in the database. Rows of formats 1 and 2 have two flags instead of `consent`, and rows up to format 4 have
-/// no cause.
-#[derive(Debug, Deserialize)]
-pub struct StoredFacts {
-    cause: Option<RunCause>,
-    plan_only: bool,
-    destroy: bool,
-    queued_with_apply_right: bool,
-    allow_empty_apply: bool,
-    consent: Option<Consent>,
-    #[serde(default)]
-    auto_apply: bool,
-    #[serde(default)]
-    auto_apply_asked: bool,
-    #[serde(default)]
-    fetches: bool,
-    #[serde(default)]
-    reuses_upload: bool,
-    #[serde(default)]
-    save_plan: bool,
-    #[serde(default)]
-    tasks: TaskStages,
-    #[serde(default)]
-    on_agent: bool,
-    #[serde(default)]
-    priority: Priority,
-}
-
-impl StoredFacts {
-    /// Converts the row. `derive_cause` is called only if it has no cause.
-    pub fn into_facts(self, derive_cause: impl FnOnce(Priority) -> RunCause) -> Facts {
-        let Self { plan_only, destroy, queued_with_apply_right, allow_empty_apply, .. } = self;
-        let Self { fetches, reuses_upload, save_plan, tasks, on_agent, priority, .. } = self;
-        let consent = self.consent.unwrap_or(match (self.auto_apply, self.auto_apply_asked) {
-            (false, _) => Consent::None,
-            (true, true) => Consent::Creator,
-            (true, false) => Consent::WorkspaceSetting,
-        });
-        Facts {
-            cause: self.cause.unwrap_or_else(|| derive_cause(priority)),
-            plan_only,
-            destroy,
-            consent,
-            queued_with_apply_right,
-            allow_empty_apply,
-            fetches,
-            reuses_upload,
-            save_plan,
-            tasks,
-            on_agent,
-            priority,
-        }
     }
 }
 

@@ -85,7 +85,7 @@ pub use cause::RunCause;
 pub use command_options::CommandOptions;
 pub use consent::Consent;
 pub use event::{ApplyOutcome, Event, PlanOutcome, PolicyOutcome};
-pub use facts::{Facts, Priority, StoredFacts};
+pub use facts::{Facts, Priority};
 pub use plan_options::{Contradiction, PlanOptions, RunVariable};
 pub use progress::Progress;
 pub use stage_error::StageError;

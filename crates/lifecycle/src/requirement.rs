@@ -63,7 +63,7 @@ impl Author {
 
 /// The contributions that a plan puts into effect. Stored as JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredContributions", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub struct Contributions {
     /// The authors of each.
     pub all: Vec<Authors>,
@@ -75,26 +75,6 @@ impl Contributions {
     /// Whether every author is known, so that another lookup would add nothing.
     pub fn is_complete(&self) -> bool {
         !self.is_provisional && self.all.iter().all(|authors| authors.unknown.is_none())
-    }
-}
-
-#[derive(Deserialize)]
-#[serde(untagged, rename_all_fields = "kebab-case")]
-enum StoredContributions {
-    Each {
-        all: Vec<Authors>,
-        is_provisional: bool,
-    },
-    /// Format 5 pooled all authors.
-    Pooled(Authors),
-}
-
-impl From<StoredContributions> for Contributions {
-    fn from(stored: StoredContributions) -> Self {
-        match stored {
-            StoredContributions::Each { all, is_provisional } => Self { all, is_provisional },
-            StoredContributions::Pooled(authors) => Self { all: vec![authors], is_provisional: true },
-        }
     }
 }
 

@@ -17,7 +17,7 @@ use crate::db::{Db, sqlite};
 use crate::record::Workspace;
 use crate::sql::references::References;
 use crate::storage::{Inspected, Storage};
-use crate::{Digest, Error, sql, wal};
+use crate::{Digest, Error, sql, upgrade, wal};
 
 /// A missing or damaged record or blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,7 +113,7 @@ pub async fn held_or_orphaned(storage: &Storage) -> Result<Vec<Workspace>, Error
     read_records(storage, sql::workspaces::held_or_orphaned).await
 }
 
-/// A database that has not been migrated yet has none of these records.
+/// A database that has not been upgraded yet has none of these records.
 async fn read_records<T>(
     storage: &Storage,
     read: impl AsyncFnOnce(&mut Db) -> Result<Vec<T>, Error>,
@@ -125,7 +125,8 @@ async fn read_records<T>(
     let mut db = sqlite::open_for_inspection(&database).await?;
     let is_migrated = sqlite::is_migrated(&mut db, &database).await?;
     let mut db = Db::Sqlite(db);
-    let found = if is_migrated { read(&mut db).await? } else { Vec::new() };
+    let is_current = is_migrated && upgrade::are_rows_current(&mut db).await?;
+    let found = if is_current { read(&mut db).await? } else { Vec::new() };
     db.close().await?;
     Ok(found)
 }
@@ -152,7 +153,8 @@ impl Findings {
         let (mut db, problems) = open_checked(database, deep).await?;
         let is_migrated = sqlite::is_migrated(&mut db, database).await?;
         let mut db = Db::Sqlite(db);
-        let findings = Self::of(&mut db, problems, deep && is_migrated).await?;
+        let is_current = is_migrated && upgrade::are_rows_current(&mut db).await?;
+        let findings = Self::of(&mut db, problems, deep && is_current).await?;
         db.close().await?;
         Ok(findings)
     }

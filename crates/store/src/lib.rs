@@ -61,6 +61,7 @@ mod succession;
 mod sweep_lock;
 mod sync;
 mod transition;
+mod upgrade;
 mod wal;
 mod writer;
 
@@ -120,3 +121,4 @@ pub use storage::{
 pub use store::{Expired, FREEZES, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
 pub use sync::{FileWorkspaces, SyncReport, WorkspaceBlock};
+pub use upgrade::UpgradeStep;

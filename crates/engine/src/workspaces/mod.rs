@@ -1,6 +1,5 @@
 //! The running configuration, and the settings of workspaces from the config file or the API.
 
-pub(crate) mod baselines;
 pub(crate) mod declare;
 pub(crate) mod derived;
 pub(crate) mod fingerprints;

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// The SQLite migrations, in order. Never edit a released one.
-pub(super) const SQLITE: [Step; 31] = [
+pub(super) const SQLITE: [Step; 32] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -44,6 +44,7 @@ pub(super) const SQLITE: [Step; 31] = [
     (29, "pauses", include_str!("../../migrations/0029_pauses.sql")),
     (30, "people", include_str!("../../migrations/0030_people.sql")),
     (31, "delivery events", include_str!("../../migrations/0031_delivery_events.sql")),
+    (32, "upgrades", include_str!("../../migrations/0032_upgrades.sql")),
 ];
 
 /// Returns the latest schema version that this release supports.
@@ -53,7 +54,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 14] = [
+pub(super) const POSTGRES: [Step; 15] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -68,6 +69,7 @@ pub(super) const POSTGRES: [Step; 14] = [
     (29, "pauses", include_str!("../../migrations/postgres/0029_pauses.sql")),
     (30, "people", include_str!("../../migrations/postgres/0030_people.sql")),
     (31, "delivery events", include_str!("../../migrations/postgres/0031_delivery_events.sql")),
+    (32, "upgrades", include_str!("../../migrations/postgres/0032_upgrades.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

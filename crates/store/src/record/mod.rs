@@ -72,11 +72,11 @@ pub use relations::StoredRelations;
 pub use reserved_tag_key::ReservedTagKey;
 pub use resource_change::{ChangeSource, ResourceChange, ResourceEvent, UnindexedChanges};
 pub use resources::Resources;
+pub(crate) use run::entry;
 pub use run::{
     BY_UPLOAD, Cancel, ChosenPool, DRIFT_CHECK, FAILED_HOOK, Operation, Repeated, Run, RunOptions, SCHEDULE,
     STATE_REPAIR, TriggeredBy, Waiting,
 };
-pub(crate) use run::{derive_cause, entry};
 pub use run_filter::RunFilter;
 pub use run_results::{PlanSummary, PolicyCheckRecord, PolicyCounts};
 pub use run_task::{RunTask, TaskResult, TaskStageRecord, TaskStatus, WorkspaceTask};

@@ -16,11 +16,11 @@ use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::state_edit::StateEdit;
 use lifecycle::turns::Lane;
 use lifecycle::undo::Undone;
-use lifecycle::{Facts, PlanOptions, Priority, RunCause, RunVariable, Stage, State, queue};
+use lifecycle::{Facts, PlanOptions, RunCause, RunVariable, Stage, State, queue};
 use serde::{Deserialize, Serialize};
 
 use super::run_results::{PlanSummary, PolicyCheckRecord};
-use super::vcs::{Cause, PinnedCommit};
+use super::vcs::PinnedCommit;
 use crate::Digest;
 
 /// The [`Run::source`] of a drift check.
@@ -109,19 +109,6 @@ pub(crate) const fn entry(
         priority: facts.priority,
         is_ordered: !facts.bypasses_queue(state) && facts.cause.is_ordered(),
         lane,
-    }
-}
-
-/// The cause of a run that an earlier release stored without one.
-pub(crate) fn derive_cause(source: &str, priority: Priority, options: &RunOptions) -> RunCause {
-    match options.commit.as_ref().map(|commit| &commit.cause) {
-        _ if source == DRIFT_CHECK => RunCause::DriftCheck,
-        _ if source == SCHEDULE => RunCause::Schedule,
-        _ if options.triggered_by.is_some() => RunCause::Trigger,
-        Some(Cause::Push { .. }) => RunCause::Push,
-        Some(Cause::PullRequest(_)) => RunCause::PullRequest,
-        _ if options.change.is_some() && !priority.is_interactive() => RunCause::Command,
-        _ => RunCause::User,
     }
 }
 

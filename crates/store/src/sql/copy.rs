@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// The tables to copy, in foreign key order.
-const TABLES: [&str; 25] = [
+const TABLES: [&str; 26] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -33,6 +33,7 @@ const TABLES: [&str; 25] = [
     "inventories",
     "archive_parts",
     "resource_changes",
+    "upgrades_due",
 ];
 
 /// The tables with an auto-incrementing `seq`.

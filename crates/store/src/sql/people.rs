@@ -38,6 +38,12 @@ impl Tracked for Relabeling {
     const AFFECTS_CONSENT: bool = false;
 }
 
+/// Lets final runs and the journal change, or protects them again. Both must happen in one transaction.
+pub(crate) async fn permit_rewrites(db: &mut Db, are_permitted: bool) -> Result<(), Error> {
+    let write = if are_permitted { Relabeling.saved(ACCOUNTS) } else { Relabeling.removed(ACCOUNTS) };
+    tracked::write(db, &[write]).await
+}
+
 pub(crate) async fn all(db: &mut Db) -> Result<Vec<Person>, Error> {
     let select = query("SELECT name, data FROM tracked WHERE kind = $1 ORDER BY name").bind(Person::KIND);
     let rows: Vec<(String, String)> = select.all(db).await?;
@@ -93,7 +99,7 @@ pub(crate) async fn relabel(db: &mut Db, name: &str, removed_at: Timestamp) -> R
         0 => format!("{day})"),
         earlier => format!("{day}, no. {})", earlier + 1),
     };
-    tracked::write(db, &[Relabeling.saved(ACCOUNTS)]).await?;
+    permit_rewrites(db, true).await?;
     relabel_runs(db, name, &label).await?;
     for (table, column) in NAME_COLUMNS {
         let update = Statement::new(format!("UPDATE {table} SET {column} = $2 WHERE {column} = $1"));
@@ -103,7 +109,8 @@ pub(crate) async fn relabel(db: &mut Db, name: &str, removed_at: Timestamp) -> R
     relabel_objects::<PolicySetVersion>(db, name, &label, |version| &mut version.announced_by).await?;
     let last_entry = query("SELECT coalesce(max(seq), 0) FROM audit_log").one(db).await?;
     let namesake = Namesake { name: name.to_owned(), label: label.clone(), last_entry };
-    tracked::write(db, &[Relabeling.removed(ACCOUNTS), namesake.saved(ACCOUNTS)]).await?;
+    tracked::write(db, &[namesake.saved(ACCOUNTS)]).await?;
+    permit_rewrites(db, false).await?;
     Ok(label)
 }
 

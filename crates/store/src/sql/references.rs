@@ -15,8 +15,8 @@ use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
     AgentPool, Comment, DeletedPlanExport, FileInventory, Lock, Membership, Module, ModuleVersion,
-    Notification, OAuthClient, ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion,
-    Project, ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, StampKey, TaskResult,
+    Notification, OAuthClient, ObjectData, Organization, Policy, PolicySet, PolicySetVersion, Project,
+    ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, StampKey, TaskResult,
     TaskStageRecord, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet, VariableValue,
     WorkspaceTask,
 };
@@ -24,6 +24,17 @@ use crate::{Digest, Error};
 
 /// Precedes the digest of a state file that the engine saved without creating a state version.
 const SAVED_STATE: &str = " as blob ";
+
+/// The blobs that a [`PlanSummary`](crate::PlanSummary) requires. Its other members may await an upgrade step.
+#[derive(serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct PlanFiles {
+    plan_digest: Digest,
+    plan_json: Option<Digest>,
+    masked_plan_json: Option<Digest>,
+    provider_schemas: Option<Digest>,
+    plain_variables: Option<Digest>,
+}
 
 /// The references of a database.
 #[derive(Debug, Default)]
@@ -178,7 +189,7 @@ impl References {
     }
 
     fn run(&mut self, row: &Row) -> Result<(), Error> {
-        if let Some(plan) = json::<PlanSummary>(row, "plan")? {
+        if let Some(plan) = json::<PlanFiles>(row, "plan")? {
             self.require(row, "plan", [plan.plan_digest]);
             self.require(row, "JSON plan", plan.plan_json.into_iter().chain(plan.masked_plan_json));
             self.require(row, "provider schemas", plan.provider_schemas);

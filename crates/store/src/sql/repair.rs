@@ -31,7 +31,7 @@ pub(crate) async fn repair(db: &mut Db, run: RunId, now: Timestamp) -> Result<()
         let state = last_state(db, run).await?;
         given_up.push(("state", Some(state.as_str().to_owned())));
     }
-    if record.json::<lifecycle::StoredFacts>("facts").is_err() {
+    if record.json::<Facts>("facts").is_err() {
         let operation = record.get::<&str>("operation")?;
         let facts = Facts {
             plan_only: record.get("plan_only")?,

@@ -5,14 +5,14 @@ use std::collections::HashSet;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::retention::{RetainedItem, Retention, RetentionLimit, expired};
-use lifecycle::{Stage, State};
+use lifecycle::{Facts, Stage, State};
 
 use super::configurations::CURRENT;
 use super::read::{Record, time};
 use super::{push_in, readable, runs};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{Run, RunOptions};
+use crate::record::Run;
 
 /// How many drift checks of a workspace are kept.
 const DRIFT_CHECKS: usize = 20;
@@ -36,7 +36,7 @@ pub(crate) async fn expired_runs(
 ) -> Result<Vec<RunId>, Error> {
     // Retain the current run, and the run that created the current state.
     let select = format!(
-        "SELECT r.id, r.source, r.facts, r.state_changed_at AS at, r.final = 1 AND ({DELETED} \
+        "SELECT r.id, r.facts, r.state_changed_at AS at, r.final = 1 AND ({DELETED} \
            OR r.id IS DISTINCT FROM (SELECT current_run FROM workspaces WHERE id = $1) \
            AND r.id IS DISTINCT FROM (SELECT run FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT 1)) AS may_go \
          FROM runs r WHERE r.workspace = $1 ORDER BY r.seq DESC",
@@ -44,7 +44,7 @@ pub(crate) async fn expired_runs(
     let rows = Statement::new(select).bind(workspace.to_string()).fetch_all(db).await?;
     // Drift checks are counted separately, so that they never displace other runs.
     let is_check = |row: &Row| {
-        let facts = Record::new(row).and_then(|record| runs::read_facts(&record, RunOptions::default));
+        let facts = Record::new(row).and_then(|record| record.json::<Facts>("facts"));
         facts.is_ok_and(|facts| facts.cause.is_assessment())
     };
     let (checks, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_check);

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::readiness::Stall;
 use lifecycle::turns::Lane;
-use lifecycle::{Facts, PolicyOutcome, State, StoredFacts, queue};
+use lifecycle::{Facts, PolicyOutcome, State, queue};
 
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
@@ -13,10 +13,7 @@ use super::visibility::push_visible;
 use super::{all, push_in, readable};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
-use crate::record::{
-    Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, RunOptions, Slice, Waiting,
-    derive_cause, entry,
-};
+use crate::record::{Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry};
 
 pub(super) fn read(row: &Row) -> Result<Run, Error> {
     let record = Record::new(row)?;
@@ -26,7 +23,7 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         seq: record.get("seq")?,
         version: record.get("version")?,
         state: record.parse("state")?,
-        facts: read_facts(&record, || record.json("options").unwrap_or_default())?,
+        facts: record.json("facts")?,
         options: record.json("options")?,
         source: record.get("source")?,
         created_by: record.get("created_by")?,
@@ -44,12 +41,6 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         damaged: record.get("damaged")?,
         stall: record.json_some("stall").unwrap_or_default(),
     })
-}
-
-/// Reads the `facts` and `source` columns. `options` is called only for a run of an earlier release.
-pub(super) fn read_facts(record: &Record<'_>, options: impl FnOnce() -> RunOptions) -> Result<Facts, Error> {
-    let (stored, source): (StoredFacts, &str) = (record.json("facts")?, record.get("source")?);
-    Ok(stored.into_facts(|priority| derive_cause(source, priority, &options())))
 }
 
 pub(super) fn read_policy(record: &Record<'_>) -> Result<Option<PolicyCheckRecord>, Error> {
@@ -74,7 +65,7 @@ const fn policy_outcome(outcome: PolicyOutcome) -> &'static str {
 
 fn read_entry(row: &Row) -> Result<queue::Entry, Error> {
     let record = Record::new(row)?;
-    let facts = read_facts(&record, || record.json("options").unwrap_or_default())?;
+    let facts: Facts = record.json("facts")?;
     let fetched = record.get::<Option<&str>>("configuration_version")?.is_some();
     let change = record.parse_some("change_id").unwrap_or_default();
     let lane = Lane::of(change, record.get("created_by").unwrap_or_default(), facts.priority);
@@ -88,7 +79,7 @@ pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
 
 pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
     let rows = query(
-        "SELECT id, state, facts, source, options, configuration_version, change_id, created_by \
+        "SELECT id, state, facts, configuration_version, change_id, created_by \
          FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq",
     )
     .bind(workspace.to_string())
@@ -122,7 +113,7 @@ pub(crate) async fn unfinished_in(db: &mut Db, workspaces: &[WorkspaceId]) -> Re
 /// Returns the queue entries of the unfinished runs of these workspaces, or of all.
 pub(crate) async fn waiting(db: &mut Db, workspaces: Option<&[WorkspaceId]>) -> Result<Vec<Waiting>, Error> {
     let mut select = Statement::new(
-        "SELECT seq, id, workspace, state, facts, source, options, configuration_version, change_id, created_by \
+        "SELECT seq, id, workspace, state, facts, configuration_version, change_id, created_by \
          FROM runs WHERE final = 0",
     );
     if let Some(workspaces) = workspaces {

@@ -12,7 +12,7 @@ use super::open::Server;
 use crate::bucket::Bucket;
 use crate::data_dir::DATABASE;
 use crate::db::{Db, migrations, sqlite};
-use crate::{Error, ReencryptStats};
+use crate::{Error, ReencryptStats, upgrade};
 
 /// The external database and bucket in use, if any.
 pub(crate) struct Inspected {
@@ -39,7 +39,7 @@ impl Storage {
         if migration > migrations::newest_migration() {
             return Err(Error::NewerRelease { path: "database_url".into(), migration });
         }
-        if migration < migrations::newest_migration() {
+        if migration < migrations::newest_migration() || !upgrade::are_rows_current(&mut db).await? {
             let reason = "the database has the schema of an earlier release: use that release, or start the daemon first";
             return Err(Error::Refused(reason.to_owned()));
         }

@@ -14,7 +14,6 @@ mod modules;
 mod objects;
 mod pauses;
 mod people;
-mod plaintext;
 mod recovery;
 mod resource_changes;
 mod retention;
@@ -25,6 +24,7 @@ mod state_bindings;
 mod states;
 mod survey;
 mod tracked;
+mod upgrade;
 mod variables;
 mod workspaces;
 
@@ -127,7 +127,7 @@ impl Store {
     /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] if they are unusable or the data is elsewhere;
     /// [`Error::LostApply`] if the database was rolled back.
     pub async fn open_storage(storage: &Storage) -> Result<Self, Error> {
-        Self::new(Box::pin(storage::open(storage)).await?).unless_rolled_back().await
+        Self::new(Box::pin(storage::open(storage)).await?).await?.unless_rolled_back().await
     }
 
     /// Opens the storage of a cluster. The previous leader can no longer write.
@@ -135,7 +135,7 @@ impl Store {
     /// # Errors
     /// As [`open_storage`](Self::open_storage).
     pub async fn open_as_leader(candidate: Candidate) -> Result<Self, Error> {
-        Self::new(Box::pin(storage::open_as_leader(candidate)).await?).unless_rolled_back().await
+        Self::new(Box::pin(storage::open_as_leader(candidate)).await?).await?.unless_rolled_back().await
     }
 
     /// Opens a database that belongs to another data directory, or that has lost changes. Its previous daemon can
@@ -145,12 +145,12 @@ impl Store {
     /// As [`open_storage`](Self::open_storage).
     pub async fn adopt(storage: &Storage) -> Result<(Self, Adoption), Error> {
         let (adoption, opened) = Box::pin(Adoption::begin(storage)).await?;
-        Ok((Self::new(opened), adoption))
+        Ok((Self::new(opened).await?, adoption))
     }
 
-    fn new(
+    async fn new(
         Opened { data_dir, primary, connection, readers, blobs, has_unencrypted: in_clear, lease }: Opened,
-    ) -> Self {
+    ) -> Result<Self, Error> {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
         let disk = DiskProbe::new(data_dir.path());
         let (changes, _) = broadcast::channel(CHANGES_CAPACITY);
@@ -176,7 +176,12 @@ impl Store {
             may_have_plaintext: in_clear,
             lease,
         };
-        Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() }
+        let store = Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() };
+        if let Err(error) = Box::pin(store.upgrade_rows()).await {
+            store.close().await;
+            return Err(error);
+        }
+        Ok(store)
     }
 
     /// Resolves when this store may no longer write to its database. The daemon must then stop.

@@ -1,13 +1,32 @@
-//! Erases run variables that earlier releases stored in the database.
+//! Takes the [upgrade steps](crate::upgrade) that are due, and serves those of the engine.
 
 use lifecycle::id::RunId;
 
 use super::Store;
 use crate::consent_inputs::Lapses;
 use crate::record::Run;
+use crate::upgrade::{self, UpgradeStep};
 use crate::{Error, sql};
 
 impl Store {
+    /// Converts the rows of an earlier release, all or none.
+    pub(super) async fn upgrade_rows(&self) -> Result<(), Error> {
+        if upgrade::are_rows_current(&mut self.reader().await?).await? {
+            return Ok(());
+        }
+        self.write_unaudited(Lapses::Nowhere, |tx| Box::pin(upgrade::convert_rows(tx.sql()))).await
+    }
+
+    /// Whether the data still needs this step.
+    pub async fn is_upgrade_due(&self, step: UpgradeStep) -> Result<bool, Error> {
+        upgrade::is_due(&mut self.reader().await?, step).await
+    }
+
+    /// Records that the step is done, so that it never runs again.
+    pub async fn finish_upgrade(&self, step: UpgradeStep) -> Result<(), Error> {
+        self.write(Lapses::Nowhere, move |tx| Box::pin(upgrade::finish(tx.sql(), step))).await
+    }
+
     /// The runs that an earlier release stored with the values of their variables.
     pub async fn runs_with_plaintext(&self) -> Result<Vec<RunId>, Error> {
         sql::plaintext::runs(&mut self.reader().await?).await

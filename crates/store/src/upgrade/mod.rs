@@ -1,0 +1,99 @@
+//! Converts the records of earlier releases, in numbered steps that each run once. Readers know only the current form.
+//!
+//! A migration makes a step due, with a row in `upgrades_due`. That also keeps earlier releases from opening what the step
+//! writes. The store takes the steps that need only its rows whenever it opens. `engine::upgrade` takes those that need a run's
+//! files or the config file.
+
+mod run_facts;
+mod run_plans;
+
+use serde_json::Value;
+
+use crate::Error;
+use crate::db::{Db, Statement, query};
+use crate::sql::people::permit_rewrites;
+
+/// A conversion. Its number is stored, so it never changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UpgradeStep {
+    /// Gives each run a cause and a consent.
+    RunFacts = 1,
+    /// Gives the authors and the policy sets of each plan their current form.
+    RunPlans = 2,
+    /// Moves the values of run variables out of the database.
+    RunVariables = 3,
+    /// Records the source of each workspace that has resources.
+    Baselines = 4,
+}
+
+/// Until these are done, runs may be unreadable.
+pub(crate) const OF_ROWS: [UpgradeStep; 2] = [UpgradeStep::RunFacts, UpgradeStep::RunPlans];
+
+const BATCH: i64 = 500;
+
+pub(crate) async fn is_due(db: &mut Db, step: UpgradeStep) -> Result<bool, Error> {
+    let select = query("SELECT step FROM upgrades_due WHERE step = $1").bind(step as i64);
+    Ok(select.optional::<i64>(db).await?.is_some())
+}
+
+pub(crate) async fn finish(db: &mut Db, step: UpgradeStep) -> Result<(), Error> {
+    query("DELETE FROM upgrades_due WHERE step = $1").bind(step as i64).execute(db).await.map(drop)
+}
+
+/// Whether every row has its current form. Requires the current schema.
+pub(crate) async fn are_rows_current(db: &mut Db) -> Result<bool, Error> {
+    for step in OF_ROWS {
+        if is_due(db, step).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Takes the steps of [`OF_ROWS`] that are due. Requires an open transaction.
+pub(crate) async fn convert_rows(db: &mut Db) -> Result<(), Error> {
+    permit_rewrites(db, true).await?;
+    for (step, rewrite) in OF_ROWS.into_iter().zip([run_facts::REWRITE, run_plans::REWRITE]) {
+        if is_due(db, step).await? {
+            rewrite.apply(db).await?;
+            finish(db, step).await?;
+        }
+    }
+    permit_rewrites(db, false).await
+}
+
+/// An edit of a JSON column of `runs`. It uses no record type, because those change with later releases.
+struct Rewrite {
+    column: &'static str,
+    /// An SQL condition that holds for every row that needs the edit.
+    candidates: &'static str,
+    /// Also gets the run's source and options. Returns `None` to leave the row as it is.
+    edit: fn(Value, &str, &Value) -> Option<Value>,
+}
+
+impl Rewrite {
+    /// A damaged column is left for `doctor` to report.
+    async fn apply(&self, db: &mut Db) -> Result<(), Error> {
+        let Self { column, candidates, edit } = self;
+        let mut after = 0_i64;
+        loop {
+            let select = format!(
+                "SELECT seq, {column}, source, options FROM runs WHERE seq > $1 AND ({candidates}) \
+                 ORDER BY seq LIMIT {BATCH}"
+            );
+            let rows = Statement::new(select).bind(after).fetch_all(db).await?;
+            if rows.is_empty() {
+                return Ok(());
+            }
+            for row in rows {
+                after = row.try_get("seq")?;
+                let text = |name: &str| row.try_get::<&str>(name).unwrap_or_default();
+                let json = |name: &str| serde_json::from_str::<Value>(text(name)).unwrap_or_default();
+                if let Some(edited) = edit(json(column), text("source"), &json("options")) {
+                    let update = Statement::new(format!("UPDATE runs SET {column} = $2 WHERE seq = $1"));
+                    update.bind(after).bind(edited.to_string()).execute(db).await?;
+                }
+            }
+        }
+    }
+}
