@@ -42,11 +42,12 @@ def agents(daemon):
 def start_poll(daemon, number):
     """Sends a poll, and leaves the connection open as an idle agent does."""
     description = {"name": f"idle-{number}", "version": "0", "platform": "none", "data_dir": "/"}
-    body = json.dumps(description | {"slots": 1, "availability": "available", "jobs": [], "wait": True})
+    jobs = {"jobs": [], "running": [], "problems": []}
+    body = json.dumps(description | jobs | {"slots": 1, "availability": "available", "wait": True})
     headers = {
         "Host": daemon.host,
         "Authorization": f"Bearer {TOKEN}",
-        "Signalbox-Agent-Protocol": "1",
+        "Signalbox-Agent-Protocol": "8",
         "Signalbox-Agent-Key": f"{number:064}",
         "Content-Length": len(body),
     }

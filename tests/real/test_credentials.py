@@ -2,15 +2,13 @@
 
 import json
 from contextlib import closing, contextmanager
-from urllib.error import HTTPError
-from urllib.request import Request, urlopen
 
 import pytest
 
-from harness.agent import TOKEN, Machine
+from harness.agent import Machine
 from harness.aws import STATE_BUCKET
 from harness.forge_stubs import GitHub
-from harness.util import hcl_attributes, project_volume, wait_for
+from harness.util import hcl_attributes, project_volume
 from harness.workflow import connect, run_of, watch
 
 KEYS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
@@ -145,25 +143,3 @@ def test_hooks_cannot_override_the_weaker_environment(daemon, tmp_path, on_agent
     for log in (strong, ordinary):
         assert "got " + ",".join(["hook"] * len(names)) in log
     assert ["signed in" in log for log in (strong, weak, ordinary)] == [False, False, True]
-
-
-def test_older_agent_gets_no_hooks_with_the_weaker_environment(daemon, tmp_path):
-    daemon.extra_config += f"workspace_defaults {{\n{hook('before_init', 'true')}}}\n"
-    poll = {"name": "old", "version": "0", "platform": "any", "data_dir": "/any", "slots": 1}
-    poll |= {"availability": "available", "jobs": [], "wait": False}
-    headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
-    headers |= {"signalbox-agent-protocol": "4", "signalbox-agent-key": "0" * 64}
-
-    def post(path, body):
-        url = f"{daemon.url}/api/signalbox/v1/agent/{path}"
-        return json.load(urlopen(Request(url, json.dumps(body).encode(), headers)))
-
-    workspaces = {"weak": ({"environment": {"ROLE": "weak"}}, {"agent_pool": "private"})}
-    with (
-        closing(Machine(tmp_path / "machine", daemon)),
-        pull_request_plans(daemon, tmp_path, workspaces) as runs,
-    ):
-        claimed = wait_for("a claim", lambda: post("poll", poll)["claimed"])
-        with pytest.raises(HTTPError, match="409"):
-            post(f"start?job={claimed['run']}.plan.{claimed['epoch']}", {})
-        assert "cannot run hooks with the environment for pull requests" in runs["weak"].finished()["error"]

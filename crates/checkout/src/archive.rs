@@ -14,7 +14,6 @@ use crate::editor::Editor;
 use crate::entry::{DIRECTORY_MODE, Entry, Node};
 use crate::error::{At as _, Error};
 use crate::part::{Part, key};
-use crate::state::Replaced;
 
 /// Archives entries of `root`, and returns the archive's hexadecimal SHA-256 and its size.
 ///
@@ -91,16 +90,15 @@ pub(crate) fn add_directories(editor: &mut Editor, path: &Path) -> Result<(), Er
     missing.into_iter().rev().try_for_each(|directory| editor.directory(directory))
 }
 
-/// Combines parts and a run's changes into one `.tar.gz`, for readers that know nothing of revisions.
+/// Combines parts into one `.tar.gz`, for readers that know nothing of revisions.
 pub struct Merger<'a> {
     builder: tar::Builder<GzEncoder<&'a mut dyn Write>>,
-    replaced: Replaced,
 }
 
 impl<'a> Merger<'a> {
-    /// Begins an archive without the `replaced` entries of its parts.
-    pub fn new(into: &'a mut dyn Write, replaced: Replaced) -> Self {
-        Self { builder: builder(into), replaced }
+    /// Begins an archive.
+    pub fn new(into: &'a mut dyn Write) -> Self {
+        Self { builder: builder(into) }
     }
 
     /// Appends a part.
@@ -110,7 +108,6 @@ impl<'a> Merger<'a> {
             let (path, original) = (entry.path()?.into_owned(), entry.header());
             let mut header = header(original.entry_type(), original.mode()?, entry.size());
             match entry.link_name()?.map(std::borrow::Cow::into_owned) {
-                _ if self.replaced.covers(&path) => {}
                 Some(target) => self.builder.append_link(&mut header, path, target)?,
                 None => self.builder.append_data(&mut header, path, entry)?,
             }
@@ -118,9 +115,8 @@ impl<'a> Merger<'a> {
         Ok(())
     }
 
-    /// Appends an uncompressed tar stream, which may be empty, and ends the archive.
-    pub fn finish(mut self, changes: &mut dyn Read) -> io::Result<()> {
-        io::copy(changes, self.builder.get_mut())?;
+    /// Ends the archive.
+    pub fn finish(self) -> io::Result<()> {
         self.builder.into_inner()?.finish()?.flush()
     }
 }

@@ -27,10 +27,6 @@ const MAX_LIST_BYTES: u32 = 256 << 20;
 pub struct Replaced(pub(crate) BTreeSet<PathBuf>);
 
 impl Replaced {
-    pub(crate) fn covers(&self, path: &Path) -> bool {
-        !self.0.is_empty() && path.ancestors().any(|above| self.0.contains(above))
-    }
-
     pub(crate) fn has_any_below(&self, directory: &Path) -> bool {
         let mut later = self.0.range::<Path, _>((Bound::Excluded(directory), Bound::Unbounded));
         later.next().is_some_and(|path| is_below(path, directory))

@@ -93,13 +93,13 @@ pub async fn configuration_archive(records: &Records, digest: Digest) -> Result<
     let merge = move || {
         let mut scratch = blobs.scratch();
         let mut into = BufWriter::with_capacity(64 << 10, &mut scratch);
-        let mut merger = Merger::new(&mut into, Default::default());
+        let mut merger = Merger::new(&mut into);
         for part in &revision.parts {
             merger
                 .add_part(&mut blobs.open_verified_blocking(self::digest(part)?)?.reader())
                 .map_err(cannot)?;
         }
-        merger.finish(&mut io::empty()).map_err(cannot)?;
+        merger.finish().map_err(cannot)?;
         drop(into);
         scratch.finish()
     };

@@ -114,11 +114,7 @@ pub(crate) async fn fill(run_dir: &RunDir, place: &Workdir, owner: &impl Owner) 
 }
 
 /// Readable files with these digests: the run's own, or else the owner's, which may be copied into [`copies`].
-pub(crate) async fn inputs(
-    run_dir: &RunDir,
-    digests: &[&str],
-    owner: &impl Owner,
-) -> Result<Vec<PathBuf>, StageError> {
+async fn inputs(run_dir: &RunDir, digests: &[&str], owner: &impl Owner) -> Result<Vec<PathBuf>, StageError> {
     let mut paths = Vec::new();
     for digest in digests {
         if !digest.bytes().all(|byte| byte.is_ascii_hexdigit()) {
@@ -134,7 +130,7 @@ pub(crate) async fn inputs(
     Ok(paths)
 }
 
-pub(crate) fn copies(run_dir: &RunDir) -> PathBuf {
+fn copies(run_dir: &RunDir) -> PathBuf {
     run_dir.plaintext_copies().join("parts")
 }
 

@@ -6,11 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use cli_config::{normalize_host, token_variable_host};
+use lifecycle::CommandOptions;
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::state_edit::StateEdit;
-use lifecycle::{CommandOptions, StageError};
 pub use module_cache::LoginScope;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -20,9 +19,7 @@ use versions::EngineSettings;
 
 use crate::checkouts::{Base, Part, PoolName};
 use crate::identity::IssuedToken;
-use crate::owner::Owner;
-use crate::run_dir::RunDir;
-use crate::transfer::{FileId, Snapshot, merge};
+use crate::transfer::Snapshot;
 use crate::variables::Values;
 
 /// One execution of a run.
@@ -64,68 +61,23 @@ impl JobSpec {
         }
     }
 
-    /// Adapts the job to an agent that ignores hostname aliases. Such an agent would read outdated states from the former
-    /// server, so it gets an invalid token for each alias.
-    pub fn block_aliases(&mut self) {
-        let (setup, notes) = match &mut self.work {
-            Work::Plan(plan) => (&mut plan.setup, &mut plan.notes),
-            Work::Apply(Apply { restore: Some(restore), .. }) => (&mut restore.setup, &mut restore.notes),
-            Work::Fetch(_) | Work::Apply(_) => return,
-        };
-        let environment = &mut setup.access.environment;
-        for alias in setup.hostname_aliases.iter().map(|alias| normalize_host(alias)) {
-            environment.retain(|name, _| token_variable_host(name).as_ref() != Some(&alias));
-            let name = format!("TF_TOKEN_{}", alias.replace('-', "__").replace('.', "_"));
-            environment.insert(name, "invalid".to_owned());
-            *notes += &format!("Warning: this agent is too old to use the alias {alias}; upgrade it\n");
-        }
-    }
-
-    /// Adapts the job to an agent that needs its whole configuration in one archive. Returns that archive, if one was written.
-    pub async fn inline_revision(
-        &mut self,
-        run_dir: &RunDir,
-        owner: &impl Owner,
-    ) -> Result<Option<FileId>, StageError> {
-        match self.files() {
-            Some(Files::Snapshot(snapshot)) => {
-                let Some(base) = snapshot.base.take() else { return Ok(None) };
-                snapshot.archive = merge(run_dir, &base, Some(&snapshot.archive), owner).await?;
-                Ok(Some(snapshot.archive.clone()))
-            }
-            Some(Files::Source(source)) => {
-                let CheckoutSource::Revision(base) = source else { return Ok(None) };
-                let archive = merge(run_dir, base, None, owner).await?;
-                *source = CheckoutSource::Upload(archive.as_str().to_owned());
-                Ok(Some(archive))
-            }
-            None => Ok(None),
-        }
-    }
-
     /// Has the agent delete its checkout of the configuration soon after the job.
     pub fn make_checkout_temporary(&mut self) {
-        if let Some(
-            Files::Snapshot(Snapshot { base: Some(base), .. })
-            | Files::Source(CheckoutSource::Revision(base)),
-        ) = self.files()
-        {
+        if let Some(base) = self.base() {
             base.pool = base.pool.temporary();
         }
     }
 
-    /// Where the job's configuration comes from, unless it is already on the machine.
-    fn files(&mut self) -> Option<Files<'_>> {
+    /// The shared files of the job's configuration, if it is large and not yet on the machine.
+    fn base(&mut self) -> Option<&mut Base> {
         match &mut self.work {
-            Work::Fetch(fetch) => Some(Files::Source(&mut fetch.take.source)),
+            Work::Fetch(fetch) => fetch.take.base(),
             Work::Plan(plan) => match &mut plan.configuration {
-                Configuration::Take(take) => Some(Files::Source(&mut take.source)),
+                Configuration::Take(take) => take.base(),
                 Configuration::Fetched => None,
-                Configuration::Snapshot(snapshot) => Some(Files::Snapshot(snapshot)),
+                Configuration::Snapshot(snapshot) => snapshot.base.as_mut(),
             },
-            Work::Apply(apply) => {
-                apply.restore.as_mut().map(|restore| Files::Snapshot(&mut restore.snapshot))
-            }
+            Work::Apply(apply) => apply.restore.as_mut()?.snapshot.base.as_mut(),
         }
     }
 
@@ -137,11 +89,6 @@ impl JobSpec {
             Work::Apply(apply) => apply.restore.as_ref().map(|restore| &restore.setup),
         }
     }
-}
-
-enum Files<'a> {
-    Source(&'a mut CheckoutSource),
-    Snapshot(&'a mut Snapshot),
 }
 
 /// The time limits from the `server` block.
@@ -231,7 +178,7 @@ pub struct Plan {
     pub state_written_by: Option<String>,
     /// Lines for the start of the log.
     pub notes: String,
-    /// An agent that ignores this downloads modules with its own credentials alone.
+    /// Without this, modules are downloaded with the run's own credentials alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub module_login: Option<ModuleLogin>,
 }
@@ -350,6 +297,13 @@ pub struct Checkout {
 }
 
 impl Checkout {
+    const fn base(&mut self) -> Option<&mut Base> {
+        match &mut self.source {
+            CheckoutSource::Revision(base) => Some(base),
+            CheckoutSource::Upload(_) | CheckoutSource::Workspace { .. } => None,
+        }
+    }
+
     fn inputs(&self) -> Vec<&str> {
         let mut inputs = match &self.source {
             CheckoutSource::Upload(digest) => vec![digest.as_str()],

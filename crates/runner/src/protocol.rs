@@ -1,7 +1,7 @@
 //! The messages between an agent and the daemon (docs/internals/agents.md).
 //!
 //! Increment [`VERSION`] when an older agent would misunderstand a message, including any new field of a [`JobSpec`]
-//! that it cannot safely ignore.
+//! that it cannot safely ignore. The daemon then refuses the older agents, so their applies must end before the upgrade.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,26 +15,10 @@ use serde::{Deserialize, Serialize};
 use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
-/// The version of this release's agents.
+/// The version of this release's agents, and the only one that its daemon accepts.
 pub const VERSION: &str = "8";
-/// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
-pub const SUPPORTED_VERSIONS: [&str; 8] = ["1", "2", "3", "4", "5", "6", "7", VERSION];
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
-/// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
-pub const FIRST_WITH_HOOKS: u32 = 2;
-/// The first version that supports Terragrunt units. Older agents get no such jobs.
-pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
-/// Older agents ignore hostname aliases, but still get jobs: see [`JobSpec::block_aliases`].
-pub const FIRST_WITH_ALIASES: u32 = 4;
-/// Older agents let hooks override the weaker environment for pull requests, so they get no job that has both.
-pub const FIRST_WITH_PROTECTED_VARIABLES: u32 = 5;
-/// Older agents get a large configuration as one archive: see [`JobSpec::inline_revision`].
-pub const FIRST_WITH_REVISIONS: u32 = 6;
-/// Older agents would take a tagged account of a cloud for its default, so they get no job that has one.
-pub const FIRST_WITH_TAGGED_ACCOUNTS: u32 = 7;
-/// Older agents would plan and apply the configuration instead, so they get no job that edits the state.
-pub const FIRST_WITH_STATE_EDITS: u32 = 8;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.
@@ -119,13 +103,10 @@ pub struct Poll {
     /// Whether to long-poll.
     pub wait: bool,
     /// The jobs whose execution is alive on this machine.
-    #[serde(default)]
     pub running: Vec<Ticket>,
     /// The jobs that keep failing, each with its error.
-    #[serde(default)]
     pub problems: Vec<(Ticket, String)>,
     /// The disk error that prevents the agent from accepting jobs.
-    #[serde(default)]
     pub disk_problem: Option<String>,
 }
 
@@ -170,8 +151,7 @@ pub struct Report {
     pub result: JobResult,
     /// The number of log bytes already uploaded.
     pub log_length: u64,
-    /// The ID that this process uses to request the job's launch.
-    #[serde(default)]
+    /// The ID that this process uses to request the job's launch, or `None` if it cannot have launched the job.
     pub execution: Option<String>,
 }
 

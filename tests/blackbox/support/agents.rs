@@ -5,9 +5,11 @@ use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use config::TokenDigest;
+use runner::protocol::{VERSION, VERSION_HEADER};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Gate, Setup, World, command, terraform, wait_for};
@@ -44,6 +46,7 @@ pub struct Network {
     state: Arc<Mutex<(Option<String>, Vec<TcpStream>)>>,
     /// The prefix of requests to reject, and the status to respond with.
     rejection: Arc<Mutex<Option<(&'static str, u16)>>>,
+    is_outdating: Arc<AtomicBool>,
 }
 
 impl Network {
@@ -53,9 +56,11 @@ impl Network {
             address: format!("http://{}", listener.local_addr().unwrap()),
             state: Arc::default(),
             rejection: Arc::default(),
+            is_outdating: Arc::default(),
         };
         network.connect(world);
         let (state, rejection) = (network.state.clone(), network.rejection.clone());
+        let is_outdating = network.is_outdating.clone();
         std::thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let (target, open) = &mut *state.lock().unwrap();
@@ -65,9 +70,13 @@ impl Network {
                 for (from, to) in [(&client, &server), (&server, &client)] {
                     let (mut from, mut to) = (from.try_clone().unwrap(), to.try_clone().unwrap());
                     let rejection = rejection.clone();
+                    let is_outdating = is_outdating.clone();
                     std::thread::spawn(move || {
                         let mut buffer = vec![0; 64 << 10];
                         while let Ok(length @ 1..) = from.read(&mut buffer) {
+                            if is_outdating.load(Ordering::Relaxed) {
+                                outdate(&mut buffer[..length]);
+                            }
                             let rejection = *rejection.lock().unwrap();
                             if let Some((_, status)) =
                                 rejection.filter(|(start, _)| buffer[..length].starts_with(start.as_bytes()))
@@ -98,12 +107,26 @@ impl Network {
         *self.rejection.lock().unwrap() = rejection;
     }
 
+    /// Makes further requests name a protocol version that the daemon refuses.
+    pub fn outdate_agents(&self) {
+        self.is_outdating.store(true, Ordering::Relaxed);
+    }
+
     pub fn cut(&self) {
         let (target, open) = &mut *self.state.lock().unwrap();
         *target = None;
         for stream in open.drain(..) {
             let _ = stream.shutdown(Shutdown::Both);
         }
+    }
+}
+
+/// Overwrites the protocol version in a request's head with zeros.
+fn outdate(request: &mut [u8]) {
+    let header = format!("{VERSION_HEADER}: {VERSION}");
+    if let Some(start) = request.windows(header.len()).position(|bytes| bytes == header.as_bytes()) {
+        let end = start + header.len();
+        request[end - VERSION.len()..end].fill(b'0');
     }
 }
 

@@ -4,7 +4,7 @@ use client::Stage;
 use runner::protocol::{KEY_HEADER, PATH, VERSION, VERSION_HEADER};
 use serde_json::{Value, json};
 
-use crate::support::agents::{Agent, POOL_TOKEN, gated, setup, with_workspace};
+use crate::support::agents::{Agent, Network, POOL_TOKEN, gated, setup, with_workspace};
 use crate::support::{World, auto_apply, command, http, terraform, token};
 
 async fn agent_request(
@@ -51,8 +51,6 @@ async fn agent_can_access_only_own_jobs() {
     }
     let stored_log = store::Digest::of(world.log(&run, Stage::Plan).await.as_bytes());
     assert_eq!(agent_request(&world, own, "GET", &format!("file?{job}&sha256={stored_log}")).await.0, 409);
-    let (status, said) = agent_request(&world, [POOL_TOKEN, "0", &key], "POST", "poll").await;
-    assert!(status == 422 && said.contains("protocol version"), "{said}");
     let as_user = http().build().unwrap().get(format!("{}/api/v2/runs/{}", world.daemon().address, run.id));
     assert_eq!(as_user.bearer_auth(POOL_TOKEN).send().await.unwrap().status(), 401);
     gate.open();
@@ -200,39 +198,60 @@ async fn generated_pool_token_authenticates() {
 }
 
 #[tokio::test]
-async fn old_agents_get_only_supported_jobs() {
-    let hook = crate::support::hook("before_apply", "true");
-    let world = crate::support::agents::with_workspace(terraform::SIMPLE)
-        .workspace_with("hooked", terraform::SIMPLE, |one| {
-            one.with(crate::support::agents::IN_POOL).with(&hook)
-        })
-        .workspace_with("unit", terraform::SIMPLE, |one| {
-            one.with(crate::support::agents::IN_POOL).with("terragrunt = true")
-        })
-        .start();
-    let key = "0".repeat(64);
-    let old = [POOL_TOKEN, "1", &key];
-    let poll = json!({ "name": "old", "version": "0", "platform": "any", "data_dir": "/any", "slots": 2,
-        "availability": "available", "jobs": [], "wait": false });
-    std::fs::write(world.source("unit").join("terragrunt.hcl"), "").unwrap();
-    for (workspace, missing) in [("hooked", Some("hooks")), ("unit", Some("Terragrunt")), ("net", None)] {
-        let expected = missing.map_or(200, |_| 409);
-        let run = world.queue(workspace).await;
-        crate::support::wait_for("the job is claimed", async || {
-            let request = http().build().unwrap().post(format!("{}{PATH}poll", world.daemon().address));
-            let request =
-                request.bearer_auth(POOL_TOKEN).header(VERSION_HEADER, old[1]).header(KEY_HEADER, &key);
-            let news: Value = request.json(&poll).send().await.unwrap().json().await.unwrap();
-            (news["claimed"]["run"] == json!(run.id)).then_some(())
-        })
-        .await;
-        assert_eq!(
-            agent_request(&world, old, "POST", &format!("start?job={}.plan.1", run.id)).await.0,
-            expected
+async fn every_route_refuses_other_protocol_versions() {
+    let (world, gate) = gated();
+    let agent = Agent::start(&world, "one").await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    // The key of an agent that the daemon knows, and that holds the job.
+    let key = std::fs::read_to_string(agent.data_dir.join("agent.key")).unwrap();
+    let routes = [
+        ("POST", "poll"),
+        ("POST", "start"),
+        ("POST", "launch"),
+        ("PUT", "checkpoint"),
+        ("GET", "file"),
+        ("PUT", "file"),
+        ("PUT", "log"),
+        ("POST", "end"),
+    ];
+    let newer = (VERSION.parse::<u32>().unwrap() + 1).to_string();
+    for version in ["1", "7", &newer] {
+        let expected = format!(
+            "the agent uses protocol version {version:?}, and the daemon uses {VERSION:?}; install the daemon's version of \
+             signalbox ({}) on the agent. An apply on an older agent must end before the upgrade.",
+            env!("CARGO_PKG_VERSION")
         );
-        if let Some(feature) = missing {
-            let run = world.reaches(&run, "Plan Errored").await;
-            assert!(run.error().unwrap().contains(&format!("cannot run {feature}")), "{:?}", run.error());
+        for (method, name) in routes {
+            let path = match name {
+                "poll" => name.to_owned(),
+                _ => format!("{name}?job={}.apply.1", run.id),
+            };
+            let (status, said) = agent_request(&world, [POOL_TOKEN, version, &key], method, &path).await;
+            assert_eq!(status, 422, "{method} {name}: {said}");
+            let body: Value = serde_json::from_str(&said).unwrap();
+            let detail = body["errors"][0]["detail"].as_str().unwrap();
+            assert!(detail.starts_with(&expected), "{method} {name}: {detail}");
         }
     }
+    gate.open();
+    world.reaches(&run, "Applied").await;
+}
+
+#[tokio::test]
+async fn refused_agent_reports_apply_after_its_upgrade() {
+    let (world, gate) = gated();
+    let network = Network::to(&world);
+    let mut older = Agent::via(&world, "older", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    network.outdate_agents();
+    older.logs("install the daemon's version of signalbox").await;
+    gate.open();
+    assert_eq!(older.exits().await.code(), Some(2));
+    assert_eq!(world.run(&run).await.state_name(), "Applying");
+    let upgraded = Agent::start(&world, "upgraded").await;
+    world.reaches(&run, "Applied").await;
+    upgraded.is_clean().await;
+    assert_eq!(gate.arrivals(), 1);
 }

@@ -84,7 +84,7 @@ async fn pod_request(world: &World, token: &str, pod: &str, method: &str, path: 
     let body = if path == "poll" {
         json!({
             "name": pod, "version": "1", "platform": "linux_x86_64", "data_dir": "/data", "slots": 8,
-            "availability": "available", "jobs": [], "wait": false,
+            "availability": "available", "jobs": [], "wait": false, "running": [], "problems": [],
         })
     } else {
         json!({ "result": { "refused": "no" }, "log_length": 0 })

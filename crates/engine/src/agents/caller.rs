@@ -18,7 +18,6 @@ pub struct AgentCaller {
     pub(super) id: AgentId,
     pub(super) pool: AgentPoolId,
     pub(super) credential: Credential,
-    pub(super) protocol_version: u32,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -53,7 +52,7 @@ impl Engine {
     /// Authenticates an agent. `key` is the agent's own secret, which prevents impersonation within a pool.
     ///
     /// # Errors
-    /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for an unsupported protocol version or a missing key.
+    /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for another protocol version or a missing key.
     pub fn authenticate_agent(
         &self,
         token: &str,
@@ -71,9 +70,12 @@ impl Engine {
             .map(|pool| (pool, Credential::Pool(digest)))
             .or_else(of_job)
             .ok_or(AgentError::Unauthorized)?;
-        if !protocol::SUPPORTED_VERSIONS.contains(&version) {
+        // An agent prints this error and keeps its jobs. It would give up a job that is `Withdrawn`.
+        if version != protocol::VERSION {
             return Err(AgentError::Rejected(format!(
-                "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
+                "the agent uses protocol version {version:.20?}, and the daemon uses \"{}\"; install the daemon's version of \
+                 signalbox ({}) on the agent. An apply on an older agent must end before the upgrade. If one is still \
+                 running, let it end and keep the agent's data directory, so that the upgraded agent reports its result",
                 protocol::VERSION,
                 env!("CARGO_PKG_VERSION")
             )));
@@ -85,7 +87,7 @@ impl Engine {
             )));
         }
         let id = AgentId::from_entropy(Digest::of(format!("{pool} {key}").as_bytes()).first_half());
-        Ok(AgentCaller { id, pool, credential, protocol_version: version.parse().unwrap_or_default() })
+        Ok(AgentCaller { id, pool, credential })
     }
 }
 

@@ -3,13 +3,9 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 
-use lifecycle::identity::Phase;
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Execution, Stage, StageError};
-use runner::protocol::{
-    FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_PROTECTED_VARIABLES, FIRST_WITH_REVISIONS,
-    FIRST_WITH_STATE_EDITS, FIRST_WITH_TAGGED_ACCOUNTS, FIRST_WITH_TERRAGRUNT, Grant, Ticket,
-};
+use runner::protocol::{Grant, Ticket};
 use runner::run_files::{blocking, create_directory, open_optional, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
@@ -23,7 +19,6 @@ use crate::run_data::job_result;
 use crate::run_data::shared_files;
 use crate::stage::checkouts;
 use crate::stage::job::{self, Target};
-use crate::workspaces::settings;
 use crate::{Engine, fault};
 
 /// A file that a job reads.
@@ -64,7 +59,7 @@ impl Engine {
         let change = async |event, update| {
             context.store.change_job(run.id, ticket.stage, event, context.now(), update).await
         };
-        let grant = match build(context, &run, &record, ticket, &name, caller.protocol_version).await {
+        let grant = match build(context, &run, &record, ticket, &name).await {
             Err(StageError::Permanent(why)) => {
                 let result = Some(job_result::encode(&JobResult::Refused(why))?);
                 change(JobEvent::End(claim), JobUpdate { result, ..JobUpdate::default() }).await?;
@@ -189,37 +184,12 @@ async fn build(
     record: &JobRecord,
     ticket: Ticket,
     agent: &str,
-    protocol_version: u32,
 ) -> Result<Grant, StageError> {
     if ticket.stage == Stage::Plan {
         // The run may have waited long for an agent.
         Box::pin(context.refresh_credentials(run)).await?;
     }
     let settings = job::settings_of(context, run)?;
-    let environment = settings::access(&settings).environment;
-    let tokens = lifecycle::identity::wanted(&environment, Phase::Plan).unwrap_or_default();
-    let features = [
-        (
-            "several accounts of a cloud",
-            tokens.iter().any(|one| one.tag.is_some()),
-            FIRST_WITH_TAGGED_ACCOUNTS,
-        ),
-        ("a repair of the state", run.options.state_edit.is_some(), FIRST_WITH_STATE_EDITS),
-        ("hooks", !settings.hooks.is_empty(), FIRST_WITH_HOOKS),
-        ("Terragrunt", settings.command_options.terragrunt, FIRST_WITH_TERRAGRUNT),
-        (
-            "hooks with the environment for pull requests",
-            settings.has_weaker_environment && !settings.hooks.is_empty(),
-            FIRST_WITH_PROTECTED_VARIABLES,
-        ),
-    ];
-    if let Some((feature, ..)) =
-        features.iter().find(|(_, is_used, since)| *is_used && protocol_version < *since)
-    {
-        return Err(StageError::Permanent(format!(
-            "the agent {agent:?} cannot run {feature}; upgrade every agent of the pool to the daemon's release"
-        )));
-    }
     let workspace = context.store.workspace(run.workspace).await?;
     context.settings.pool_for(&workspace, record.pool).await?;
     let mut spec = if ticket.stage == Stage::Apply {
@@ -229,15 +199,7 @@ async fn build(
     } else {
         job::plan(context, run, &workspace, Target::Agent(agent)).await?
     };
-    if protocol_version < FIRST_WITH_ALIASES {
-        spec.block_aliases();
-    }
-    if protocol_version < FIRST_WITH_REVISIONS {
-        let run_dir = context.runner.run_dir(run.id);
-        let archive = spec.inline_revision(&run_dir, &context.local()).await?;
-        shared_files::share(&context.store, &run_dir, Vec::from_iter(archive.map(|id| id.path(&run_dir))))
-            .await?;
-    } else if context.store.blobs().keys().current().is_some() {
+    if context.store.blobs().keys().current().is_some() {
         spec.make_checkout_temporary();
     }
     Ok(Grant {

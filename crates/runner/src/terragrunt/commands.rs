@@ -65,8 +65,8 @@ pub(super) struct Roles {
     pub(super) apply: Option<Role>,
 }
 
-/// An earlier release would apply the plan without its hooks and role, so those get a form that it cannot read.
-#[derive(Serialize, Deserialize)]
+/// The forms of the file. A stored plan with hooks or a role may have the extended one.
+#[derive(Deserialize)]
 #[serde(untagged)]
 enum Saved {
     Extended { extended: Commands },
@@ -89,11 +89,7 @@ impl Commands {
             (NO_HOOKS, !self.hooks.all.is_empty()),
             (NO_ROLE, self.roles.plan.is_some() || self.roles.apply.is_some()),
         ];
-        let is_extended = needs.iter().any(|(_, is_needed)| *is_needed);
-        write_private(
-            &root.join(FILE),
-            &if is_extended { Saved::Extended { extended: self } } else { Saved::Plain(self) },
-        )?;
+        write_private(&root.join(FILE), &self)?;
         for (marker, is_needed) in needs {
             files::remove(&root.join(marker))?;
             if !is_needed {

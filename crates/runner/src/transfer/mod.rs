@@ -2,12 +2,10 @@
 
 mod checkpoint;
 mod file;
-mod merge;
 mod result;
 mod snapshot;
 
 pub use checkpoint::{Revision, StateFile};
 pub use file::{FileId, Incoming, MAX_FILE_BYTES, Outgoing};
-pub(crate) use merge::merge;
 pub use result::{Executed, JobResult};
 pub use snapshot::Snapshot;

@@ -74,7 +74,6 @@ enum Output {
     Generated,
     PulledState,
     PrintedState,
-    /// Sent only by agents of protocol version 4 and later.
     Secrets,
 }
 

@@ -134,7 +134,7 @@ impl Snapshot {
 }
 
 /// Returns the replaced paths and the tar stream of a snapshot's archive.
-pub(super) fn open(archive: File, has_base: bool) -> io::Result<(Replaced, impl Read)> {
+fn open(archive: File, has_base: bool) -> io::Result<(Replaced, impl Read)> {
     let mut stream = GzDecoder::new(BufReader::new(archive));
     Ok((if has_base { Replaced::read(&mut stream)? } else { Replaced::default() }, stream))
 }

@@ -355,9 +355,9 @@ fn private_files_are_restored_but_not_stored() {
     let list = fs::read(machine.place.path("configuration.tar.gz")).unwrap();
     let list: Revision = serde_json::from_slice(&list).unwrap();
     let mut archive = Vec::new();
-    let mut merger = Merger::new(&mut archive, Default::default());
+    let mut merger = Merger::new(&mut archive);
     list.all().for_each(|part| merger.add_part(&mut File::open(machine.part(part)).unwrap()).unwrap());
-    merger.finish(&mut std::io::empty()).unwrap();
+    merger.finish().unwrap();
     let unpacked = Fixture::new();
     source_fetch::unpack(archive.as_slice(), &unpacked.source(), Default::default()).unwrap();
     let mut expected = before;
