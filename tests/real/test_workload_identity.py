@@ -77,7 +77,6 @@ def test_a_pull_requests_token_cannot_log_in_to_the_role_of_a_full_plan(daemon, 
         False,
         True,
     ]
-    assert "have the subject pull_request:" in daemon.log()
 
 
 def test_a_key_rotation_fails_no_run_and_a_revoked_key_stays_withdrawn(daemon, vault, scratch):

@@ -75,7 +75,6 @@ impl Engine {
         prefetch_versions(&context);
         stage::recover_tokens(&context).await?;
         crate::identity::keys::load_keys(&context).await?;
-        crate::identity::announce_weaker_subjects(&context.config());
         let data_dir = context.data_dir.clone();
         // Reserve disk space now, so that no apply waits for it. A failure is retried later.
         async_util::spawn_blocking(move || reserve::allocate(&data_dir));

@@ -18,7 +18,7 @@ mod signer;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use config::{Config, ServerConfig};
+use config::ServerConfig;
 use lifecycle::StageError;
 use lifecycle::hook::Hook;
 use lifecycle::id::TokenId;
@@ -107,24 +107,4 @@ fn claims(context: &Context, run: &Run, workspace: &Workspace, holder: &Holder<'
         claims[format!("{prefix}_{name}")] = value;
     }
     claims
-}
-
-/// Logs which workspaces' pull requests have a weaker identity, because trust policies must name its subject.
-pub(crate) fn announce_weaker_subjects(config: &Config) {
-    let has_tokens = |workspace: &&config::WorkspaceConfig| {
-        let weaker = workspace.vcs.as_ref().and_then(|vcs| vcs.pull_requests.as_ref()?.environment.as_ref());
-        weaker.is_some_and(|(plain, sensitive)| {
-            let sensitive = sensitive.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
-            let environment = plain.clone().into_iter().chain(sensitive).collect();
-            wanted(&environment, Phase::Plan).is_ok_and(|tokens| !tokens.is_empty())
-        })
-    };
-    let mut workspaces = config.workspaces.values().filter(has_tokens);
-    let Some(first) = workspaces.next() else { return };
-    tracing::warn!(
-        example = first.name,
-        workspaces = workspaces.count() + 1,
-        "pull requests with their own environment have the subject {WEAKER}:organization:NAME:project:NAME:workspace:NAME; \
-         their roles must trust it, instead of the subject that ends in run_phase:plan (docs/guides/cloud-credentials.md)"
-    );
 }
