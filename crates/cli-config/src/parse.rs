@@ -9,7 +9,7 @@ const MAX_DEPTH: usize = 32;
 type Parsed<T> = Result<T, &'static str>;
 
 pub(crate) fn parse(text: &str) -> Result<Object, String> {
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let text = text.replace("\r\n", "\n");
     let mut parser = Parser { rest: &text, json: text.trim_start().starts_with('{') };
     if !parser.json {
         files::text::check_line_endings(text.as_bytes()).map_err(|error| error.to_string())?;

@@ -106,6 +106,10 @@ fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     };
     let bytes = bytes
         .map_err(|error| unreadable(error.to_string(), "name a file of at most 64 MiB, or - for stdin"))?;
+    // A gzipped archive, for an upload URL, is the only body that is not text.
+    if bytes.starts_with(b"\x1f\x8b") {
+        return Ok(bytes);
+    }
     files::text::without_mark(&bytes)
         .map(<[u8]>::to_vec)
         .map_err(|error| unreadable(error.problem(), error.fix()))

@@ -136,7 +136,7 @@ fn text_of(path: &Path, span: &Span, context: &mut Context<'_>) -> Option<String
             "name a file that the daemon can read, or a pattern such as \"workspaces/*.hcl\"",
         ),
         Ok(content) => match decode(&content).and_then(|text| check_line_endings(&content).map(|()| text)) {
-            Ok(text) => return Some(text.strip_prefix('\u{feff}').unwrap_or(text).to_owned()),
+            Ok(text) => return Some(text.to_owned()),
             Err(error) => (error.problem().to_string(), error.fix()),
         },
     };

@@ -105,7 +105,7 @@ impl Config {
                 (Code::InvalidUtf8, str::from_utf8(&content).err().map(|error| error.valid_up_to()))
             }
             TextError::CarriageReturns => (Code::Syntax, None),
-            TextError::Encoding(_) | TextError::ByteOrderMark => (Code::InvalidUtf8, None),
+            TextError::Nul { .. } | TextError::ByteOrderMark => (Code::InvalidUtf8, None),
         };
         let source = SourceFile::new(name, String::from_utf8_lossy(&content).into_owned());
         fatal_error(

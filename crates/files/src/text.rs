@@ -1,6 +1,6 @@
 //! The reader for text files that users supply.
 //!
-//! Text is UTF-8, as it is for terraform. A UTF-8 byte order mark is skipped. Other encodings are refused by name, and a size
+//! Text is UTF-8, as it is for terraform. A UTF-8 byte order mark is skipped, other encodings are refused, and a size
 //! limit is checked before the file is read. Errors never quote the content, which may be secret.
 
 use std::fs::File;
@@ -13,8 +13,11 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{}; {}", self.problem(), self.fix())]
 pub enum TextError {
-    /// The file uses this Unicode encoding instead of UTF-8.
-    Encoding(&'static str),
+    /// The file contains a NUL. That is valid UTF-8, so UTF-16 without a byte order mark would otherwise pass.
+    Nul {
+        /// The line of the first one, from 1.
+        line: usize,
+    },
     /// The file has a byte order mark where none is allowed.
     ByteOrderMark,
     /// The file contains invalid UTF-8.
@@ -30,7 +33,9 @@ impl TextError {
     /// Describes the problem, in a clause that begins with "it" or "its".
     pub fn problem(self) -> String {
         match self {
-            Self::Encoding(name) => format!("it is encoded as {name}, not UTF-8"),
+            Self::Nul { line } => {
+                format!("it contains a NUL byte at line {line}, like UTF-16 or binary data")
+            }
             Self::ByteOrderMark => {
                 "it starts with a byte order mark (BOM), which terraform rejects".to_owned()
             }
@@ -42,7 +47,7 @@ impl TextError {
     /// Describes how to fix the file.
     pub const fn fix(self) -> &'static str {
         match self {
-            Self::Encoding(_) | Self::ByteOrderMark => "save it as UTF-8 without a BOM",
+            Self::Nul { .. } | Self::ByteOrderMark => "save it as UTF-8 without a BOM",
             Self::NotUtf8 { .. } => "save it as UTF-8",
             Self::CarriageReturns => "save it with LF or CRLF line endings",
         }
@@ -95,37 +100,31 @@ fn too_large(limit: u64) -> io::Error {
 /// The text in these bytes, without a byte order mark. Line endings are unchanged.
 ///
 /// # Errors
-/// It is not UTF-8.
+/// It is not UTF-8, or contains a NUL.
 pub fn decode(bytes: &[u8]) -> Result<&str, TextError> {
     let bytes = without_mark(bytes)?;
-    str::from_utf8(bytes).map_err(|error| {
-        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-        TextError::NotUtf8 { line }
-    })
+    str::from_utf8(bytes).map_err(|error| TextError::NotUtf8 { line: line_at(bytes, error.valid_up_to()) })
 }
 
-/// The bytes after a UTF-8 byte order mark, for formats that allow any bytes in comments. The start of a file is enough.
+/// The bytes after a UTF-8 byte order mark, for formats that allow invalid UTF-8 in comments. The start of a file is enough.
 ///
 /// # Errors
-/// It is UTF-16 or UTF-32.
+/// It contains a NUL.
 pub fn without_mark(bytes: &[u8]) -> Result<&[u8], TextError> {
-    match bytes {
-        [0xff, 0xfe, 0, 0, ..]
-        | [0, 0, 0xfe, 0xff, ..]
-        | [1..=0x7f, 0, 0, 0, ..]
-        | [0, 0, 0, 1..=0x7f, ..] => Err(TextError::Encoding("UTF-32")),
-        [0xff, 0xfe, ..]
-        | [0xfe, 0xff, ..]
-        | [1..=0x7f, 0, 1..=0x7f, 0, ..]
-        | [0, 1..=0x7f, 0, 1..=0x7f, ..] => Err(TextError::Encoding("UTF-16")),
-        _ => Ok(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)),
+    match bytes.iter().position(|byte| *byte == 0) {
+        Some(offset) => Err(TextError::Nul { line: line_at(bytes, offset) }),
+        None => Ok(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)),
     }
+}
+
+fn line_at(bytes: &[u8], offset: usize) -> usize {
+    bytes[..offset].split(|byte| *byte == b'\n').count()
 }
 
 /// Checks the start of a JSON file that terraform reads unchanged, such as a state.
 ///
 /// # Errors
-/// It has a byte order mark, or is UTF-16 or UTF-32.
+/// It has a byte order mark, or contains a NUL.
 pub fn check_unmarked(start: &[u8]) -> Result<(), TextError> {
     if without_mark(start)?.len() == start.len() { Ok(()) } else { Err(TextError::ByteOrderMark) }
 }
@@ -153,15 +152,15 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_named() {
-        for text in ["\u{feff}a = 1", "a = 1"] {
+    fn other_encodings_are_refused() {
+        for text in ["\u{feff}a = 1", "a = 1", "a"] {
             for order in [u16::to_le_bytes, u16::to_be_bytes] {
                 let bytes: Vec<u8> = text.encode_utf16().flat_map(order).collect();
-                assert_eq!(decode(&bytes), Err(TextError::Encoding("UTF-16")));
+                assert_eq!(decode(&bytes), Err(TextError::Nul { line: 1 }));
             }
             for order in [u32::to_le_bytes, u32::to_be_bytes] {
                 let bytes: Vec<u8> = text.chars().map(u32::from).flat_map(order).collect();
-                assert_eq!(decode(&bytes), Err(TextError::Encoding("UTF-32")));
+                assert_eq!(decode(&bytes), Err(TextError::Nul { line: 1 }));
             }
         }
         assert_eq!(decode(b"a\ncaf\xe9\n"), Err(TextError::NotUtf8 { line: 2 }));

@@ -27,8 +27,6 @@ impl SetContents {
 
     /// Adds the files that a manifest names. Every quoted text counts as a path, so the manifest need not be valid.
     pub fn add_manifest(&mut self, text: &str) {
-        // These bytes are what UTF-16 adds to an ASCII path.
-        let text = text.replace('\0', "");
         self.named.extend(text.split('"').filter_map(|quoted| resolve(&self.prefix, quoted)));
     }
 

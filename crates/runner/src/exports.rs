@@ -88,8 +88,7 @@ fn parse(bytes: &[u8]) -> Result<BTreeMap<String, String>, String> {
     for (number, line) in
         (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'))
     {
-        let assignment =
-            line.split_once('=').filter(|(name, value)| is_name(name) && !value.contains(['\0', '\r']));
+        let assignment = line.split_once('=').filter(|(name, value)| is_name(name) && !value.contains('\r'));
         let (name, value) =
             assignment.ok_or_else(|| format!("line {number} is not NAME=value; omit `export` and quotes"))?;
         if let Some(why) = config::reserved_environment(name) {

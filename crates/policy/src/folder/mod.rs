@@ -160,7 +160,7 @@ impl SetFolder {
                 Diagnostic::of_file(&file.name, message).help("keep data that is this large out of policies")
             );
         }
-        decode(&file.name, fs::read(&file.path).map_err(unreadable)?)
+        decode(&file.name, &fs::read(&file.path).map_err(unreadable)?)
     }
 }
 

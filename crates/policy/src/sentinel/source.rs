@@ -37,7 +37,7 @@ impl Files for FolderFiles<'_> {
 
     fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
         let bytes = network::fetch_source(url)?;
-        decode(url, bytes.clone()).map_err(|diagnostic| HostError::from(problem(&diagnostic)))?;
+        decode(url, &bytes).map_err(|diagnostic| HostError::from(problem(&diagnostic)))?;
         Ok(bytes)
     }
 }

@@ -191,8 +191,8 @@ fn deceptive_encodings_are_rejected() {
             for (bytes, cause) in [
                 (format!("{text}# \0\n").into_bytes(), "contains a NUL byte"),
                 (format!("{text}# a comment\r{text}").into_bytes(), "carriage return without a line feed"),
-                (utf16(&format!("\u{feff}{text}")), "is encoded as UTF-16"),
-                (utf16(text), "is encoded as UTF-16"),
+                (utf16(&format!("\u{feff}{text}")), "NUL byte at line 1, like UTF-16"),
+                (utf16(text), "NUL byte at line 1, like UTF-16"),
             ] {
                 let dir = folder(files);
                 std::fs::write(dir.path().join(name), bytes).unwrap();

@@ -72,7 +72,6 @@ pub(super) struct Hooks {
 pub(super) fn redirect(work: &Path, recorder: &Path) -> io::Result<(Edits, BTreeSet<String>)> {
     let mut labels = BTreeSet::new();
     let edits = Edits::of(work, "_hook", |text, _| {
-        let text = text.trim_start_matches('\u{feff}');
         let mut edited = text.to_owned();
         let body = hcl_reader::parse(text, text.len()).map(|document| document.body).unwrap_or_default();
         let settings = body.blocks.iter().filter(|block| block.kind.as_str() == "terraform");

@@ -46,7 +46,6 @@ impl MockFiles {
 
 /// Removes `mock_outputs`, preserving line numbers for Terragrunt's diagnostics. Returns `None` on a syntax error.
 fn strip_native(text: &str, labels: &mut BTreeSet<String>) -> Option<String> {
-    let text = text.trim_start_matches('\u{feff}');
     let document = hcl_reader::parse(text, text.len()).ok()?;
     let mut stripped = text.to_owned();
     for block in document.body.blocks.iter().rev().filter(|block| block.kind.as_str() == "dependency") {

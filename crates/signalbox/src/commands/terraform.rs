@@ -133,6 +133,10 @@ impl PublisherArgs {
 /// An OpenPGP key, which may be binary or ASCII-armoured.
 fn read_key(file: &str) -> std::io::Result<Vec<u8>> {
     let bytes = files::text::read_bytes(std::fs::File::open(file)?, 16 << 20)?;
+    // A binary key starts with the tag of a public key packet, in the old or the new format.
+    if matches!(bytes[..], [0x98..=0x9a | 0xc6, ..]) {
+        return Ok(bytes);
+    }
     Ok(files::text::without_mark(&bytes)?.to_vec())
 }
 
