@@ -125,17 +125,7 @@ fn split_userinfo(url: &str) -> Option<(&str, &str, &str)> {
 
 /// Percent-decodes like git: a `%` without two hex digits is literal.
 fn decoded(text: &str) -> Result<OsString, &'static str> {
-    let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let [first, after @ ..] = rest {
-        let encoded = match after {
-            [high, low, ..] if *first == b'%' => digit(*high).zip(digit(*low)),
-            _ => None,
-        };
-        bytes.push(encoded.map_or(*first, |(high, low)| high << 4 | low));
-        rest = if encoded.is_some() { &after[2..] } else { after };
-    }
+    let bytes: Vec<u8> = percent_encoding::percent_decode_str(text).collect();
     if bytes.iter().any(|byte| matches!(byte, b'\n' | b'\r' | 0)) {
         return Err("contains a user or password with a line break, which git does not accept");
     }
