@@ -17,6 +17,8 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// Strips ANSI CSI sequences, such as colors (`ESC [ … m`).
+///
+/// Other control characters stay. `anstream` drops them, which would join a secret to the next word and so hide it from masking.
 pub fn without_colours(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut parts = text.split("\u{1b}[");
@@ -31,10 +33,8 @@ pub fn without_colours(text: &str) -> String {
 
 /// The text as one word of a POSIX shell, quoted only if necessary.
 pub fn shell_word(text: &str) -> String {
-    if !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "_-./:@+,".contains(c)) {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
+    // Quoting fails only for a NUL, which is left for the command's own checks.
+    shlex::Quoter::new().allow_nul(true).quote(text).unwrap_or_default().into_owned()
 }
 
 #[cfg(test)]
@@ -77,6 +77,15 @@ mod tests {
 
     #[test]
     fn shell_words_are_quoted_only_if_necessary() {
-        assert_eq!(["/a/b.c", "", "it's $x"].map(super::shell_word), ["/a/b.c", "''", r"'it'\''s $x'"]);
+        for (text, word) in [
+            ("/a/b.c", "/a/b.c"),
+            ("", "''"),
+            ("a b", "'a b'"),
+            (r#"a.b["eu"]"#, r#"'a.b["eu"]'"#),
+            ("a.b[0]", "'a.b[0]'"),
+            ("it's $x", r#""it's "'$x'"#),
+        ] {
+            assert_eq!(shell_word(text), word);
+        }
     }
 }

@@ -123,6 +123,7 @@ mod tests {
             "parsing \"postgres\": invalid syntax",
             "PASSWORD=postgres",
             "[id=postgres]",
+            "PASSWORD=postgres\0USER=app",
         ] {
             assert!(finds("postgres", text), "{text}");
         }

@@ -4,10 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use base64::Engine as _;
-use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ring::rand::SystemRandom;
 use ring::rsa::KeyPair;
 use ring::signature::RSA_PKCS1_SHA256;
+use rustls_pki_types::PrivateKeyDer;
+use rustls_pki_types::pem::PemObject as _;
 use serde_json::json;
 
 /// A token or a webhook secret. `Debug` does not show it.
@@ -52,11 +54,11 @@ pub struct App {
 impl App {
     /// `None` unless `pem` is an unencrypted RSA key in PKCS#1 or PKCS#8 format.
     pub fn new(id: String, pem: &str) -> Option<Self> {
-        let lines = pem.lines().map(str::trim).skip_while(|line| !line.starts_with("-----BEGIN")).skip(1);
-        let der = BASE64_STANDARD
-            .decode(lines.take_while(|line| !line.starts_with('-')).collect::<String>())
-            .ok()?;
-        let key = KeyPair::from_der(&der).or_else(|_| KeyPair::from_pkcs8(&der)).ok()?;
+        // A key in a heredoc may be indented.
+        let pem = pem.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+        let der = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
+        let key =
+            KeyPair::from_der(der.secret_der()).or_else(|_| KeyPair::from_pkcs8(der.secret_der())).ok()?;
         Some(Self { id, key: Arc::new(key) })
     }
 
