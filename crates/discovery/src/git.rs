@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use text::url::Redacted;
 use vcs_types::{ForgeKind, Hosted, Site};
 
 /// A repository with a remote called `origin`.
@@ -74,13 +75,12 @@ impl Repository {
 
 /// Removes the login and the query from a URL, except for an SSH user.
 fn without_secrets(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://").filter(|(scheme, _)| *scheme != "file") else {
-        return url.to_owned();
-    };
-    // A password may contain an unescaped `/`.
-    let (login, address) = rest.rsplit_once('@').unwrap_or(("", rest));
-    let address = address.split(['?', '#']).next().unwrap_or_default();
-    match login.split(':').next().filter(|user| scheme.contains("ssh") && !user.is_empty()) {
+    let Some(Redacted { scheme, login, address }) = Redacted::new(url) else { return url.to_owned() };
+    match login
+        .split(':')
+        .next()
+        .filter(|user| scheme.contains("ssh") && !user.is_empty() && !address.is_empty())
+    {
         Some(user) => format!("{scheme}://{user}@{address}"),
         None => format!("{scheme}://{address}"),
     }

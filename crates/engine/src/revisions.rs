@@ -69,7 +69,7 @@ fn location(source: &source_fetch::Source) -> String {
         source_fetch::Source::Directory { path } | source_fetch::Source::Archive { path } => {
             path.display().to_string()
         }
-        source_fetch::Source::Git { url, .. } => source_fetch::without_credentials(url),
+        source_fetch::Source::Git { url, .. } => text::url::without_login(url),
         source_fetch::Source::Revision => String::new(),
     }
 }

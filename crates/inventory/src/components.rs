@@ -138,10 +138,10 @@ fn public_source(source: &str) -> String {
 
 /// A source without its user, its password and its parameters.
 fn public_location(source: &str) -> String {
-    let location = source.split_once('?').map_or(source, |(location, _)| location);
-    match location.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1))) {
-        Some((scheme, rest)) => format!("{scheme}://{rest}"),
-        None => location.to_owned(),
+    // A tag such as `vpc@1.2` is public, and its `@` would look like the end of a password.
+    match reference(source) {
+        Some(tag) => text::url::redacted(&source.replacen(&format!("ref={tag}"), "", 1)),
+        None => text::url::redacted(source),
     }
 }
 
@@ -177,6 +177,7 @@ mod tests {
             changed("3.6.3", "git::https://host/db?ref=v2&sshkey=secret"),
             [["module db", "v1", "v2"]]
         );
+        assert_eq!(changed("3.6.3", "git::https://host/db?ref=db@2"), [["module db", "v1", "db@2"]]);
         assert_eq!(changed("3.6.3", "git::https://host/db"), [["module db", "v1", "no fixed version"]]);
         assert_eq!(
             changed("3.6.3", "git::https://ci:secret@host/fork?ref=v1"),

@@ -24,16 +24,8 @@ pub(crate) fn listed(names: &[String], none: &str) -> String {
 }
 
 /// Formats a repository URL without credentials, and with control characters escaped.
-pub fn without_credentials(url: &str) -> String {
-    let plain = escaped(url);
-    let Some((scheme, rest)) = plain.split_once("://") else { return plain };
-    let (authority, path) =
-        rest.split_once('/').map_or((rest, None), |(authority, path)| (authority, Some(path)));
-    let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
-    match path {
-        Some(path) => format!("{scheme}://{host}/{path}"),
-        None => format!("{scheme}://{host}"),
-    }
+pub(crate) fn display_url(url: &str) -> String {
+    escaped(&text::url::redacted(url))
 }
 
 /// Writes a log line. Errors are ignored, because they must not fail the fetch.
@@ -49,22 +41,7 @@ mod tests {
     fn control_characters_are_escaped() {
         assert_eq!(display_path(Path::new("a\u{1b}[2J\nb")), "a\\u{1b}[2J\\nb");
         assert_eq!(display_path(Path::new("")), ".");
-    }
-
-    #[test]
-    fn credentials_are_stripped() {
-        let table = [
-            ("https://user:s3cret@host/a.git", "https://host/a.git"),
-            ("https://token@host", "https://host"),
-            ("https://host/a@b.git", "https://host/a@b.git"),
-            ("https://u:p@ss@host:8443/a", "https://host:8443/a"),
-            ("git@host:a.git", "git@host:a.git"),
-            ("ssh://git@host", "ssh://host"),
-            ("/srv/a.git", "/srv/a.git"),
-        ];
-        for (url, expected) in table {
-            assert_eq!(without_credentials(url), expected);
-        }
+        assert_eq!(display_url("https://u:s3cret@host/a\nb"), "https://host/a\\nb");
     }
 
     #[test]

@@ -11,7 +11,7 @@ use text::escaped;
 
 use crate::backend::{self, BackendMode};
 use crate::directory;
-use crate::display::{display_path, log_line, without_credentials};
+use crate::display::{display_path, display_url, log_line};
 use crate::error::Error;
 use crate::evidence::FoundState;
 use crate::export::export;
@@ -168,10 +168,7 @@ fn fetch_source(
             placeholders::finish(tree, log)?
         }
         Source::Git { url, reference } => {
-            log_line(
-                log,
-                &format!("Configuration: {} at {}{at}", without_credentials(url), escaped(reference)),
-            );
+            log_line(log, &format!("Configuration: {} at {}{at}", display_url(url), escaped(reference)));
             return fetch_commit(request, lease, &GitSource::new(url, reference)?, root, log);
         }
         Source::Archive { path } => {

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use text::escaped;
 
-use crate::display::without_credentials;
+use crate::display::display_url;
 use crate::error::Error;
 use crate::ignore::{self, IgnoreRules};
 use crate::listing::Listing;
@@ -54,7 +54,7 @@ pub(crate) struct FetchedCommit {
 
 impl<'a> GitSource<'a> {
     pub(crate) fn new(url: &str, reference: &'a str) -> Result<Self, Error> {
-        let wrong = |reason| Error::Git { what: "url", value: without_credentials(url), reason };
+        let wrong = |reason| Error::Git { what: "url", value: display_url(url), reason };
         if let Some(reason) = url_error(url) {
             return Err(wrong(reason));
         }
@@ -251,14 +251,14 @@ impl<'a> GitSource<'a> {
             .filter(|name| !name.ends_with("^{}"))
             .filter_map(|name| name.strip_prefix("refs/heads/").or_else(|| name.strip_prefix("refs/tags/")));
         Some(Error::NoSuchReference {
-            url: without_credentials(&self.remote.url),
+            url: display_url(&self.remote.url),
             reference: self.reference.to_owned(),
             known: known.map(str::to_owned).collect(),
         })
     }
 
     pub(crate) fn describe(&self, what: &str) -> String {
-        format!("{what} {} from {}", escaped(self.reference), without_credentials(&self.remote.url))
+        format!("{what} {} from {}", escaped(self.reference), display_url(&self.remote.url))
     }
 }
 

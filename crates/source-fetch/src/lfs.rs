@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use checkout::{Entry, Node};
 use text::escaped;
 
-use crate::display::without_credentials;
+use crate::display::display_url;
 use crate::error::Error;
 use crate::git::{FetchedCommit, GitSource};
 use crate::ignore;
@@ -154,7 +154,7 @@ impl Ending {
             Self::Exited => format!(
                 "git-lfs could not download it for {} (see its output above); check the credentials, \
                  and that the content was pushed there, because .lfsconfig is not used",
-                without_credentials(url)
+                display_url(url)
             ),
         }
     }

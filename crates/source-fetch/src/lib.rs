@@ -61,7 +61,6 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
-pub use display::without_credentials;
 pub use error::{Error, Kind, Placeholder};
 pub use evidence::terraform_workspace_of;
 pub use existing_state::{ExistingState, MigrationAdvice};

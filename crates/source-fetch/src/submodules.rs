@@ -13,7 +13,7 @@ use std::path::Path;
 use crate::listing::checked_path;
 use text::escaped;
 
-use crate::display::{display_path, without_credentials};
+use crate::display::{display_path, display_url};
 use crate::error::Error;
 use crate::export::export;
 use crate::git::{FetchedCommit, GitSource, Storage};
@@ -111,12 +111,7 @@ impl Submodules<'_> {
         if inner.remote.is_local() && !source.remote.is_local() {
             return Err(refused("a remote repository can't name a path on this machine".to_owned()));
         }
-        let _ = writeln!(
-            self.log,
-            "Submodule {}: {} at {commit}",
-            display_path(place),
-            without_credentials(&url)
-        );
+        let _ = writeln!(self.log, "Submodule {}: {} at {commit}", display_path(place), display_url(&url));
         let storage = Storage { scratch: self.scratch, mirror: None, cache: None };
         let there = inner.fetch(storage, self.context.limits, self.log)?;
         if there.commit.sha != commit {

@@ -1,4 +1,5 @@
-//! Message formatting helpers: escaping, quantities, times, "did you mean" suggestions, and the words that masking spares.
+//! Message formatting helpers: escaping, quantities, times, URLs without credentials, "did you mean" suggestions, and the words
+//! that masking spares.
 //!
 //! Invariants: every function is infallible, and formatting takes linear time. [`nearest`] skips input that would be
 //! slow to compare.
@@ -9,6 +10,7 @@ mod escape;
 mod nearest;
 pub mod terminal;
 pub mod time;
+pub mod url;
 mod wildcard;
 pub mod word;
 

@@ -74,5 +74,5 @@ impl Trees {
 pub(crate) fn tip_of(block: &DiscoverBlock, refs: &Refs) -> Option<(Tip, String)> {
     let Some(Source::Git(git)) = &block.template.source else { return None };
     let tags = block.template.vcs.as_ref().and_then(|vcs| vcs.tags.as_ref());
-    Some((Position::at(refs, &git.reference, tags).tip?, source_fetch::without_credentials(&git.url)))
+    Some((Position::at(refs, &git.reference, tags).tip?, text::url::without_login(&git.url)))
 }

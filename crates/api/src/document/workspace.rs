@@ -6,7 +6,6 @@ use engine::PublicSettings;
 use lifecycle::access::{Action, WorkspacePermissionSet};
 use lifecycle::id::RunId;
 use lifecycle::option_kinds::{self, Kind as _};
-use source_fetch::without_credentials;
 use store::{ExecutionMode, Origin, Run, Source, StateStorage, Workspace};
 use wire::{
     ConfigurationVersionAttributes, Identifier, OrganizationAttributes, ProjectAttributes, Relationship,
@@ -236,7 +235,7 @@ fn commands(settings: &PublicSettings, access: WorkspacePermissionSet) -> wire::
 fn source(source: &Source) -> WorkspaceSource {
     match source {
         Source::Git { url, reference } => {
-            WorkspaceSource::Git { url: without_credentials(url), r#ref: reference.clone() }
+            WorkspaceSource::Git { url: text::url::without_login(url), r#ref: reference.clone() }
         }
         Source::Directory { path } => WorkspaceSource::Directory { path: path.display().to_string() },
     }

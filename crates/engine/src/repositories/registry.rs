@@ -133,7 +133,7 @@ impl Builder<'_> {
             let watch = Watch {
                 workspace: id,
                 name: workspace.name.clone(),
-                url: source_fetch::without_credentials(&git.url),
+                url: text::url::without_login(&git.url),
                 reference: git.reference.clone(),
                 tags: vcs.tags.clone(),
                 push: if vcs.push && !is_proposed { OnPush::Always } else { OnPush::Never },

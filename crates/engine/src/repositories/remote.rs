@@ -123,16 +123,14 @@ impl Remote {
                 let scope = tenant.as_ref().map_or("", |_| &connection.name);
                 format!("{scope} {} {}", connection.site.url, identifier.to_lowercase())
             }
-            None => source_fetch::without_credentials(&self.url),
+            None => text::url::without_login(&self.url),
         };
         text::hex(&Digest::of(identity.as_bytes()).as_bytes()[..16])
     }
 
     /// The repository's `owner/name`, or its URL without credentials.
     pub fn name(&self) -> String {
-        self.link
-            .as_ref()
-            .map_or_else(|| source_fetch::without_credentials(&self.url), |link| link.identifier.clone())
+        self.link.as_ref().map_or_else(|| text::url::without_login(&self.url), |link| link.identifier.clone())
     }
 
     /// The time between two fetches that no webhook requests.

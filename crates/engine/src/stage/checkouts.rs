@@ -20,7 +20,7 @@ pub(super) fn pool(context: &Context, run: &Run, workspace: &Workspace, settings
     };
     let location = match &settings.source {
         Some(Source::Directory { path }) => path.display().to_string(),
-        Some(Source::Git { url, .. }) => source_fetch::without_credentials(url),
+        Some(Source::Git { url, .. }) => text::url::without_login(url),
         None => workspace.id.to_string(),
     };
     let name =

@@ -185,7 +185,7 @@ fn record_commit(commit: &source_fetch::Commit, run: &Run, request: Option<&Fetc
         // A merge result is not on the forge.
         sha: run.options.commit.as_ref().map_or(&commit.sha, |pinned| &pinned.sha).clone(),
         reference,
-        url: source_fetch::without_credentials(&url),
+        url: text::url::without_login(&url),
         message: commit.message.clone(),
         author: commit.author.clone(),
         pinned: run.options.commit.clone(),

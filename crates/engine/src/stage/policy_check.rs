@@ -206,7 +206,7 @@ fn run_input(
             "vcs_repo": git.map(|(url, reference)| {
                 // The identifier of a workspace in the config file is its URL, which existing policies compare.
                 let repository = settings.and_then(|settings| settings.vcs_repo.as_ref());
-                let identifier = repository.map_or_else(|| source_fetch::without_credentials(url), |repository| repository.identifier.clone());
+                let identifier = repository.map_or_else(|| text::url::without_login(url), |repository| repository.identifier.clone());
                 json!({
                     "identifier": identifier,
                     "display_identifier": identifier,

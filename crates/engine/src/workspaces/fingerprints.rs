@@ -123,12 +123,12 @@ impl Selection<'_> {
 
 /// A clone URL without its user, password and query.
 pub(crate) fn public_url(url: &str) -> String {
-    source_fetch::without_credentials(url.split('?').next().unwrap_or_default())
+    text::url::without_login(text::url::without_query(url))
 }
 
 /// The URLs of the same repository. Earlier releases removed only the credentials of HTTP URLs.
 fn urls(url: &str) -> Vec<String> {
-    let given = [url.to_owned(), source_fetch::without_credentials(url), public_url(url)];
+    let given = [url.to_owned(), text::url::without_login(url), public_url(url)];
     // On a file system, `infra` and `infra.git` can be two repositories.
     if url.starts_with('/') || url.starts_with("file:") {
         return given.into_iter().chain(local_urls(url)).collect();
@@ -228,6 +228,54 @@ mod tests {
             let (old, new) = (Selection { settings: &old, refs }, Selection { settings: &new, refs });
             assert_eq!(new.matches(&old.fingerprints()), is_same, "{:?}", new.fingerprints());
             assert_eq!(old.matches(&new.fingerprints()), is_same, "{:?}", old.fingerprints());
+        }
+    }
+
+    #[test]
+    fn stored_fingerprints_of_urls_stay_the_same() {
+        for (url, stored) in [
+            (
+                "https://Git.EXAMPLE/Infra.git",
+                "243ef074f678467bd81dfcdea16efde4cdb5ed3dfb16705ef7904c91b98a28f7",
+            ),
+            (
+                "https://git.example:443/infra",
+                "38d5a020a6b59e5065d0c24cd013ab86c1c7a9d7d6b76ddee6393d7d856b6714",
+            ),
+            ("https://git.example", "a4459fa4e6bc1caa475f082d054f5a1cc7366afc0d0341660e809a8d920b11c6"),
+            (
+                "https://git.example/infra/",
+                "4641c61e659e613cc5f692e1f570f1b85ee99a68d59409bb4b4015d834c4407b",
+            ),
+            (
+                "https://git.example/a%20b/%7e/../100%",
+                "e93c82fd0695edadfd9ef65eafb0cd055758ca6e449be49d818c7daa064af4b6",
+            ),
+            (
+                "https://git.example/my infra/é",
+                "227da95898622a8631aa8303f3f64a8dbb763bb566313c652849447bfbdd1a7b",
+            ),
+            (
+                "https://user:p%40ss@git.example/infra",
+                "f27cd3d47ef6ee988dffc6ce6f4c155f70e7bd11185bc35d08367880aa4ba9c8",
+            ),
+            (
+                "https://git.example/~me@work/infra.git",
+                "d6f7c5ce089306975c7d26e00ef18e17e5a3fad07729899edfc1dcf18f4047ba",
+            ),
+            (
+                "https://git.example/infra?token=a@b",
+                "f27cd3d47ef6ee988dffc6ce6f4c155f70e7bd11185bc35d08367880aa4ba9c8",
+            ),
+            (
+                "ssh://git@Git.example:22/infra.git",
+                "d3f109d0799e7ff888d5edd19db41cb9f12cef67c58556443d6234dc0d3e2280",
+            ),
+            ("git@git.example:infra.git", "03dd38a7e67370477588ada1c34a2345fb9b3c8b45ca361c2b4105f502bba41e"),
+        ] {
+            let settings = git(url, "main");
+            let fingerprints = Selection { settings: &settings, refs: None }.fingerprints();
+            assert_eq!(fingerprints.source.as_deref(), Some(stored), "{url}");
         }
     }
 

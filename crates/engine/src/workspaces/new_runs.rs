@@ -156,7 +156,7 @@ impl WorkspaceSettings {
             )));
         };
         let registry = self.repositories.registry().await?;
-        let url = source_fetch::without_credentials(&git.url);
+        let url = text::url::without_login(&git.url);
         let repository = registry.repository_of(&self.config(), git);
         let commit = repository.map(|repository| repository.pinned_at(url, tip, Cause::Request, None));
         request.options.commit =

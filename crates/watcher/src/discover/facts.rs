@@ -229,7 +229,7 @@ impl Search<'_> {
             return false;
         };
         let plain = |url: &str| {
-            let url = config::local_repository(url).unwrap_or_else(|| source_fetch::without_credentials(url));
+            let url = config::local_repository(url).unwrap_or_else(|| text::url::without_login(url));
             url.trim_end_matches('/').trim_end_matches(".git").to_owned()
         };
         let resolve = |reference| self.repository.live.refs()?.resolve(reference).map(|tip| tip.name);

@@ -1,6 +1,7 @@
 //! Words the reason of an interruption for all readers of a workspace, and for notification receivers.
 
 use engine::repositories::{Error, Remote};
+use text::url;
 use vcs_types::Credentials;
 
 /// Shorter environment values are not masked, because they would match ordinary words.
@@ -19,24 +20,21 @@ pub(super) fn of_error(error: &Error, remote: &Remote) -> String {
         Credentials::App(_) => None,
     });
     let login =
-        userinfo(&remote.url).map(|login| login.split_once(':').map_or(login, |(_, password)| password));
+        url::login(&remote.url).map(|login| login.split_once(':').map_or(login, |(_, password)| password));
     let others = remote.environment.values().map(String::as_str).chain(login);
     masked(&error.to_string(), others.filter(|value| value.len() >= MIN_SECRET).chain(token).collect())
 }
 
-/// The user and password of the first URL in `text`.
-fn userinfo(text: &str) -> Option<&str> {
-    Some(text.split_once("://")?.1.split('/').next()?.rsplit_once('@')?.0)
-}
-
 fn masked(text: &str, mut secrets: Vec<&str>) -> String {
-    let words = text.split(' ').map(|word| match userinfo(word) {
-        Some(login) => word.replacen(&format!("{login}@"), "", 1),
-        None => word.to_owned(),
-    });
+    // Logins go first, because masking a part of a URL could hide that it is one.
+    let logins = text.split(' ').filter_map(url::login);
+    let text = logins.fold(text.to_owned(), |text, login| text.replace(&format!("://{login}@"), "://"));
     // One secret may contain another.
     secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-    secrets.iter().fold(words.collect::<Vec<_>>().join(" "), |text, secret| text.replace(secret, "***"))
+    let text = secrets.iter().fold(text, |text, secret| text.replace(secret, "***"));
+    let words =
+        text.split(' ').map(|word| if word.contains("://") { url::redacted(word) } else { word.to_owned() });
+    words.collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
@@ -56,6 +54,11 @@ mod tests {
         assert_eq!(
             of_error(&Error::Other(error.to_owned()), &remote),
             "unable to access 'https://proxy.example/x': ***, ***"
+        );
+        let error = "why? https://a:b/c@proxy.example/x?token=d failed";
+        assert_eq!(
+            of_error(&Error::Other(error.to_owned()), &remote),
+            "why? https://***@proxy.example/x failed"
         );
     }
 }
