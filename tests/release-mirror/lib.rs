@@ -69,7 +69,7 @@ impl Releases {
         let archive = zip.finish()?.into_inner();
         let engine = self.engine;
         let name = format!("{engine}_{version}_{}.zip", platform());
-        let sums = format!("{}  {name}\n", text::hex(digest(&SHA256, &archive).as_ref())).into_bytes();
+        let sums = format!("{}  {name}\n", hex::encode(digest(&SHA256, &archive))).into_bytes();
         let ending = if engine == Engine::Tofu { "gpgsig" } else { "sig" };
         self.put(version, &format!("{engine}_{version}_SHA256SUMS.{ending}"), signature(&sums)?);
         self.put(version, &format!("{engine}_{version}_SHA256SUMS"), sums);

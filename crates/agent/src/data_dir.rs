@@ -112,5 +112,5 @@ fn read_or_create_key(path: &Path) -> io::Result<String> {
 pub(crate) fn random_id() -> io::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
-    Ok(text::hex(&bytes))
+    Ok(hex::encode(bytes))
 }

@@ -49,7 +49,7 @@ fn derive(file: &Path) -> io::Result<String> {
     hashed.write_all(&fs::read(file)?)?;
     hashed.write_all(&fs::read("/proc/sys/kernel/random/boot_id")?)?;
     write!(hashed, "{} {} {} {}", metadata.dev(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec())?;
-    Ok(text::hex(&hashed.finish()?.0))
+    Ok(hex::encode(hashed.finish()?.0))
 }
 
 #[cfg(test)]

@@ -48,7 +48,7 @@ pub fn pack(
     }
     let finish = || builder.into_inner()?.finish()?.finish();
     let (sha256, size) = finish().at(root)?;
-    Ok((text::hex(&sha256), size))
+    Ok((hex::encode(sha256), size))
 }
 
 /// Adds the entries of a part, and their directories. Returns their paths.

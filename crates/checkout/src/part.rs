@@ -24,5 +24,5 @@ pub fn fingerprint(entries: &Entries) -> String {
 pub(crate) fn key<'a>(is_private: bool, nodes: impl Iterator<Item = (&'a Path, &'a Node)>) -> String {
     let mut encoded = Vec::new();
     nodes.for_each(|(path, node)| encode_node(path, node, &mut encoded));
-    text::hex(&checksum(&[&[is_private.into()], &encoded]))
+    hex::encode(checksum(&[&[is_private.into()], &encoded]))
 }

@@ -28,7 +28,7 @@ pub struct PoolName(String);
 impl PoolName {
     /// Derives a name from everything that runs must have in common.
     pub fn new(common: &[&[u8]]) -> Self {
-        Self(text::hex(&checksum(common)[..16]))
+        Self(hex::encode(&checksum(common)[..16]))
     }
 
     /// The name for checkouts that expire after a minute.

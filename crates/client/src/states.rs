@@ -120,7 +120,7 @@ impl Client {
             let mut file = std::fs::File::open(path)?;
             let mut sum = Md5Writer(Md5::new());
             let length = io::copy(&mut file, &mut sum)?;
-            Ok((text::hex(&sum.0.finalize()), length))
+            Ok((hex::encode(sum.0.finalize()), length))
         });
         let (md5, length) = summed.await.map_err(io::Error::other).flatten().map_err(unreadable)?;
         let attributes = NewStateVersion { md5: Some(md5), force, ..NewStateVersion::default() };

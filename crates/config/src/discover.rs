@@ -63,7 +63,7 @@ pub struct Root {
 impl Root {
     /// Digests a location, whose arguments may be secret.
     pub fn location_digest(location: &str) -> String {
-        text::hex(&Sha256::digest(location)[..16])
+        hex::encode(&Sha256::digest(location)[..16])
     }
 
     /// Whether two [servers](Self::server) may be the same. The environment can supply one that is not named.

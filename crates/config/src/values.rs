@@ -25,24 +25,15 @@ impl TokenDigest {
         self.0
     }
 
-    pub(crate) fn parse(hex: &str) -> Option<Self> {
-        let mut digest = [0; 32];
-        if hex.len() != 64 {
-            return None;
-        }
-        for (byte, pair) in digest.iter_mut().zip(hex.as_bytes().chunks_exact(2)) {
-            let [high, low] = pair else { return None };
-            let digit = |char: u8| char::from(char).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-            *byte = digit(*high)? << 4 | digit(*low)?;
-        }
-        Some(Self(digest))
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        hex::FromHex::from_hex(text).ok().map(Self)
     }
 }
 
 /// Formats the digest as 64 lowercase hexadecimal digits.
 impl fmt::Display for TokenDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(self.0))
     }
 }
 

@@ -59,7 +59,7 @@ pub(crate) fn mismatch(path: &Path, sha256: &str) -> Option<String> {
 
 pub(crate) fn digest(file: &File) -> io::Result<(u64, String)> {
     let (sha256, size) = files::sha256(file)?;
-    Ok((size, text::hex(&sha256)))
+    Ok((size, hex::encode(sha256)))
 }
 
 #[cfg(test)]

@@ -27,5 +27,5 @@ pub(super) fn urlencode(text: &str) -> String {
 }
 
 pub(super) fn sha256(text: &str) -> String {
-    Sha256::digest(text).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(text))
 }

@@ -34,7 +34,7 @@ pub(crate) fn digest<'p>(parts: impl IntoIterator<Item = &'p str>) -> String {
         hash.update((part.len() as u64).to_le_bytes());
         hash.update(part);
     }
-    text::hex(&hash.finalize())
+    hex::encode(hash.finalize())
 }
 
 #[cfg(test)]

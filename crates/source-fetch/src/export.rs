@@ -63,9 +63,7 @@ pub(crate) fn export(
 fn origin(mut conversions: Checksum, listed: &git::TreeEntry<'_>) -> Option<Checksum> {
     let (about, object) = conversions.split_at_mut(12);
     about[10..].copy_from_slice(&u16::from_str_radix(listed.mode, 8).ok()?.to_le_bytes());
-    for (index, byte) in object.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(listed.object.get(2 * index..2 * index + 2)?, 16).ok()?;
-    }
+    hex::decode_to_slice(listed.object.get(..2 * object.len())?, object).ok()?;
     Some(conversions)
 }
 

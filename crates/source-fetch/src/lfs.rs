@@ -104,7 +104,7 @@ fn parse(PointerFile { path, content, .. }: &PointerFile) -> Result<Pointer, Err
 
 fn is_content(entry: &Entry, file: &PointerFile, pointer: &Pointer) -> bool {
     matches!(&entry.node, Node::File { mode, size, content }
-        if *mode == permissions(file.mode) && *size == pointer.size && text::hex(content) == pointer.oid)
+        if *mode == permissions(file.mode) && *size == pointer.size && hex::encode(content) == pointer.oid)
 }
 
 fn refusal(path: &Path, problem: &str) -> Error {
@@ -187,5 +187,5 @@ fn disk_usage(directory: &Path) -> u64 {
 
 fn has_content(object: &Path, pointer: &Pointer) -> io::Result<bool> {
     let (sha256, size) = files::sha256(File::open(object)?.take(pointer.size.saturating_add(1)))?;
-    Ok(size == pointer.size && text::hex(&sha256) == pointer.oid)
+    Ok(size == pointer.size && hex::encode(sha256) == pointer.oid)
 }

@@ -47,20 +47,11 @@ impl FromStr for Digest {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let invalid = || InvalidDigest(text.chars().take(80).collect());
-        let digit = |byte: u8| match byte {
-            b'0'..=b'9' => Ok(byte - b'0'),
-            b'a'..=b'f' => Ok(byte - b'a' + 10),
-            _ => Err(invalid()),
-        };
-        let (pairs, []) = text.as_bytes().as_chunks::<2>() else { return Err(invalid()) };
-        let mut bytes = [0; 32];
-        if pairs.len() != bytes.len() {
+        // A digest names a file, so it has one spelling.
+        if text.bytes().any(|byte| byte.is_ascii_uppercase()) {
             return Err(invalid());
         }
-        for (byte, [high, low]) in bytes.iter_mut().zip(pairs) {
-            *byte = digit(*high)? << 4 | digit(*low)?;
-        }
-        Ok(Self(bytes))
+        hex::FromHex::from_hex(text).map(Self).map_err(|_| invalid())
     }
 }
 
@@ -73,7 +64,7 @@ pub(crate) fn digests_in(text: &str, found: &mut HashSet<Digest>) {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&text::hex(&self.0))
+        f.write_str(&hex::encode(self.0))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Formats counts, lists, sizes and hex.
+//! Formats counts, lists and sizes.
 
 /// Formats a count with its noun, such as "1 file" or "3 files".
 pub fn count(number: usize, singular: &str) -> String {
@@ -53,14 +53,6 @@ pub fn bytes(bytes: u64) -> String {
     format!("{} {}", number.strip_suffix(".0").unwrap_or(&number), UNITS[unit])
 }
 
-/// Encodes bytes as lowercase hex.
-pub fn hex(bytes: &[u8]) -> String {
-    let digit = |value: u8| char::from(b"0123456789abcdef"[usize::from(value)]);
-    let mut hex = String::with_capacity(2 * bytes.len());
-    hex.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 0xf)]));
-    hex
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -85,11 +77,5 @@ mod tests {
     #[test]
     fn count_pluralizes_noun() {
         assert_eq!([0, 1, 2].map(|number| count(number, "file")), ["0 files", "1 file", "2 files"]);
-    }
-
-    #[test]
-    fn hex_uses_two_digits_per_byte() {
-        assert_eq!(hex(&[0, 0x0a, 0xff]), "000aff");
-        assert_eq!(hex(&[0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef]), "0123456789abcdef");
     }
 }

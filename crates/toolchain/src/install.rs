@@ -299,7 +299,7 @@ async fn acquire_lock(path: &Path, waits: impl Fn()) -> Result<File, Error> {
 
 fn sum(path: &Path) -> Result<String, Error> {
     let (sum, _) = File::open(path).and_then(files::sha256).map_err(Error::file("read", path))?;
-    Ok(text::hex(&sum))
+    Ok(hex::encode(sum))
 }
 
 fn remove_directory(path: &Path) -> Result<(), Error> {

@@ -22,7 +22,7 @@ pub struct Fingerprint(pub [u8; 20]);
 
 impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02X}"))
+        f.write_str(&hex::encode_upper(self.0))
     }
 }
 

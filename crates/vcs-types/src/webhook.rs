@@ -42,7 +42,8 @@ impl Signature {
     pub fn read<'h>(kind: ForgeKind, header: impl Fn(&str) -> Option<&'h str>) -> Vec<Self> {
         let of_body = |name| {
             let text = header(name)?;
-            decode_hex(text.strip_prefix("sha256=").unwrap_or(text)).map(Proof::Body)
+            let tag = hex::decode(text.strip_prefix("sha256=").unwrap_or(text)).ok()?;
+            (tag.len() == 32).then_some(Proof::Body(tag))
         };
         let of_message = || {
             let prefix = format!("{}.{}.", header("webhook-id")?, header("webhook-timestamp")?);
@@ -76,11 +77,6 @@ impl Signature {
             }
         }
     }
-}
-
-fn decode_hex(text: &str) -> Option<Vec<u8>> {
-    let bytes = (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
-    bytes.collect::<Option<Vec<u8>>>().filter(|bytes| bytes.len() == 32)
 }
 
 /// Reads a delivery whose signature has been verified.
@@ -138,7 +134,7 @@ mod tests {
 
     #[test]
     fn signature_requires_matching_body_and_secret() {
-        let hex = text::hex(&mac(b"secret", BODY));
+        let hex = hex::encode(mac(b"secret", BODY));
         let prefixed = format!("sha256={hex}");
         let signed =
             format!("v1,AAAA v1,{}", BASE64_STANDARD.encode(mac(b"key", &[b"7.100.", BODY].concat())));

@@ -24,7 +24,7 @@ impl Offer {
 
     /// The value of `--shown`. An approval does not change it, so the next person can use the same command.
     pub fn token(&self) -> String {
-        text::hex(&Digest::of_json(&self.0).as_bytes()[..5])
+        hex::encode(&Digest::of_json(&self.0).as_bytes()[..5])
     }
 
     /// The warnings that were shown for a run, if it was listed.

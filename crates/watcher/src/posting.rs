@@ -83,7 +83,7 @@ pub(crate) async fn post_comment(
             Err(error) => return Err(error.into()),
         }
     }
-    let nonce = text::hex(&Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12]);
+    let nonce = hex::encode(&Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12]);
     let comment = PostedComment { number, nonce, id: None, digest: None, offers };
     save(&comment).await?;
     match (of.forge.create_comment(number, &body(&comment)).await, unconfirmed) {

@@ -18,7 +18,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     for (_, _, content) in ASSETS {
         hash.update(content);
     }
-    text::hex(&hash.finalize()[..6])
+    hex::encode(&hash.finalize()[..6])
 });
 
 /// Returns an asset's versioned URL path.

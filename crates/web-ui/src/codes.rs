@@ -21,7 +21,7 @@ impl<T> Codes<T> {
     pub(crate) fn issue(&self, meant: T, now: Timestamp) -> Result<String, getrandom::Error> {
         let mut code = [0; 16];
         getrandom::fill(&mut code)?;
-        let code = text::hex(&code);
+        let code = hex::encode(code);
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|(_, at, _)| is_fresh(*at, now));
         if all.len() == MAX_CODES {

@@ -47,7 +47,7 @@ impl Daemon {
         slots: usize,
         workspaces: &[Workspace<'_>],
     ) -> anyhow::Result<Self> {
-        let digest = text::hex(&Sha256::digest(TOKEN));
+        let digest = hex::encode(Sha256::digest(TOKEN));
         let mut config = format!(
             "server {{\n  listen = \"127.0.0.1:0\"\n  data_dir = \"./data\"\n  max_concurrent_runs = {slots}\n  max_requests_per_second = 1000000\n  {settings}\n}}\n\
              organization = \"bench\"\nuser \"owner\" {{\n  token_sha256 = \"{digest}\"\n}}\n\

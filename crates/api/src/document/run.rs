@@ -189,7 +189,7 @@ pub(crate) fn wait_reasons(
     reader: &str,
     access: WorkspacePermissionSet,
 ) -> Vec<wire::WaitReason> {
-    let key = |warning: &Reason| text::hex(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
+    let key = |warning: &Reason| hex::encode(&store::Digest::of(warning.key().as_bytes()).as_bytes()[..8]);
     let mut all = wire::WaitReason::all(readiness, run.state, &run.id.to_string(), workspace, key);
     if let Some(first) = all.first_mut() {
         first.next_step = Some(Box::new(next_step::brief(run, readiness, reader, access, &[])));

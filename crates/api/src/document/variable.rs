@@ -26,7 +26,7 @@ fn attributes(variable: &VariableView) -> VariableAttributes {
         category: category.as_str().into(),
         hcl,
         updated_at,
-        version_id: text::hex(&entropy("variable version", &format!("{id}/{version}"))),
+        version_id: hex::encode(entropy("variable version", &format!("{id}/{version}"))),
     }
 }
 

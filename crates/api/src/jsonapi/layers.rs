@@ -33,7 +33,7 @@ async fn assign_request_id(mut request: Request, next: Next) -> Response {
     let mut id = [0; 8];
     // On failure, request IDs are merely not unique.
     let _ = getrandom::fill(&mut id);
-    let id = text::hex(&id);
+    let id = hex::encode(id);
     request.extensions_mut().insert(RequestId(id.clone()));
     let mut response = next.run(request).await;
     if let Ok(id) = HeaderValue::from_str(&id) {

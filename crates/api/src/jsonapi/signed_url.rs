@@ -120,7 +120,7 @@ impl UrlSigningKey {
             _ => (now.as_second().div_euclid(EXPIRY_GRANULARITY) + 1) * EXPIRY_GRANULARITY + URL_LIFETIME,
         };
         let mac = self.mac(subject, expires).finalize().into_bytes();
-        format!("{expires}-{}", text::hex(&mac))
+        format!("{expires}-{}", hex::encode(mac))
     }
 
     /// Verifies a signature in constant time, and checks its expiry.
@@ -135,11 +135,7 @@ impl UrlSigningKey {
     }
 
     fn is_mac(&self, subject: Subject, expires: i64, secret: &str) -> bool {
-        let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-        let (pairs, rest) = secret.as_bytes().as_chunks::<2>();
-        let bytes: Option<Vec<u8>> =
-            pairs.iter().map(|&[high, low]| Some(digit(high)? << 4 | digit(low)?)).collect();
-        rest.is_empty() && bytes.is_some_and(|bytes| self.mac(subject, expires).verify_slice(&bytes).is_ok())
+        hex::decode(secret).is_ok_and(|bytes| self.mac(subject, expires).verify_slice(&bytes).is_ok())
     }
 }
 

@@ -50,7 +50,7 @@ async fn create(
     let mut scratch = Md5Writer { into: api.store().blobs().scratch(), sum: Md5::new() };
     let decode = move || {
         let decoded = io::copy(&mut DecoderReader::new(state.as_bytes(), &BASE64_STANDARD), &mut scratch);
-        (decoded, scratch.into.finish(), text::hex(&scratch.sum.finalize()))
+        (decoded, scratch.into.finish(), hex::encode(scratch.sum.finalize()))
     };
     let (decoded, state, sum) = async_util::spawn_blocking(decode).await.map_err(io::Error::other)?;
     budget::release();
@@ -97,7 +97,7 @@ async fn received(api: &ApiState, request: AuthorizedRequest<Upload>) -> Result<
     let Md5Writer { into, sum } =
         received.map_err(|error| error.limited_by("max_state_size").in_status_line())?;
     let state = async_util::spawn_blocking(|| into.finish()).await.map_err(io::Error::other)??;
-    Ok((state, text::hex(&sum.finalize())))
+    Ok((state, hex::encode(sum.finalize())))
 }
 
 async fn receive(on: OnStateUpload<RawState>, request: AuthorizedRequest<Upload>) -> Result<EmptyOk> {

@@ -268,7 +268,7 @@ async fn includes_require_state_permissions() {
     let outputs = json!({ "ip": { "value": "10.0.0.1", "type": "string" } });
     let state =
         json!({ "version": 4, "serial": 1, "lineage": "a", "outputs": outputs, "resources": [] }).to_string();
-    let upload = json!({ "serial": 1, "md5": text::hex(&Md5::digest(&state)), "state": BASE64_STANDARD.encode(&state) });
+    let upload = json!({ "serial": 1, "md5": hex::encode(Md5::digest(&state)), "state": BASE64_STANDARD.encode(&state) });
     for (level, expected) in [
         ("none", &[][..]),
         ("read-outputs", &["workspace-outputs"]),

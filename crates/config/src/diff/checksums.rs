@@ -22,7 +22,7 @@ impl Checksums {
         settings::each_block(config, &mut |address, settings| {
             let checksums = settings.into_iter().map(|(name, value)| {
                 let is_safe = !value.starts_with(DIGEST_PREFIX) || name == "token_sha256";
-                (name, if is_safe { text::hex(&Sha256::digest(value)[..8]) } else { String::new() })
+                (name, if is_safe { hex::encode(&Sha256::digest(value)[..8]) } else { String::new() })
             });
             blocks.insert(address, checksums.collect());
         });

@@ -48,7 +48,7 @@ impl Block {
     fn hide(&mut self, name: &str, value: impl Serialize) {
         if let Some(text) = json(value) {
             let digest = Sha256::new().chain_update(name).chain_update(text).finalize();
-            self.0.insert(name.to_owned(), format!("{DIGEST_PREFIX}{}", ::text::hex(&digest[..12])));
+            self.0.insert(name.to_owned(), format!("{DIGEST_PREFIX}{}", hex::encode(&digest[..12])));
         }
     }
 

@@ -23,7 +23,7 @@ impl JobSigner {
 
     /// Distinguishes this pool from the pools of every installation. It is not secret.
     pub fn pool_identity(&self, pool: &str) -> String {
-        text::hex(&hmac::sign(&self.0, format!("pool {pool}").as_bytes()).as_ref()[..16])
+        hex::encode(&hmac::sign(&self.0, format!("pool {pool}").as_bytes()).as_ref()[..16])
     }
 }
 

@@ -25,7 +25,7 @@ impl ReviewStatus {
         }
         let warnings: Vec<_> = readiness.reasons_to_select().map(ToString::to_string).collect();
         let digest = store::Digest::of(format!("{} {} {warnings:?}", run.id, run.version).as_bytes());
-        Self { token: text::hex(&digest.as_bytes()[..8]), warnings }
+        Self { token: hex::encode(&digest.as_bytes()[..8]), warnings }
     }
 }
 

@@ -125,7 +125,7 @@ impl Remote {
             }
             None => text::url::without_login(&self.url),
         };
-        text::hex(&Digest::of(identity.as_bytes()).as_bytes()[..16])
+        hex::encode(&Digest::of(identity.as_bytes()).as_bytes()[..16])
     }
 
     /// The repository's `owner/name`, or its URL without credentials.

@@ -47,7 +47,7 @@ impl Manifest {
                 return Err(io::Error::other(format!("the package has the unsupported entry {name:?}")));
             }
             if entry.is_dir() {
-                sums.insert(name, text::hex(&Sha256::digest([])));
+                sums.insert(name, hex::encode(Sha256::digest([])));
                 continue;
             }
             let size = entry.size();
@@ -99,7 +99,7 @@ impl Manifest {
 
     /// The hash of the package with one more file.
     pub(super) fn h1_with(&self, name: &str, content: &str) -> String {
-        let added = (name.to_owned(), text::hex(&Sha256::digest(content)));
+        let added = (name.to_owned(), hex::encode(Sha256::digest(content)));
         let mut sums = BTreeMap::from_iter(self.files.iter().map(|(name, record)| (name, &record.sha256)));
         sums.insert(&added.0, &added.1);
         h1(sums.into_iter())
@@ -145,7 +145,7 @@ fn extract(content: impl Read, path: &Path, mode: u32) -> io::Result<Record> {
 fn copy_hashed(from: impl Read, to: impl Write) -> io::Result<String> {
     let mut hashed = files::Hashed::new(to);
     io::copy(&mut BufReader::with_capacity(1 << 18, from), &mut hashed)?;
-    Ok(text::hex(&hashed.finish()?.0))
+    Ok(hex::encode(hashed.finish()?.0))
 }
 
 pub(super) fn sha256(path: &Path) -> io::Result<String> {

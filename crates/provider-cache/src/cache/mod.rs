@@ -57,7 +57,7 @@ impl<'c> Slot<'c> {
         for name in [PACKAGES, RECEIPTS, STAGING] {
             DirBuilder::new().recursive(true).mode(0o700).create(root.join(name))?;
         }
-        let key = text::hex(&Sha256::digest(identity));
+        let key = hex::encode(Sha256::digest(identity));
         let staging = Staging::lock(&root.join(STAGING).join(format!("receipt-{key}")))?;
         Ok(Self { root, receipt: root.join(RECEIPTS).join(key), staging })
     }
@@ -166,7 +166,7 @@ impl Entry {
 
 /// Returns the file for the verdict on the engine at this path.
 pub(crate) fn verdict_file(root: &Path, engine: &Path) -> PathBuf {
-    root.join(ENGINES).join(text::hex(&Sha256::digest(engine.as_os_str().as_encoded_bytes())))
+    root.join(ENGINES).join(hex::encode(Sha256::digest(engine.as_os_str().as_encoded_bytes())))
 }
 
 /// Waits until no other installation is testing an engine.

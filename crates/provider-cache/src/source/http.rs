@@ -87,7 +87,7 @@ impl Http {
                 builder.tls_certs_merge(roots.clone())
             }
         });
-        let trust = text::hex(&Sha256::digest(serde_json::json!([http, https, exempt, pem]).to_string()));
+        let trust = hex::encode(Sha256::digest(serde_json::json!([http, https, exempt, pem]).to_string()));
         let runtime = runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime =
             runtime.map_err(|error| Bypass::new(format!("cannot start an HTTP client: {error}")))?;

@@ -25,7 +25,7 @@ pub(crate) struct State {
 }
 
 pub(crate) fn sha256(bytes: &[u8]) -> String {
-    text::hex(&Sha256::digest(bytes))
+    hex::encode(Sha256::digest(bytes))
 }
 
 impl Server {

@@ -58,7 +58,7 @@ fn stored_diffs_change_only_with_their_format() {
         assert_eq!(stored_diff::read(&stored), Some(compared), "{path}");
         all.update(stored);
     }
-    let found = (stored_diff::FORMAT, text::hex(&all.finalize()[..8]));
+    let found = (stored_diff::FORMAT, hex::encode(&all.finalize()[..8]));
     assert_eq!(
         found,
         (3, "972352e427e8434e".to_owned()),

@@ -63,7 +63,7 @@ impl FileId {
                 text::bytes(MAX_FILE_BYTES)
             )));
         }
-        Ok(Self(text::hex(sha256.finish().as_ref())))
+        Ok(Self(hex::encode(sha256.finish())))
     }
 
     /// The digest.

@@ -281,7 +281,7 @@ fn fetch_error(url: &str, why: &HostError) -> Error {
 }
 
 fn verify_checksum(bytes: &[u8], sum: &str, name: &str) -> Result<(), Error> {
-    let found = text::hex(&Sha256::digest(bytes));
+    let found = hex::encode(Sha256::digest(bytes));
     match found == sum {
         true => Ok(()),
         false => Err(Error::new(ErrorKind::File, format!("the sha256 sum of {name} is {found}, not {sum}"))),

@@ -282,7 +282,7 @@ fn archive_is_valid_and_matches_digest() {
     let digest = report.digest.unwrap();
     let bytes = fs::read(request.archive.as_ref().unwrap()).unwrap();
     assert_eq!(digest.size, bytes.len() as u64);
-    let sha256 = text::hex(&Sha256::digest(&bytes));
+    let sha256 = hex::encode(Sha256::digest(&bytes));
     assert_eq!(digest.sha256, sha256);
 
     let unpacked = place.path("unpacked");

@@ -18,7 +18,7 @@ pub(super) async fn is_used(db: &mut SqliteConnection) -> Result<bool, Error> {
     }
     let select = "SELECT checksum FROM _sqlx_migrations WHERE success ORDER BY version";
     let applied: Vec<Vec<u8>> = sqlx::query_scalar(select).fetch_all(db).await?;
-    Ok(matches!(&applied[..], [first, _, _, _] if text::hex(first) == FIRST_CHECKSUM))
+    Ok(matches!(&applied[..], [first, _, _, _] if hex::encode(first) == FIRST_CHECKSUM))
 }
 
 /// Converts the database to migration 1 in one transaction. After an error, close the connection to roll back.

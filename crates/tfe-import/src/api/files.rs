@@ -55,7 +55,7 @@ impl Api {
                 md5.update(&chunk);
                 sha256.update(&chunk);
             }
-            let (md5, sha256) = (text::hex(&md5.finalize()), text::hex(&sha256.finalize()));
+            let (md5, sha256) = (hex::encode(md5.finalize()), hex::encode(sha256.finalize()));
             Ok(Download { size: file.metadata()?.len(), file: Arc::new(file), md5, sha256 })
         };
         self.retry("a download", attempt).await

@@ -134,7 +134,7 @@ impl Inbox {
     }
 
     fn marker(&self, id: u64) -> String {
-        marker(&format!("reply-{}", text::hex(&Digest::of_json(&(&self.secret, id)).as_bytes()[..12])))
+        marker(&format!("reply-{}", hex::encode(&Digest::of_json(&(&self.secret, id)).as_bytes()[..12])))
     }
 }
 

@@ -46,7 +46,7 @@ pub(super) fn find(name: &str) -> Option<(usize, Implementation)> {
         "urlquery.decode" => (1, Pure(|args| unescape(string(&args[0])?))),
         "urlquery.encode_object" => (1, Pure(to_query)),
         "urlquery.decode_object" => (1, Pure(from_query)),
-        "crypto.md5" => (1, Pure(|args| Ok(text::hex(&Md5::digest(string(&args[0])?)).into()))),
+        "crypto.md5" => (1, Pure(|args| Ok(hex::encode(Md5::digest(string(&args[0])?)).into()))),
         "crypto.sha1" => (1, Pure(|args| hash(&digest::SHA1_FOR_LEGACY_USE_ONLY, args))),
         "crypto.sha256" => (1, Pure(|args| hash(&digest::SHA256, args))),
         "crypto.hmac.sha1" => (2, Pure(|args| sign(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, args))),
@@ -58,12 +58,12 @@ pub(super) fn find(name: &str) -> Option<(usize, Implementation)> {
 }
 
 fn hash(algorithm: &'static digest::Algorithm, args: &[Value]) -> Result<Value> {
-    Ok(text::hex(digest::digest(algorithm, string(&args[0])?.as_bytes()).as_ref()).into())
+    Ok(hex::encode(digest::digest(algorithm, string(&args[0])?.as_bytes())).into())
 }
 
 fn sign(algorithm: hmac::Algorithm, args: &[Value]) -> Result<Value> {
     let key = hmac::Key::new(algorithm, string(&args[1])?.as_bytes());
-    Ok(text::hex(hmac::sign(&key, string(&args[0])?.as_bytes()).as_ref()).into())
+    Ok(hex::encode(hmac::sign(&key, string(&args[0])?.as_bytes())).into())
 }
 
 fn is_json(text: &str) -> bool {
@@ -143,9 +143,7 @@ fn from_base64_url(args: &[Value]) -> Result<Value> {
 }
 
 fn from_hex(text: &str) -> Result<Vec<u8>> {
-    let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-    let bytes = text.as_bytes().chunks(2).map(|pair| Some(digit(pair[0])? * 16 + digit(*pair.get(1)?)?));
-    bytes.collect::<Option<_>>().ok_or_else(|| anyhow!("the string is not hexadecimal"))
+    hex::decode(text).map_err(|_| anyhow!("the string is not hexadecimal"))
 }
 
 fn escape(text: &Value) -> Result<String> {
