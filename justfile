@@ -53,10 +53,6 @@ sentinel-core:
 sentinel-api:
     cargo test -p sentinel --test '*' -- --ignored
 
-# Checks that the public API of `client` is listed, and that no change breaks its users.
-client-api:
-    .ci/tests/client-api
-
 # Regenerates tools/workspace-hack after a change of dependencies. Needs `cargo install cargo-hakari --locked`.
 workspace-hack:
     cargo hakari generate

@@ -1,6 +1,8 @@
 //! A typed async client for the daemon's Terraform Enterprise v2 API and its extensions under `/api/signalbox/v1`. Used
 //! by the CLI, the web UI and the black-box tests.
 //!
+//! This crate is internal: its Rust API changes without notice. Other programs use the HTTP API.
+//!
 //! ```text
 //!  Client ── requests ──> wire documents ──> Workspace, Run, Plan, Apply, PolicyCheck, RunEvent
 //!     └───── streams ───> event stream ─ sse::Parser ─> follow_run: states, follow_log: bytes
