@@ -24,7 +24,6 @@ mod audit;
 mod changes;
 mod config;
 mod controls;
-mod deprecated;
 mod document;
 mod error;
 mod http;
@@ -56,8 +55,6 @@ mod workspaces;
 
 pub use audit::AuditFilter;
 pub use changes::{Decision, PlanFingerprint};
-#[expect(deprecated, reason = "re-export")]
-pub use deprecated::{LogPlace, Shown};
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
 pub use labels::LabeledWorkspace;

@@ -93,7 +93,6 @@
 #![cfg_attr(not(feature = "set"), allow(dead_code, reason = "what only policy sets need"))]
 
 mod data;
-mod deprecated;
 mod error;
 mod host;
 mod language;
@@ -112,8 +111,6 @@ pub mod testing;
 mod value;
 
 pub use data::{Data, DataList, DataMap, Key, Str};
-#[expect(deprecated, reason = "re-export")]
-pub use deprecated::Place;
 pub use error::{Error, ErrorKind, Limit, Location};
 pub use host::{FixedHost, Host, HostError, HttpRequest, HttpResponse, Import, SystemHost};
 pub use language::compile::{Policy, compile};
