@@ -125,7 +125,6 @@ async fn json_fields_are_stable() {
         "token new someone",
         "encryption key",
         "login-config",
-        "page",
         "open net",
         "whoami",
         "version",

@@ -105,7 +105,7 @@ async fn run_actions_require_write_access() {
 #[tokio::test]
 async fn cli_sign_in_link_is_single_use() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    let said = world.cli("operator").arg("page").output().unwrap();
+    let said = world.cli("operator").arg("open").output().unwrap();
     let link = String::from_utf8(said.stdout).unwrap().trim().to_owned();
     let http = http();
     let answer = http.get(&link).send().await.unwrap();

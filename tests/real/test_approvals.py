@@ -116,13 +116,13 @@ def test_authors_cannot_approve(daemon, repository):
     daemon.cli("freeze", "start", "*", "--reason", "Incident 42")
     for token in ("bob", "cyd"):
         daemon.cli("run", "confirm", run.id, "--yes", token=token)
-    override = ("run", "confirm", run.id, "--yes", "--override-freeze", "The fix")
+    override = ("run", "override", run.id, "frozen", "--yes", "--reason", "The fix")
     assert "only a member of owners" in daemon.cli(*override, token="bob", status=None).stderr
     daemon.cli(*override)
     wait_for("the apply", lambda: run.status() == "applied")
     log = daemon.cli("audit").stdout
     assert '"reason":"Incident 42"' in log
-    assert '"override-freeze":"The fix"' in log
+    assert '"codes":["frozen"],"reason":"The fix"' in log
 
 
 OWN = ("maintainer", "maintainer")

@@ -27,7 +27,7 @@ def test_pages_show_a_hold_and_the_ways_out(daemon, tmp_path):
     hotfix = daemon.json("run", "start", "prod")["id"]
 
     browser = urllib.request.build_opener(urllib.request.HTTPCookieProcessor())
-    browser.open(daemon.cli("page").stdout.strip()).close()
+    browser.open(daemon.cli("open").stdout.strip()).close()
 
     def page(path, form=None):
         with browser.open(f"{daemon.url}/app/acme/{path}", form) as response:

@@ -149,13 +149,15 @@ def test_a_held_run_survives_a_crash_until_it_is_released(daemon, clone):
     daemon.cli("vcs", "sync")
     upstream, held = run_of(daemon, "staging", sha).expect("Needs Confirmation"), run_of(daemon, "prod", sha)
     assert held.show()["waits_for"] == f"upstream workspace staging to finish {upstream.id}"
-    assert "is not waiting" in daemon.cli("run", "release", upstream.id, status=1).stderr
+    refused = daemon.cli("run", "override", upstream.id, "upstream-unfinished", "--reason", "x", status=1)
+    assert "does not have the code" in refused.stderr
     upstream.act("discard")
     daemon.kill()
     daemon.serve()
     assert f"{upstream.id} was not applied" in held.show()["waits_for"]
-    assert "not authorized" in daemon.cli("run", "release", held.id, token="planner", status=1).stderr
-    held.act("release", "--comment", "Urgent")
+    override = ("run", "override", held.id, "upstream-failed", "--reason", "Urgent")
+    assert "not authorized" in daemon.cli(*override, token="planner", status=1).stderr
+    daemon.cli(*override)
     await_event(held.expect("Applied"), "Urgent")
 
 

@@ -62,7 +62,7 @@ def test_a_held_workspace_delays_nothing_else(daemon):
         check.send_signal(signal.SIGTERM)
 
 
-def test_force_execute_stops_nothing_if_the_run_cannot_start(daemon):
+def test_going_first_stops_nothing_if_the_run_cannot_start(daemon):
     daemon.workspace("held", DATA)
     daemon.start()
     daemon.apply("held")
@@ -71,7 +71,8 @@ def test_force_execute_stops_nothing_if_the_run_cannot_start(daemon):
     daemon.extra_config = CONFLICT
     daemon.restart()
     assert codes(pending) == ["config-conflict", "earlier-run-needs-user"]
-    assert "config file conflict" in daemon.cli("run", "force-execute", pending.id, status=1).stderr
+    refused = daemon.cli("run", "override", pending.id, "earlier-run-needs-user", "--reason", "x", status=1)
+    assert "config file conflict" in refused.stderr
     waiting.expect("Needs Confirmation")
 
 

@@ -153,22 +153,6 @@ impl Client {
         self.act(self.v2(["runs", id, "actions", action.as_str()]), &body(comment)).await
     }
 
-    /// Lets a pending run start without waiting for its upstream workspaces.
-    ///
-    /// # Errors
-    /// [`ClientError::Conflict`] if it waits for none.
-    pub async fn release_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        self.act(self.extension_url(["runs", id, "actions", "release"]), &body(comment)).await
-    }
-
-    /// Lets a pull request be merged although this plan failed.
-    ///
-    /// # Errors
-    /// [`ClientError::Conflict`] unless the run is the failed, current plan of an open pull request.
-    pub async fn waive_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        self.act(self.extension_url(["runs", id, "actions", "waive"]), &body(comment)).await
-    }
-
     /// A run's cause, commit, authors, approvers and engine.
     pub async fn run_origin(&self, id: &str) -> Result<wire::RunOrigin, ClientError> {
         self.get_json(self.extension_url(["runs", id, "origin"]), &[]).await

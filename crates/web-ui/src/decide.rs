@@ -55,15 +55,11 @@ pub(crate) async fn act(
         };
     }
     let done = match action.as_str() {
-        "apply" => client.confirm_run(id, comment, None).await,
+        "apply" => client.confirm_run(id, comment).await,
         "withdraw" => client.withdraw_confirmation(id, comment).await,
         "discard" => client.act_on_run(id, RunAction::Discard, comment).await,
         "cancel" => client.act_on_run(id, RunAction::Cancel, comment).await,
         "force-cancel" => client.act_on_run(id, RunAction::ForceCancel, comment).await,
-        // The forms of earlier releases post these.
-        "release" => client.release_run(id, comment).await,
-        "waive" => client.waive_run(id, comment).await,
-        "force-execute" => client.act_on_run(id, RunAction::ForceExecute, comment).await,
         _ => return Err(Problem::not_found("Unknown run action.")),
     };
     outcome(&visitor, place, done).await

@@ -1,7 +1,7 @@
 //! A workspace's overview, and the form that starts a run.
 
 use askama::Template;
-use axum::extract::{Form, Path, Query};
+use axum::extract::{Form, Path};
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::{Client, ClientError, Run, RunFilter};
@@ -10,7 +10,6 @@ use wire::{Currency, Drift, DriftStatus, Governance, NextStep, WorkspaceStatus};
 
 use crate::frame::{Layout, page};
 use crate::problem::{Result, unless_hidden};
-use crate::run_filter::RunQuery;
 use crate::session::CurrentUser;
 use crate::start_form::StartForm;
 use crate::state::{Output, unless_invalid};
@@ -37,16 +36,8 @@ struct OverviewPage {
     start: StartForm,
 }
 
-pub(crate) async fn show(
-    visitor: CurrentUser,
-    Path(place): Path<WorkspacePath>,
-    Query(runs): Query<RunQuery>,
-) -> Result<Response> {
-    // Earlier releases listed the runs at this address, and bookmarks have their filters.
-    if runs.is_filtered() || runs.page_number() > 1 || !runs.sort.is_empty() {
-        return Ok(crate::workspace::show(visitor, Path(place), Query(runs)).await?.into_response());
-    }
-    Ok(render(&visitor, &place, StartForm::default()).await?.into_response())
+pub(crate) async fn show(visitor: CurrentUser, Path(place): Path<WorkspacePath>) -> Result<Html<String>> {
+    render(&visitor, &place, StartForm::default()).await
 }
 
 async fn render(visitor: &CurrentUser, place: &WorkspacePath, start: StartForm) -> Result<Html<String>> {

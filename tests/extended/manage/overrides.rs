@@ -1,4 +1,4 @@
-//! `signalbox run override`, and the commands that it replaces.
+//! `signalbox run override`, and the routes that each override one obstacle.
 
 use serde_json::json;
 
@@ -82,23 +82,28 @@ async fn refuses_what_would_not_help() {
 }
 
 #[tokio::test]
-async fn older_commands_keep_working() {
-    for (scene, command, result) in [
-        ("upstream-failed", "release RUN --comment why", "released"),
-        ("earlier-run-needs-user", "force-execute RUN --comment why", "goes first"),
-        ("plan-failed-in-pull-request", "waive RUN --comment why", "failure waived"),
-        ("policy-failed", "override RUN --comment why", "policies overridden"),
-        ("frozen", "confirm RUN --override-freeze why", "confirmed"),
+async fn routes_for_one_obstacle_override_it() {
+    let comment = json!({ "comment": "why" });
+    let freeze = json!({ "override-freeze": "why" });
+    for (scene, route, body) in [
+        ("upstream-failed", "../signalbox/v1/runs/RUN/actions/release", &comment),
+        ("earlier-run-needs-user", "runs/RUN/actions/force-execute", &comment),
+        ("plan-failed-in-pull-request", "../signalbox/v1/runs/RUN/actions/waive", &comment),
+        ("frozen", "../signalbox/v1/runs/RUN/actions/confirm", &freeze),
     ] {
         let obstacle = Box::pin(Obstacle::of(scene)).await;
-        let id = &obstacle.run.id;
-        let stdout = ok(&obstacle.world, &format!("run {}", command.replace("RUN", id)));
-        assert!(stdout.starts_with(&format!("{id}: {result}; ")), "{stdout}");
+        let path = route.replace("RUN", &obstacle.run.id);
+        let (status, answer) = obstacle.world.api("owner", "POST", &path, body.clone()).await;
+        assert_eq!(status, 202, "{route}: {answer}");
         obstacle.is_passed().await;
-        let help = ok(&obstacle.world, "run --help") + &ok(&obstacle.world, "run confirm --help");
-        assert!(
-            ["release", "waive", "force-execute", "override-freeze"].iter().all(|old| !help.contains(old)),
-            "{help}"
-        );
     }
+}
+
+#[tokio::test]
+async fn overrides_policies_without_a_code() {
+    let obstacle = Obstacle::of("policy-failed").await;
+    let id = &obstacle.run.id;
+    let stdout = ok(&obstacle.world, &format!("run override {id} --comment why"));
+    assert!(stdout.starts_with(&format!("{id}: policies overridden; ")), "{stdout}");
+    obstacle.is_passed().await;
 }

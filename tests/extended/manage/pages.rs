@@ -134,7 +134,11 @@ async fn filters_lists_diffs_states_and_retries_runs() {
         ("operation=destroy", false),
         ("user=reader", false),
     ] {
-        assert_eq!(reader.get(&format!("{NET}?{filter}")).await.1.contains(&run.id), is_found, "{filter}");
+        assert_eq!(
+            reader.get(&format!("{NET}/runs?{filter}")).await.1.contains(&run.id),
+            is_found,
+            "{filter}"
+        );
     }
 
     let (status, page) = reader.get(&format!("{NET}/state/diff")).await;

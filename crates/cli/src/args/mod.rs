@@ -123,7 +123,6 @@ pub enum Command {
     /// Print a link that signs you in to the web UI
     ///
     /// The link works once, and expires after ten minutes.
-    #[command(alias = "page")]
     Open {
         /// The workspace or the run ID whose page the link opens. Default: the home page
         #[arg(value_name = "WORKSPACE|RUN", add = ArgValueCompleter::new(complete::workspaces))]

@@ -67,9 +67,6 @@ pub(crate) enum RunCommand {
     Confirm {
         #[command(flatten)]
         action: ActionArgs,
-        /// Apply in spite of the current freezes, for this reason
-        #[arg(long, value_name = "REASON", hide = true)]
-        override_freeze: Option<String>,
         /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
@@ -104,27 +101,6 @@ pub(crate) enum RunCommand {
         /// Kill Terraform. The run is canceled first, and killed once that is allowed
         #[arg(long)]
         force: bool,
-    },
-    /// Move a pending run to the front of the queue
-    ///
-    /// Earlier runs in the workspace are discarded, or canceled if they are in progress. If one is applying, the command
-    /// fails and changes nothing.
-    #[command(hide = true)]
-    ForceExecute {
-        #[command(flatten)]
-        action: ActionArgs,
-    },
-    /// Let a pull request be merged although its plan failed; needs the permission to apply
-    #[command(hide = true)]
-    Waive {
-        #[command(flatten)]
-        action: ActionArgs,
-    },
-    /// Start a pending run without waiting for other workspaces, and list the commits that it ships
-    #[command(hide = true)]
-    Release {
-        #[command(flatten)]
-        action: ActionArgs,
     },
     /// Go ahead in spite of what blocks a run
     ///

@@ -281,7 +281,7 @@ impl<'a> Driver<'a> {
     async fn decide(&self, decision: Decision, run: &Run, view: &mut dyn View) -> Result<(), Failure> {
         let client = &self.context.client;
         let decided = match (decision, run.policy_check_id()) {
-            (Decision::Confirm, _) => client.confirm_run(self.id, None, None).await,
+            (Decision::Confirm, _) => client.confirm_run(self.id, None).await,
             (Decision::Discard, _) => client.act_on_run(self.id, RunAction::Discard, None).await,
             (Decision::Override, Some(check)) => client.override_policy_check(check, None).await.map(drop),
             (Decision::Override, None) | (Decision::Unclear, _) => Ok(()),

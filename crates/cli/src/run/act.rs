@@ -15,7 +15,6 @@ use super::super::follow::{self, Options};
 use super::super::json_output::RunJson;
 use super::super::review::View;
 use super::super::{terminal, time};
-use super::obstacles::shipped;
 use super::show::RunReport;
 use crate::next_steps::hint;
 
@@ -27,7 +26,6 @@ const SWEEP_POLLS: u32 = 40;
 /// Confirms a plan. On a terminal, shows the plan and prompts first unless `yes` is set.
 pub(super) async fn confirm(
     args: &ActionArgs,
-    override_freeze: Option<&str>,
     yes: bool,
     follow: bool,
     context: &Context,
@@ -44,7 +42,7 @@ pub(super) async fn confirm(
                         .await?
                         .has_warnings_beyond(&shown.run.warning_keys()) =>
                 {
-                    return Box::pin(confirm(args, override_freeze, yes, follow, context)).await;
+                    return Box::pin(confirm(args, yes, follow, context)).await;
                 }
                 Decision::Confirm => {}
                 Decision::Discard => return discard(args, context).await,
@@ -60,7 +58,7 @@ pub(super) async fn confirm(
             context.output.note(&terminal::line(&warning));
         }
     }
-    context.client.confirm_run(&args.run.run, args.comment.as_deref(), override_freeze).await?;
+    context.client.confirm_run(&args.run.run, args.comment.as_deref()).await?;
     let run = context.client.run(&args.run.run).await?;
     if !run.actions.is_confirmable {
         return decided(args, "confirmed", follow, context).await;
@@ -177,28 +175,6 @@ async fn note_pause(args: &ActionArgs, context: &Context) {
             .output
             .note("Auto-apply is paused in this workspace, until a plan is confirmed or has no changes.");
     }
-}
-
-pub(super) async fn force_execute(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
-    act(args, RunAction::ForceExecute, context).await?;
-    print_result(args, "goes first", context).await
-}
-
-pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
-    // Once the run is applied, the list is empty.
-    let commits = context.client.unapplied_commits(&args.run.run).await;
-    context.client.release_run(&args.run.run, args.comment.as_deref()).await?;
-    match commits {
-        Ok(commits) if commits.commits.is_empty() => {}
-        Ok(commits) => context.output.note(shipped("A release", &commits, context.output.notes).trim_end()),
-        Err(error) => context.output.note(&terminal::line(&error.to_string())),
-    }
-    print_result(args, "released", context).await
-}
-
-pub(super) async fn waive(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
-    context.client.waive_run(&args.run.run, args.comment.as_deref()).await?;
-    print_result(args, "failure waived", context).await
 }
 
 /// Force-cancels a run, after the required cancel and cool-off period.

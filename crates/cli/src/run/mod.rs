@@ -27,12 +27,12 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             names::resolve_run(&mut run, context).await?;
             show::run(&run.run, crate::review::View::of(&view)?, verbose, context).await
         }
-        RunCommand::Confirm { mut action, override_freeze, yes, follow } => {
+        RunCommand::Confirm { mut action, yes, follow } => {
             let meant = action.run.run.clone();
             names::resolve_run(&mut action.run, context).await?;
             let id = &action.run.run;
             act::require_reviewed(&meant, id, yes, &crate::next_steps::confirm_command(id), context).await?;
-            Box::pin(act::confirm(&action, override_freeze.as_deref(), yes, follow, context)).await
+            Box::pin(act::confirm(&action, yes, follow, context)).await
         }
         RunCommand::Withdraw { mut action } => {
             names::resolve_run(&mut action.run, context).await?;
@@ -50,18 +50,6 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             } else {
                 act::cancel(&action, context).await
             }
-        }
-        RunCommand::ForceExecute { mut action } => {
-            names::resolve_run(&mut action.run, context).await?;
-            act::force_execute(&action, context).await
-        }
-        RunCommand::Waive { mut action } => {
-            names::resolve_run(&mut action.run, context).await?;
-            act::waive(&action, context).await
-        }
-        RunCommand::Release { mut action } => {
-            names::resolve_run(&mut action.run, context).await?;
-            act::release(&action, context).await
         }
         RunCommand::Override(args) => Box::pin(overrides::run(args, context)).await,
     }

@@ -28,7 +28,7 @@ pub(crate) async fn repair(args: RepairArgs, edit: StateEdit, context: &Context)
             output.note(&report.render_summary(Timestamp::now(), output.notes));
         }
         let action = ActionArgs { run: RunArg { run: id }, comment: None };
-        return Box::pin(act::confirm(&action, None, args.yes, true, context)).await;
+        return Box::pin(act::confirm(&action, args.yes, true, context)).await;
     }
     if output.json {
         output.document(&RunJson::new(&run), true)?;
