@@ -1,24 +1,15 @@
 //! Approvals and freezes.
 
-use lifecycle::catalog::{BlockerKind, REPOSITORY_UNREACHABLE, ReasonKind};
 use wire::{Comment, Freeze, Governance, NewConfirmation, NewFreeze, PermittedUsers, RunApprovals};
 
-use crate::{Client, ClientError, Run, RunAction};
+use crate::{Client, ClientError};
 
 impl Client {
-    /// Confirms a plan. Unlike [`RunAction::Apply`], this also succeeds if the apply has to wait for approvals or a freeze.
+    /// Confirms a plan. Unlike [`RunAction::Apply`](crate::RunAction::Apply), this also succeeds if the apply has to wait for approvals or a freeze.
     ///
     /// # Errors
     /// [`ClientError::Conflict`] if the run does not wait for a confirmation.
     pub async fn confirm_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
-        // Other confirmations keep the route that earlier releases serve, and that searches of the audit log expect.
-        let holds =
-            [BlockerKind::Freeze.description(), REPOSITORY_UNREACHABLE, ReasonKind::Unapproved.description()];
-        let codes = holds.map(|hold| hold.code);
-        let is_held = |run: Run| run.signalbox.wait_reasons.iter().any(|one| codes.contains(&&*one.code));
-        if !is_held(self.run(id).await?) {
-            return self.act_on_run(id, RunAction::Apply, comment).await;
-        }
         let mut body = NewConfirmation::default();
         body.comment = comment.map(str::to_owned);
         self.act(self.extension_url(["runs", id, "actions", "confirm"]), &body).await

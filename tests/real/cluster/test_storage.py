@@ -112,7 +112,7 @@ def test_a_waiting_plan_and_a_running_apply_survive_the_move(daemon, postgres, m
     assert (scratch / "started").read_text() == "apply\n"
     cursor = json.loads(audit_log.splitlines()[-1])["cursor"]
     later = daemon.cli("audit", "--after", cursor).stdout
-    assert "/actions/apply" in later
+    assert "/actions/confirm" in later
     assert daemon.cli("audit").stdout == audit_log + later
 
 

@@ -207,7 +207,10 @@ async fn state_is_shown_after_preceding_log() {
     let rest: Vec<_> = shown[after_the_plan + 1..].iter().map(String::as_str).collect();
     assert_eq!(rest[0], "Needs Confirmation");
     assert_eq!(rest[rest.len() - 3..], ["end", "Applied", "exit 0"]);
-    assert_eq!((asked, exit), (vec!["/api/v2/runs/run-1/actions/apply".to_owned()], Exit::Success));
+    assert_eq!(
+        (asked, exit),
+        (vec!["/api/signalbox/v1/runs/run-1/actions/confirm".to_owned()], Exit::Success)
+    );
 }
 
 #[tokio::test]
