@@ -1,6 +1,6 @@
-//! Released CLI flags, JSON fields and API operations must not disappear.
+//! The CLI flags, JSON fields and API operations that the manual shows must not disappear.
 //!
-//! The lists in `tests/interface` only grow. `just snapshots` appends to them, and never removes a line.
+//! `just snapshots` updates the lists in `tests/interface`. It removes a line only if the manual does not show its item.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,16 +9,64 @@ use serde_json::Value;
 
 use crate::support::{Setup, World, terraform};
 
-fn assert_stable(name: &str, released: &str, current: &BTreeSet<String>) {
-    let released: BTreeSet<String> = released.lines().map(str::to_owned).collect();
-    let removed: Vec<_> = released.difference(current).collect();
-    assert!(removed.is_empty(), "these are released, and must keep working: {removed:#?}");
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+/// The pages under `docs` that promise nothing.
+const OUTSIDE_MANUAL: [&str; 2] = ["docs/internals", "docs/operations/upgrading.md"];
+
+fn collect_code_words(path: &Path, words: &mut BTreeSet<String>) {
+    if OUTSIDE_MANUAL.iter().any(|outside| path.ends_with(outside)) {
+        return;
+    }
+    if path.is_dir() {
+        path.read_dir().unwrap().for_each(|entry| collect_code_words(&entry.unwrap().path(), words));
+    } else if path.extension().is_some_and(|extension| extension == "md") {
+        let text = std::fs::read_to_string(path).unwrap();
+        // A fence has an odd number of backticks too.
+        let code = text.split('`').skip(1).step_by(2);
+        words.extend(code.flat_map(|code| code.split(is_separator)).map(str::to_owned));
+    }
+}
+
+fn is_separator(character: char) -> bool {
+    !character.is_alphanumeric() && !matches!(character, '-' | '_')
+}
+
+/// Whether the manual has the last name of a field or a route as code. It abbreviates paths, so the rest is not compared.
+fn is_in_manual(line: &str) -> bool {
+    let mut words = BTreeSet::new();
+    for part in ["README.md", "docs"] {
+        collect_code_words(&Path::new(ROOT).join(part), &mut words);
+    }
+    let name = match line.split_once(' ') {
+        Some((route, _)) if route.starts_with('/') => route.rsplit('/').find(|part| !part.starts_with('{')),
+        _ => line.rsplit(is_separator).find(|part| !part.is_empty()),
+    };
+    name.is_none_or(|name| name.split(is_separator).all(|word| words.contains(word)))
+}
+
+fn assert_stable(name: &str, listed: &str, current: &BTreeSet<String>, is_promised: fn(&str) -> bool) {
+    let listed: BTreeSet<String> = listed.lines().map(str::to_owned).collect();
+    let broken: Vec<_> = listed.difference(current).filter(|line| is_promised(line)).collect();
+    assert!(broken.is_empty(), "the manual shows these, so they must keep working: {broken:#?}");
     if std::env::var("INSTA_UPDATE").is_ok_and(|mode| mode == "always") {
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/interface").join(name);
+        let file = Path::new(ROOT).join("tests/interface").join(name);
         std::fs::write(file, current.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();
     } else {
-        let added: Vec<_> = current.difference(&released).collect();
-        assert!(added.is_empty(), "run `just snapshots` to record these in {name}: {added:#?}");
+        let changed: Vec<_> = current.symmetric_difference(&listed).collect();
+        assert!(changed.is_empty(), "run `just snapshots` to update these in {name}: {changed:#?}");
+    }
+}
+
+#[test]
+fn only_what_the_manual_shows_is_promised() {
+    for line in
+        ["/api/signalbox/v1/runs/{run}/actions/waive POST", "/api/v2/runs/{run} GET", "audit: .cursor"]
+    {
+        assert!(is_in_manual(line), "{line}");
+    }
+    for line in ["/api/v2/runs/{run}/never-shown GET", "run list: .runs[].never_shown"] {
+        assert!(!is_in_manual(line), "{line}");
     }
 }
 
@@ -68,7 +116,8 @@ fn cli_commands_and_flags_are_stable() {
     let hidden =
         Vec::from_iter(released.lines().filter(|line| !found.contains(*line) && is_accepted(&world, line)));
     found.extend(hidden.into_iter().map(str::to_owned));
-    assert_stable("cli.txt", released, &found);
+    // The CLI reference is generated from `--help`, so it shows each line that gets listed, and forgets a removed one.
+    assert_stable("cli.txt", released, &found, |_| true);
 }
 
 fn collect_fields(path: &str, value: &Value, found: &mut BTreeSet<String>) {
@@ -136,7 +185,7 @@ async fn json_fields_are_stable() {
             collect_fields(&format!("{arguments}: "), &document.unwrap(), &mut found);
         }
     }
-    assert_stable("json.txt", include_str!("../interface/json.txt"), &found);
+    assert_stable("json.txt", include_str!("../interface/json.txt"), &found, is_in_manual);
 }
 
 #[tokio::test]
@@ -146,5 +195,5 @@ async fn api_operations_are_stable() {
     let found = paths.flat_map(|(path, methods)| {
         methods.as_object().unwrap().keys().map(move |method| format!("{path} {}", method.to_uppercase()))
     });
-    assert_stable("api.txt", include_str!("../interface/api.txt"), &found.collect());
+    assert_stable("api.txt", include_str!("../interface/api.txt"), &found.collect(), is_in_manual);
 }
